@@ -21,8 +21,8 @@ help: ## List the targets
 up: ## Build and start a sample consortium on this machine; SAMPLE=deploy/samples/quickstart
 	@scripts/setup.sh build
 	@if grep -rqs '^kind: Bridge' $(SAMPLE); then scripts/setup.sh bridge; fi
-	@echo; echo '=== building althing, althing-node and althing-bridge'
-	@scripts/build.py -p althing-local -p althing-node -p althing-bridge
+	@echo; echo '=== building althing, althing-node, althing-bridge and althing-signer'
+	@scripts/build.py -p althing-local -p althing-node -p althing-bridge -p althing-signer
 	@$(BIN)/althing up -f $(SAMPLE) --canary-seconds 3
 
 down: ## Stop the sample consortium; keys and ledgers are kept

@@ -34,6 +34,7 @@ case $part in
   all) needs=(npm sm-peers peers) measured=("$node" "$bench") drivers=("$cli") ;;
   *) echo "bench.sh: unknown part '$part'; bench/README.md lists the parts" >&2 && exit 2 ;;
 esac
+[[ $* != *--hsm-ms* ]] || needs+=(clients) measured+=(althing-signer=althing-signer)
 
 [ "${2:-}" != --help ] || { scripts/setup.sh build && exec cargo run --quiet --package althing-bench -- --help; }
 

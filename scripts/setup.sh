@@ -61,12 +61,12 @@ as_root() {
 }
 
 # The Debian packages that compiling, clients and cluster need: the bindings to RocksDB libclang, other crates a C compiler,
-# downloaders a virtual environment, cases a clock that can be moved; containers, their network and images.
+# downloaders a virtual environment, cases a clock that can be moved and SoftHSM; containers, their network and images.
 packages_of_build=(build-essential clang libclang-dev pkg-config python3-venv)
-packages_of_clients=(faketime)
+packages_of_clients=(faketime softhsm2)
 packages_of_browser=(chromium fonts-inter fonts-wqy-microhei)
 has javac || packages_of_clients+=(default-jdk-headless)
-packages_of_cluster=(age containerd runc containernetworking-plugins nftables iptables iproute2 buildah binutils util-linux faketime)
+packages_of_cluster=(age containerd runc containernetworking-plugins nftables iptables iproute2 buildah binutils util-linux faketime softhsm2)
 
 # debian_packages PACKAGE… installs those that are missing.
 debian_packages() {

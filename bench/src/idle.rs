@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use althing_e2e::{Account, token};
+use althing_e2e::{Account, Manifests, token};
 use anyhow::Context;
 
-use crate::chain::Chain;
+use crate::chain::{Chain, SEALERS};
 use crate::load;
-use crate::options::Options;
+use crate::options::{HsmOption, Options};
 use crate::report::{self, milliseconds};
 
 /// Transactions of one run.
@@ -16,18 +16,27 @@ const SAMPLES: u64 = 60;
 const IDLE: Duration = Duration::from_millis(300);
 
 /// Runs the part.
-pub(crate) async fn run(options: &Options) -> anyhow::Result<()> {
+pub(crate) async fn run(options: &Options, hsm: HsmOption) -> anyhow::Result<()> {
     let mut medians = Vec::new();
     for number in 1..=options.runs {
-        medians.push(measure(options).await.with_context(|| format!("idle, run {number}"))?);
+        medians.push(
+            measure(options, hsm)
+                .await
+                .with_context(|| format!("idle, run {number}"))?,
+        );
     }
     let median = report::median(&medians).map(milliseconds).unwrap_or_default();
     report::figure("idle", "p50 to receipt of one transaction", &median, "under 30 ms")?;
-    report::command("idle", &format!("--runs {}", options.runs))
+    report::command("idle", &format!("--runs {}{}", options.runs, hsm.argument()))
 }
 
-async fn measure(options: &Options) -> anyhow::Result<Duration> {
-    let chain = Chain::start(options.edition, 2).await?;
+async fn measure(options: &Options, hsm: HsmOption) -> anyhow::Result<Duration> {
+    let manifests = Manifests {
+        edition: options.edition,
+        hsm: hsm.token()?,
+        ..Manifests::uniform(SEALERS, 1)
+    };
+    let chain = Chain::from_manifests(&manifests, 2).await?;
     time_to_receipt(&chain, &chain.accounts[0], SAMPLES).await
 }
 

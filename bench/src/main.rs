@@ -45,7 +45,7 @@ mod workload;
 
 use clap::{Parser, Subcommand};
 
-use crate::options::Options;
+use crate::options::{HsmOption, Options};
 
 // The node's allocator, because the part `gas` runs the node's code in this process.
 #[global_allocator]
@@ -72,7 +72,7 @@ enum Part {
     /// Time to receipt at half the throughput
     Latency,
     /// Time to receipt of a single transaction on an idle group
-    Idle,
+    Idle(HsmOption),
     /// Memory of a node with two idle groups; memory, disk and processor time of each further one
     Memory,
     /// Restart of a node with many transactions
@@ -110,7 +110,7 @@ async fn main() -> anyhow::Result<()> {
         Part::Compare(settings) => compare::run(&options, &settings).await,
         Part::Sealers(settings) => sealers::run(&options, settings).await,
         Part::Latency => latency::run(&options, None).await,
-        Part::Idle => idle::run(&options).await,
+        Part::Idle(hsm) => idle::run(&options, hsm).await,
         Part::Memory => memory::run(&options).await,
         Part::Restart => restart::run(&options).await,
         Part::Editions => throughput::editions(&options).await,
@@ -130,7 +130,7 @@ async fn main() -> anyhow::Result<()> {
 async fn all(options: &Options) -> anyhow::Result<()> {
     let ours = throughput::run(options).await?;
     latency::run(options, Some(ours.per_second)).await?;
-    idle::run(options).await?;
+    idle::run(options, HsmOption::default()).await?;
     memory::run(options).await?;
     restart::run(options).await?;
     throughput::editions(options).await?;

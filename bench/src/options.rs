@@ -1,8 +1,10 @@
 //! The command-line options that several benchmarks share.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use althing_e2e::Edition;
+use althing_servers::SoftHsm;
 use clap::Args;
 
 use crate::load;
@@ -77,5 +79,25 @@ impl Options {
         format!(
             "--edition {edition} --seconds {seconds} --batch {batch} --accounts {accounts} --slots {slots} --payees {payees} --offered {offered} --runs {runs}{contract}"
         )
+    }
+}
+
+/// The option of the parts that can run with the keys in an HSM.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub(crate) struct HsmOption {
+    /// Keeps the sealers' keys in SoftHSM, and delays each signature by so many milliseconds
+    #[arg(long, value_name = "MILLISECONDS")]
+    hsm_ms: Option<u64>,
+}
+
+impl HsmOption {
+    /// Creates the token, if the option is given.
+    pub(crate) fn token(self) -> anyhow::Result<Option<Arc<SoftHsm>>> {
+        Ok(self.hsm_ms.map(SoftHsm::new).transpose()?.map(Arc::new))
+    }
+
+    /// Returns the option as it was given, after a space.
+    pub(crate) fn argument(self) -> String {
+        self.hsm_ms.map(|ms| format!(" --hsm-ms {ms}")).unwrap_or_default()
     }
 }

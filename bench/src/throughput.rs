@@ -5,7 +5,7 @@ use anyhow::Context;
 use clap::{Args, ValueEnum};
 
 use crate::chain::{Chain, SEALERS};
-use crate::options::Options;
+use crate::options::{HsmOption, Options};
 use crate::report::{self, Figures};
 use crate::workload::{LoadedChain, Requests, Run};
 
@@ -31,6 +31,8 @@ pub(crate) struct Settings {
     /// So many sealers write one full backup after the other, to a folder
     #[arg(long, default_value_t = 0, value_name = "SEALERS")]
     backed_up: usize,
+    #[command(flatten)]
+    hsm: HsmOption,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -64,8 +66,9 @@ impl Settings {
         let backups = (self.backed_up > 0).then(|| format!(" --backed-up {}", self.backed_up));
         let backups = backups.unwrap_or_default();
         format!(
-            "--consensus {consensus} --sealers {}{channel}{encrypted}{backups}",
-            self.sealers
+            "--consensus {consensus} --sealers {}{channel}{encrypted}{backups}{}",
+            self.sealers,
+            self.hsm.argument()
         )
     }
 }
@@ -78,6 +81,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
         channel: false,
         encrypted: false,
         backed_up: 0,
+        hsm: HsmOption::default(),
     };
     run_with(options, settings).await
 }
@@ -86,6 +90,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<Figures> {
 pub(crate) async fn run_with(options: &Options, settings: Settings) -> anyhow::Result<Figures> {
     let target = tempfile::tempdir()?;
     let mut manifests = settings.manifests(options.edition);
+    manifests.hsm = settings.hsm.token()?;
     let mut plan = BackupPlan::to_folder(target.path());
     plan.spec["schedule"]["every"] = "1s".into();
     plan.spec["schedule"]["fullEvery"] = "1s".into();

@@ -1,19 +1,20 @@
 //! The private key of an Ethereum account, and the signing of digests and transactions with it.
 
 use std::fmt;
+use std::sync::Arc;
 
 use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Address, B256, Bytes, TxKind, hex};
-use althing_crypto::{StandardSuite, Suite};
+use althing_crypto::{SignError, Signer, SigningKey, StandardSuite, Suite};
 use secp256k1::ecdsa::{RecoverableSignature, RecoveryId};
-use secp256k1::{Message, PublicKey, SecretKey};
+use secp256k1::{Message, PublicKey};
 use zeroize::Zeroizing;
 
-/// A secp256k1 key. Its `Debug` shows only the address.
+/// A secp256k1 key, in memory or in a hardware security module (HSM). Its `Debug` shows only the address.
 #[derive(Clone)]
 pub struct Key {
-    secret: SecretKey,
+    key: Arc<dyn SigningKey>,
     address: Address,
 }
 
@@ -52,9 +53,18 @@ pub struct Unsigned {
 impl Key {
     /// Creates a key from its 32 secret bytes. Fails if they are not a valid secp256k1 private key.
     pub fn from_secret(secret: &[u8; 32]) -> Result<Self, KeyError> {
-        let secret = SecretKey::from_secret_bytes(*secret).map_err(|_| KeyError)?;
-        let address = address(&PublicKey::from_secret_key(&secret));
-        Ok(Self { secret, address })
+        Ok(Self::new(StandardSuite.account_key_of(secret).map_err(|_| KeyError)?))
+    }
+
+    /// Wraps a key, which must be on secp256k1.
+    pub fn new(key: Arc<dyn SigningKey>) -> Self {
+        let address = Address::from_raw_public_key(&key.public_key());
+        Self { key, address }
+    }
+
+    /// Returns the reason why the key is known to be unable to sign at present.
+    pub fn fault(&self) -> Option<SignError> {
+        self.key.fault()
     }
 
     /// Parses a private key from unencrypted PEM, or from the 64 hex digits that Ethereum tools print. Fails on any
@@ -70,22 +80,22 @@ impl Key {
         self.address
     }
 
-    /// Signs `digest`. The signature is deterministic (RFC 6979).
-    pub fn sign(&self, digest: B256) -> Signature {
-        let signed = RecoverableSignature::sign_ecdsa_recoverable(Message::from_digest(digest.0), &self.secret);
-        let (recovery, compact) = signed.serialize_compact();
-        Signature {
-            r: B256::from_slice(&compact[..32]),
-            s: B256::from_slice(&compact[32..]),
-            v: 27 + recovery.to_u8(),
-        }
+    /// Signs `digest`. Fails if the key's HSM cannot be used.
+    pub fn sign(&self, digest: B256) -> Result<Signature, SignError> {
+        let signed = StandardSuite.sign_account(self.key.as_ref(), &digest)?;
+        Ok(Signature {
+            r: signed.r.into(),
+            s: signed.s.into(),
+            v: 27 + u8::from(signed.signer == Signer::OddY(true)),
+        })
     }
 
-    /// Signs a transaction, and returns its hash and its encoding for `eth_sendRawTransaction`.
-    pub fn sign_transaction(&self, unsigned: &Unsigned) -> (B256, Bytes) {
+    /// Signs a transaction, and returns its hash and its encoding for `eth_sendRawTransaction`. Fails if the key's HSM
+    /// cannot be used.
+    pub fn sign_transaction(&self, unsigned: &Unsigned) -> Result<(B256, Bytes), SignError> {
         let sign = |digest| {
-            let Signature { r, s, v } = self.sign(digest);
-            alloy_primitives::Signature::from_scalars_and_parity(r, s, v == 28)
+            let Signature { r, s, v } = self.sign(digest)?;
+            Ok::<_, SignError>(alloy_primitives::Signature::from_scalars_and_parity(r, s, v == 28))
         };
         let envelope: TxEnvelope = if let Some(tip) = unsigned.fees.tip {
             let transaction = TxEip1559 {
@@ -98,7 +108,7 @@ impl Key {
                 input: unsigned.data.clone(),
                 ..TxEip1559::default()
             };
-            let signature = sign(transaction.signature_hash());
+            let signature = sign(transaction.signature_hash())?;
             transaction.into_signed(signature).into()
         } else {
             let transaction = TxLegacy {
@@ -110,10 +120,10 @@ impl Key {
                 input: unsigned.data.clone(),
                 ..TxLegacy::default()
             };
-            let signature = sign(transaction.signature_hash());
+            let signature = sign(transaction.signature_hash())?;
             transaction.into_signed(signature).into()
         };
-        (*envelope.tx_hash(), envelope.encoded_2718().into())
+        Ok((*envelope.tx_hash(), envelope.encoded_2718().into()))
     }
 }
 
@@ -170,7 +180,7 @@ mod tests {
         let key = Key::parse("0xac0974bec39a17e36ba4a6b4d238ff944bacb478cbed5efcae784d7bf4f2ff80\n").unwrap();
         assert_eq!(key.address(), address!("f39Fd6e51aad88F6F4ce6aB8827279cffFb92266"));
         let digest = B256::repeat_byte(7);
-        let good = key.sign(digest);
+        let good = key.sign(digest).unwrap();
         assert_eq!(good.signer(digest), Some(key.address()));
         let order = U256::from_be_bytes(secp256k1::constants::CURVE_ORDER);
         let mirrored = Signature {

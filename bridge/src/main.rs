@@ -22,13 +22,15 @@ struct Arguments {
     listen: SocketAddr,
 }
 
-#[tokio::main(flavor = "current_thread")]
+#[tokio::main(worker_threads = 1)]
 async fn main() -> anyhow::Result<()> {
     let Arguments { config, listen } = Arguments::parse();
     // The libraries for HTTP log hosts, which may hold an API key, so the variable sets the level of this crate alone.
     let level = std::env::var("ALTHING_LOG").unwrap_or_else(|_| "info".to_owned());
     tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new(format!("althing_bridge={level}")))
+        .with_env_filter(EnvFilter::new(format!(
+            "althing_bridge={level},althing_signer_client={level}"
+        )))
         .with_writer(std::io::stderr)
         .with_ansi(std::io::stderr().is_terminal())
         .init();

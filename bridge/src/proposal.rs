@@ -167,10 +167,11 @@ impl Proposed {
         }
     }
 
-    /// Adds the signature of `key`.
-    pub fn sign(&mut self, deployment: &Deployment, key: &Key) {
-        let signature = key.sign(self.hash(deployment));
+    /// Adds the signature of `key`. Fails if the key's HSM cannot be used.
+    pub fn sign(&mut self, deployment: &Deployment, key: &Key) -> Result<(), althing_crypto::SignError> {
+        let signature = key.sign(self.hash(deployment))?;
         self.signatures.insert(key.address(), signature.bytes().into());
+        Ok(())
     }
 
     /// Returns the signatures by signer. The signers need not be owners of the Safe.
@@ -202,7 +203,7 @@ mod tests {
         let contracts = &deployment.sides.home;
         let call = Call::new(contracts.hook, &Hook::setPausedCall { paused: true });
         let mut proposed = Proposed::new(Side::Home, contracts, nonce, vec![call]);
-        proposed.sign(&deployment, &key(signer).unwrap());
+        proposed.sign(&deployment, &key(signer).unwrap()).unwrap();
         Proposal {
             transactions: vec![proposed],
         }

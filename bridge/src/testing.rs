@@ -170,7 +170,7 @@ pub async fn resume(
         let call = Call::new(contracts.hook, &Hook::setPausedCall { paused: false });
         let mut proposed = Proposed::new(side, contracts, safe.nonce, vec![call]);
         for key in signers {
-            proposed.sign(deployment, key);
+            proposed.sign(deployment, key)?;
         }
         let execution = proposed.execution(deployment, &safe).context("too few signers")?;
         clients[side].transact(sender, &execution).await?;

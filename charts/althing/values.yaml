@@ -138,8 +138,8 @@ networkPolicy:
   restrictEgress: false
   # Ports of API servers, wherever they are: NetworkPolicies cannot name them.
   apiServerPorts: [443, 6443]
-  # RPC ports of nodes.
-  nodePorts: [8545]
+  # The RPC ports of nodes, and the port of the signers of HSMs.
+  nodePorts: [8545, 9200]
   # Ports of the cluster's DNS.
   dnsPorts: [53]
   # More rules, as in a NetworkPolicy.

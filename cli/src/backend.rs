@@ -8,8 +8,9 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, AgentName, GroupName, NodeName};
+use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
+use althing_operator::plan::Identity;
 use althing_types::Genesis;
 use althing_types::genesis::Cryptography;
 use futures::future::LocalBoxFuture;
@@ -124,14 +125,8 @@ pub trait Backend: Send + Sync {
     /// `backup restore`, which get a pod of their own.
     fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)>;
 
-    /// Reads the private key with which `agency` signs governance votes. The agency's keys must be in this namespace.
-    fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey>;
-
-    /// Reads the private key of `agency`'s administrators, which also signs the agency's bearer tokens.
-    fn admin_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey>;
-
-    /// Reads the private key of a bridge's agent in this namespace. Its account is an owner of the bridge's Safes.
-    fn agent_key<'a>(&'a self, agent: &'a AgentName) -> Pending<'a, PrivateKey>;
+    /// Reads a private key of this namespace. A key in an HSM is connected to its signer, and may block when it signs.
+    fn key(&self, identity: Identity) -> Pending<'_, PrivateKey>;
 
     /// Reads one entry of a Secret that a user has provided.
     fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String>;

@@ -196,6 +196,7 @@ async fn diagnose(program: &impl Program, format: Format) -> anyhow::Result<bool
         let status = NamespaceStatus::of(&observation);
         nodes += status.own_nodes().count();
         findings.extend(doctor::examine(client.backend(), &observation, &status).await?);
+        findings.extend(doctor::hsm::test_keys(client.backend(), &observation, &status).await);
     }
     let otherwise = match nodes {
         0 => program.without_nodes()?,

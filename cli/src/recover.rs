@@ -10,6 +10,7 @@ use althing_governance::{ChangeRequest, Governance, Role};
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::governance::{ChainView, Names, UnverifiedKey, rpc};
 use althing_operator::name::{AgencyName, GroupName, NodeName};
+use althing_operator::plan::Identity;
 use althing_operator::recovery;
 use althing_types::genesis::Cryptography;
 use althing_types::recovery::{RECOVERY_BYTES_MAX, parse_recovery, render_recovery};
@@ -464,7 +465,7 @@ impl RecoveryContext {
                     names.join(", ")
                 )
             })?;
-        let key = backend.governance_key(agency).await?;
+        let key = backend.key(Identity::Governance(agency.clone())).await?;
         let seats = self.survivor.1.governance.seats();
         let is_seat = key
             .public()

@@ -9,6 +9,7 @@ use std::io::Read;
 use althing_crds::v1alpha1::AgencyTokens;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::AgencyName;
+use althing_operator::plan::Identity;
 use althing_tokens::{AgencyToken, looks_like_token, revocation_of};
 use althing_types::GroupId;
 use althing_types::tokens::{NAME_BYTES_MAX, Revocation, Rights, Role, is_name};
@@ -102,7 +103,7 @@ pub async fn create(backend: &dyn Backend, args: &CreateArgs, format: Format) ->
     let manifests = backend.applied().await?;
     let content = content(&manifests, args, Timestamp::now(), getrandom::u64()?)?;
     let agency = &content.agency;
-    let token = content.sign(&backend.admin_key(&AgencyName::new(agency)?).await?.to_pem())?;
+    let token = content.sign(&backend.key(Identity::Admin(AgencyName::new(agency)?)).await?.to_pem())?;
     let id = Revocation::Id(content.id());
     if format == Format::Json {
         let report =

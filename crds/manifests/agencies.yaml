@@ -156,6 +156,67 @@ spec:
                 x-kubernetes-validations:
                 - message: certificate or certificateSigningRequest must be given
                   rule: has(self.certificate) || has(self.certificateSigningRequest)
+              hsm:
+                description: |-
+                  The hardware security module in which new keys are generated: those of the agency's CA, governance account, nodes
+                  and bridge agents. Existing keys stay where they are. Not available with the cryptography `SM`.
+                nullable: true
+                properties:
+                  image:
+                    description: |-
+                      The container image of the signer, which has `althing-signer` and the vendor's library. Required on Kubernetes,
+                      and ignored by `althing up`.
+                    maxLength: 512
+                    minLength: 1
+                    nullable: true
+                    type: string
+                  keys:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      The PKCS#11 URIs of keys that the token has already, such as `pkcs11:object=ca`, by the names that `status.keys`
+                      shows, such as `agency-ca/bank`. These keys are never generated. If such a key is still in a Secret, and the token
+                      signs with the same key, the operator removes it from that Secret.
+                    maxProperties: 256
+                    type: object
+                  replicas:
+                    description: |-
+                      The number of the signer's pods. Defaults to 2. With 1, nothing is signed while that pod is replaced. Ignored by
+                      `althing up`.
+                    format: int32
+                    maximum: 5.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
+                  secretName:
+                    description: |-
+                      The Secret whose entry `pin` holds the PIN of the token's user. Its entries `config`, `ca.crt`, `client.crt` and
+                      `client.key`, if any, become files in `/etc/althing/hsm` for the vendor's library. On Kubernetes it needs the label
+                      `althing.dev/secret-of` with the value `agency.NAME` or `consortium.NAME`. `althing up` reads it from the manifests.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                  uri:
+                    description: |-
+                      The PKCS#11 URI (RFC 7512) of the token and of the vendor's library, such as
+                      `pkcs11:token=bank?module-path=/usr/lib/softhsm/libsofthsm2.so`.
+                    maxLength: 512
+                    minLength: 8
+                    type: string
+                  volumeClaimName:
+                    description: |-
+                      An existing PersistentVolumeClaim that all pods of the signer mount at `/var/lib/althing`, for a library that
+                      keeps files, such as SoftHSM. Ignored by `althing up`.
+                    maxLength: 253
+                    minLength: 1
+                    nullable: true
+                    pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                    type: string
+                required:
+                - secretName
+                - uri
+                type: object
               image:
                 description: |-
                   The default container image of the agency's nodes. It overrides the Consortium's image, and a Node can override
@@ -492,6 +553,8 @@ spec:
               rule: "!has(self.external) || !has(self.template)"
             - message: "spec.external excludes spec.tokens: it applies only to a local agency"
               rule: "!has(self.external) || !has(self.tokens)"
+            - message: "spec.external excludes spec.hsm: the agency has no keys here"
+              rule: "!has(self.external) || !has(self.hsm)"
           status:
             description: The observed state of an agency.
             nullable: true
@@ -617,6 +680,12 @@ spec:
                 maxLength: 64
                 nullable: true
                 type: string
+              keys:
+                additionalProperties:
+                  type: string
+                description: "With `spec.hsm`, where each key is, by its name: a PKCS#11 URI, or `file` for a key in a Secret."
+                maxProperties: 256
+                type: object
               nodeSequences:
                 additionalProperties:
                   format: int64

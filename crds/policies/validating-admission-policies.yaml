@@ -399,6 +399,56 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  name: signing-agencies.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller'])"
+    name: not-kubernetes-itself
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - DELETE
+      resources:
+      - agencies
+      scope: Namespaced
+  validations:
+  - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
+    message: "the agency's signer signs for its nodes: delete them first, or annotate it althing.dev/allow-delete=true"
+    messageExpression: "'agency ' + oldObject.metadata.name + ' has nodes whose keys are in its HSM: without its signer they cast no votes. Delete those nodes first. To delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    reason: Forbidden
+  variables:
+  - expression: >-
+      has(oldObject.status) && has(oldObject.status.keys) &&
+      oldObject.status.keys.exists(key, key.startsWith('node/') && oldObject.status.keys[key] != 'file')
+    name: isLive
+  - expression: >-
+      has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
+      oldObject.metadata.annotations &&
+      oldObject.metadata.annotations['althing.dev/allow-delete'] != 'false'
+    name: isAllowed
+  - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
+    name: namespaceGoes
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: signing-agencies.althing.dev
+spec:
+  policyName: signing-agencies.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
   name: deployed-contracts.althing.dev
 spec:
   failurePolicy: Fail
@@ -646,6 +696,45 @@ metadata:
   name: pod-templates.althing.dev
 spec:
   policyName: pod-templates.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: signers.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - consortiums
+      - agencies
+      scope: Namespaced
+  validations:
+  - expression: "(object == null ? optional.none() : object.spec.?hsm) == (oldObject == null ? optional.none() : oldObject.spec.?hsm) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('').resource('pods').namespace(request.namespace).check('create').allowed())"
+    message: >-
+      spec.hsm decides which code can use the keys. Setting, changing or deleting it
+      needs the right to create pods in this namespace
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: signers.althing.dev
+spec:
+  policyName: signers.althing.dev
   validationActions:
   - Deny
 ---

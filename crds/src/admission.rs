@@ -38,7 +38,7 @@ struct DeletionGuard {
     is_labelled: bool,
     /// A CEL expression that is true if `oldObject` is still needed, for example because it belongs to a running group.
     is_live: &'static str,
-    /// A CEL expression that is true if the object's spec overrides the refusal. `None` for Kubernetes' own kinds, which
+    /// A CEL expression that is true if the object's spec overrides the refusal. `None` for the kinds that
     /// use the annotation [`ALLOW_DELETE_ANNOTATION`].
     is_allowed: Option<&'static str>,
     /// The fixed refusal message, used if `message_expression` cannot be evaluated.
@@ -62,6 +62,23 @@ const NODES: DeletionGuard = DeletionGuard {
         + ': without it the group may stop. Let the committee make it a free node first (spec.agreed.members of the group, \
         role: Free). To delete it anyway: kubectl patch ledgernode ' + oldObject.metadata.name + ' -n ' \
         + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\", then delete it again'",
+};
+
+/// Deleting an Agency deletes its signer, without which its nodes cast no votes.
+const AGENCIES: DeletionGuard = DeletionGuard {
+    name: "signing-agencies",
+    api_group: GROUP,
+    api_version: VERSION,
+    plural: "agencies",
+    scope: "Namespaced",
+    is_labelled: false,
+    is_live: "has(oldObject.status) && has(oldObject.status.keys) \
+        && oldObject.status.keys.exists(key, key.startsWith('node/') && oldObject.status.keys[key] != 'file')",
+    is_allowed: None,
+    message: "the agency's signer signs for its nodes: delete them first, or annotate it althing.dev/allow-delete=true",
+    message_expression: "'agency ' + oldObject.metadata.name + ' has nodes whose keys are in its HSM: without its signer they cast no votes. \
+        Delete those nodes first. To delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' \
+        + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
 const GROUPS: DeletionGuard = DeletionGuard {
@@ -192,10 +209,20 @@ const NAMESPACES: DeletionGuard = DeletionGuard {
 
 /// Returns the deletion policies, each with its binding, in the order in which they must be applied.
 pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBinding)> {
-    [NODES, GROUPS, DEFINITIONS, KEYS, LEDGERS, GENESIS, NAMESPACES, BRIDGES]
-        .iter()
-        .map(|guard| (policy(guard, "DELETE"), binding(guard.full_name())))
-        .collect()
+    [
+        NODES,
+        GROUPS,
+        DEFINITIONS,
+        KEYS,
+        LEDGERS,
+        GENESIS,
+        NAMESPACES,
+        BRIDGES,
+        AGENCIES,
+    ]
+    .iter()
+    .map(|guard| (policy(guard, "DELETE"), binding(guard.full_name())))
+    .collect()
 }
 
 /// Returns the policy that prevents the removal of a Bridge's `spec.contracts`, and its binding.

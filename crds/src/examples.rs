@@ -32,6 +32,7 @@ pub fn consortium() -> Consortium {
         suspend: false,
         backup: None,
         console: None,
+        hsm: None,
         completed_restore: None,
         template: None,
     };
@@ -49,6 +50,7 @@ pub fn agency() -> Agency {
         image: None,
         suspend: false,
         tokens: None,
+        hsm: None,
     };
     Agency::new("agency-a", spec)
 }
@@ -74,6 +76,7 @@ pub fn external_agency() -> Agency {
         image: None,
         suspend: false,
         tokens: None,
+        hsm: None,
     };
     Agency::new("agency-b", spec)
 }

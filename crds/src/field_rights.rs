@@ -23,7 +23,7 @@ struct FieldGuard {
 const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
 const GOVERNANCE_REASON: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
-const GUARDS: [FieldGuard; 8] = [
+const GUARDS: [FieldGuard; 9] = [
     FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
@@ -61,6 +61,14 @@ const GUARDS: [FieldGuard; 8] = [
         fields: &["template"],
         right: ["", "pods", "create"],
         reason: "goes into pods that hold keys. Setting, changing or deleting it needs the right to create pods in this namespace",
+    },
+    // The signer's pod runs the named image and library with the PIN, and mounts the named volume.
+    FieldGuard {
+        name: "signers",
+        plurals: &["consortiums", "agencies"],
+        fields: &["hsm"],
+        right: ["", "pods", "create"],
+        reason: "decides which code can use the keys. Setting, changing or deleting it needs the right to create pods in this namespace",
     },
     // A recipient can decrypt every key of the namespace.
     FieldGuard {

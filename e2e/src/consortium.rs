@@ -1,9 +1,11 @@
 //! A consortium that `althing up` started, in a state directory of its own. Dropping it stops every node.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use alloy_primitives::B256;
+use althing_servers::SoftHsm;
 use anyhow::{Context, ensure};
 use tempfile::TempDir;
 use tokio::process::Command;
@@ -28,6 +30,7 @@ pub struct Consortium {
     clock: Option<Clock>,
     /// The folder with `althing` and `althing-node` of another build, if the consortium runs those.
     programs: Option<PathBuf>,
+    hsm: Option<Arc<SoftHsm>>,
 }
 
 impl Consortium {
@@ -75,11 +78,13 @@ impl Consortium {
             up_timeout: UP + UP_FOR_EACH_NODE * u32::try_from(nodes)?,
             clock: None,
             programs: None,
+            hsm: None,
         })
     }
 
     fn describe(manifests: &Manifests) -> anyhow::Result<Self> {
-        let consortium = Self::new(manifests.nodes)?;
+        let mut consortium = Self::new(manifests.nodes)?;
+        consortium.hsm.clone_from(&manifests.hsm);
         manifests.write(&consortium.manifests)?;
         Ok(consortium)
     }
@@ -113,6 +118,9 @@ impl Consortium {
         }
         if let Some(clock) = &self.clock {
             clock.give_to(&mut command);
+        }
+        if let Some(hsm) = &self.hsm {
+            command.env(SoftHsm::VARIABLE, hsm.config());
         }
         Ok(command)
     }

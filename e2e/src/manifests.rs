@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::Path;
+use std::sync::Arc;
 
+use althing_servers::SoftHsm;
 use anyhow::Context;
 
 use crate::{Account, SmChain};
@@ -149,6 +151,8 @@ pub struct Manifests {
     pub restricts_reading: bool,
     /// `spec.tokens` of the agency.
     pub tokens: Option<serde_json::Value>,
+    /// The token in which the agency keeps its keys.
+    pub hsm: Option<Arc<SoftHsm>>,
 }
 
 impl Manifests {
@@ -175,6 +179,7 @@ impl Manifests {
             predeploys: &PREDEPLOYS,
             restricts_reading: false,
             tokens: None,
+            hsm: None,
         }
     }
 
@@ -205,6 +210,7 @@ impl Manifests {
             predeploys: &PREDEPLOYS,
             restricts_reading: false,
             tokens: None,
+            hsm: None,
         }
     }
 
@@ -213,6 +219,15 @@ impl Manifests {
         let mut text = HEAD.replace("EDITION", self.edition.as_str());
         if let Some(tokens) = &self.tokens {
             text = text.replace("approval: Manifest", &format!("approval: Manifest, tokens: {tokens}"));
+        }
+        if let Some(hsm) = &self.hsm {
+            let field = serde_json::json!({"uri": hsm.uri(), "secretName": "pin"});
+            text = text.replace("approval: Manifest", &format!("approval: Manifest, hsm: {field}"));
+            let pin = SoftHsm::PIN;
+            let _ = write!(
+                text,
+                "---\napiVersion: v1\nkind: Secret\nmetadata: {{name: pin}}\nstringData: {{pin: {pin}}}\n"
+            );
         }
         for node in 0..self.nodes {
             let (mut storage, mut secret) = self.stores.get(&node).map(|it| it.render(node)).unwrap_or_default();

@@ -85,7 +85,7 @@ impl Node {
         } = Edition::of(config.chain.cryptography);
         let key = files.key(&config, suite.as_ref())?;
         let own = NodeId::new(key.public_key());
-        let settings = files.network_settings(&config)?;
+        let settings = files.network_settings(&config, &key)?;
         let tokens = Arc::new(Authenticator::default());
         tokens.set_policy(files.token_policy(&config)?, &tokio::runtime::Handle::current());
         let mut registry = Registry::default();
@@ -108,7 +108,7 @@ impl Node {
             config: config.clone(),
             own,
             suite,
-            key,
+            key: Arc::clone(&key),
             network: network.clone(),
             clock,
             disk_key: Arc::clone(&disk_key),
@@ -125,6 +125,7 @@ impl Node {
         let (amop, amop_task) = crate::relay::amop::connect(&network, &mut registry, stop.clone());
         let backend = NodeRpc::new(NodeFacts {
             amop,
+            key,
             disk_key,
             metrics: metrics.clone(),
             bundles,

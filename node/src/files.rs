@@ -7,19 +7,22 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use alloy_primitives::keccak256;
-use althing_crypto::{NodeKey, Suite};
+use althing_crypto::{SigningKey, Suite};
 use althing_key_files::{Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
-use althing_network::{Blacklist, DialTarget, Lists, PemText, Settings};
+use althing_network::{Blacklist, DialTarget, Lists, PemText, Settings, TlsKey};
 use althing_replica::{GroupSpec, RecoveryFile};
+use althing_signer_client::MonitoredKey;
+use althing_signer_types::{Curve, KeyReference};
 use althing_types::CheckpointFile;
 use althing_types::config::{
     ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
     parse_nodes_json, without_allowlist,
 };
-use althing_types::genesis::{GenesisError, genesis_hash, parse_genesis};
+use althing_types::genesis::{Cryptography, GenesisError, genesis_hash, parse_genesis};
 use althing_types::recovery::parse_recovery;
 use althing_types::tokens::{POLICY_FILE, TokenPolicy};
 use althing_types::{B256, Genesis, GroupId, NodeId};
+use zeroize::Zeroizing;
 
 const ISSUED: &str = "put the file there that the agency issued";
 
@@ -164,28 +167,56 @@ impl NodeFiles {
         self.base.join(&config.p2p.nodes_path).join(&config.p2p.nodes_file)
     }
 
-    /// Reads the node's private key. Fails if it is unreadable, or not on the curve that `suite` requires.
-    pub fn key(&self, config: &NodeConfig, suite: &dyn Suite) -> Result<Arc<dyn NodeKey>, FilesError> {
+    /// Returns the reference in the node's key file, or `None` if the key is not in an HSM.
+    fn key_reference(&self, config: &NodeConfig) -> Option<KeyReference> {
+        let file = std::fs::read(self.security(config, &config.security.key)).ok()?;
+        KeyReference::read(&Zeroizing::new(file))
+    }
+
+    /// Reads the node's ID from its key file, without contacting an HSM. Fails like [`Self::key`].
+    pub(crate) fn own_id(&self, config: &NodeConfig, suite: &dyn Suite) -> Result<NodeId, FilesError> {
+        Ok(NodeId::new(match self.key_reference(config) {
+            Some(reference) => reference.public_key.0,
+            None => self.key(config, suite)?.public_key(),
+        }))
+    }
+
+    /// Reads the node's private key, or the reference to it if it is in an HSM. The HSM need not be reachable. Fails if
+    /// the file is unreadable, or the key is not on the curve that `suite` requires.
+    pub fn key(&self, config: &NodeConfig, suite: &dyn Suite) -> Result<Arc<dyn SigningKey>, FilesError> {
         let file = self.security(config, &config.security.key);
         let wrong = |why: String| FilesError::Value {
             file: file.clone(),
             what: format!("{why}; accepted is the node's key on P-256 (SM2 in the SM edition), as PKCS#8 or SEC1"),
         };
+        if let Some(reference) = self.key_reference(config) {
+            if reference.curve != Curve::P256 || config.chain.cryptography != Cryptography::Standard {
+                return Err(wrong(format!("a {} key in an HSM", reference.curve.name())));
+            }
+            return Ok(MonitoredKey::start(&file, reference).map_err(|error| wrong(error.to_string()))?);
+        }
         let key = read_key(
             &file,
             "the key is made once; restore it from the agency's backup",
             Key::read,
             wrong,
         )?;
-        suite.node_key(&key.to_pem()).map_err(|e| wrong(e.to_string()))
+        Ok(suite.node_key(&key.to_pem()).map_err(|e| wrong(e.to_string()))?)
     }
 
-    /// Reads the peer network's reloadable settings: key, certificates, blacklist, whitelist and peer addresses. Fails
-    /// if a file is unreadable or invalid.
-    pub fn network_settings(&self, config: &NodeConfig) -> Result<Settings, FilesError> {
+    /// Reads the peer network's reloadable settings: key, certificates, blacklist, whitelist and peer addresses. `key`
+    /// is the result of [`Self::key`]. Fails if a file is unreadable or invalid.
+    pub fn network_settings(&self, config: &NodeConfig, key: &Arc<dyn SigningKey>) -> Result<Settings, FilesError> {
+        let key_file = self.security(config, &config.security.key);
         Ok(Settings {
             certificate: self.own_certificate(config)?,
-            key: key_text(&self.security(config, &config.security.key))?,
+            key: match self.key_reference(config) {
+                Some(_) => TlsKey::Remote {
+                    file: name(&key_file),
+                    key: Arc::clone(key),
+                },
+                None => key_text(&key_file)?.into(),
+            },
             node_id: self.node_id(config)?,
             roots: vec![self.chain_certificates(config)?],
             lists: Lists {
@@ -403,6 +434,11 @@ fn key_text(path: &Path) -> Result<PemText, FilesError> {
         file: path.to_owned(),
         what,
     };
+    if std::fs::read(path).is_ok_and(|file| KeyReference::read(&Zeroizing::new(file)).is_some()) {
+        let text =
+            "a key in an HSM serves only the connections to peers; give the ports for clients a key of their own";
+        return Err(wrong(text.to_owned()));
+    }
     Ok(PemText::new(
         name(path),
         read_key(path, ISSUED, key_pem, wrong)?.as_str(),

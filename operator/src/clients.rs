@@ -5,6 +5,9 @@
 //! authority, its *client authority*. That set is not shared with other agencies, and the registrar does not sign it.
 //! In the standard edition, clients use the certificates that descend from the chain certificate.
 //!
+//! In an agency with an HSM, the listener has a key of its own under the agency's certificate. Otherwise any client could
+//! make the HSM sign, and a node could not report that its HSM is down.
+//!
 //! Only this module chooses between the two sets.
 
 use althing_types::config::IdentityFiles;
@@ -39,12 +42,6 @@ impl ClientSet {
     pub fn authority(self, agency: &AgencyName) -> Option<Identity> {
         (self == Self::Second).then(|| Identity::ClientAuthority(agency.clone()))
     }
-
-    /// Returns the separate identity of the node's RPC listener, or `None` if the listener uses the node's main
-    /// certificate.
-    pub fn listener(self, node: &NodeName) -> Option<Identity> {
-        (self == Self::Second).then(|| Identity::Listener(node.clone()))
-    }
 }
 
 /// The file names of a TLS listener, relative to the node's configuration folder.
@@ -61,8 +58,7 @@ impl ListenerFiles {
     /// The folder of the P-256 certificates that a node of the SM (Chinese cryptography) edition uses with clients.
     /// FISCO's SM nodes use the same name.
     pub const FOLDER: &'static str = "origin_cert";
-    /// The file names of the P-256 certificates and key that a node of the SM (Chinese cryptography) edition uses with
-    /// clients.
+    /// The file names of the certificates and key of a listener that has a key of its own.
     pub const SECOND: Self = Self {
         authority: "origin_cert/ca.crt",
         certificate: "origin_cert/node.crt",
@@ -75,18 +71,13 @@ impl ListenerFiles {
     /// The file with the secp256k1 private key of the channel certificate. The key is generated again if it is lost.
     pub const CHANNEL_KEY: &'static str = "channel.key";
 
-    /// Returns the names of the files that a node's RPC listener uses in the given cryptographic edition.
-    pub const fn in_consortium(edition: Cryptography) -> Self {
-        match ClientSet::of(edition) {
-            ClientSet::Second => Self::SECOND,
-            ClientSet::Chain => {
-                let own = IdentityFiles::of(edition);
-                Self {
-                    authority: own.chain_certificates,
-                    certificate: own.certificate,
-                    key: own.key,
-                }
-            }
+    /// Returns the names of a node's main key and certificates, for a listener that uses them.
+    pub const fn of_node(edition: Cryptography) -> Self {
+        let own = IdentityFiles::of(edition);
+        Self {
+            authority: own.chain_certificates,
+            certificate: own.certificate,
+            key: own.key,
         }
     }
 }
@@ -139,10 +130,11 @@ impl NamespaceManifests {
         self.listener(node).unwrap_or_else(|| Identity::Node(node.clone()))
     }
 
-    /// Returns the separate identity of the node's RPC listener. Returns `None` in the standard (non-SM) cryptographic
-    /// edition, and while the edition is unknown.
+    /// Returns the separate identity of the node's RPC listener. Returns `None` if the listener uses the node's main
+    /// certificate, and while the edition is unknown.
     pub fn listener(&self, node: &NodeName) -> Option<Identity> {
         let agency = &self.nodes.get(node)?.spec.agency;
-        self.client_set(agency)?.listener(node)
+        let is_separate = self.client_set(agency)? == ClientSet::Second || self.agency_hsm(agency).is_some();
+        is_separate.then(|| Identity::Listener(node.clone()))
     }
 }

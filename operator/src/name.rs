@@ -200,6 +200,73 @@ impl From<AgentName> for String {
     }
 }
 
+/// The name of a signer, the program that signs with the keys in one HSM. It is written `agency.NAME` or
+/// `consortium.NAME`, after the manifest that declares the HSM.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct SignerName {
+    owner: SignerOwner,
+    text: String,
+}
+
+/// The manifest that declares an HSM.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum SignerOwner {
+    Agency(AgencyName),
+    Consortium(ConsortiumName),
+}
+
+impl SignerName {
+    /// Returns the name of an agency's signer.
+    pub fn of_agency(agency: &AgencyName) -> Self {
+        Self {
+            owner: SignerOwner::Agency(agency.clone()),
+            text: format!("agency.{agency}"),
+        }
+    }
+
+    /// Returns the name of the signer for a consortium's chain keys.
+    pub fn of_consortium(consortium: &ConsortiumName) -> Self {
+        Self {
+            owner: SignerOwner::Consortium(consortium.clone()),
+            text: format!("consortium.{consortium}"),
+        }
+    }
+
+    /// Returns the manifest that declares the signer's HSM.
+    pub const fn owner(&self) -> &SignerOwner {
+        &self.owner
+    }
+
+    /// Returns the name in the form `agency.NAME` or `consortium.NAME`.
+    pub fn as_str(&self) -> &str {
+        &self.text
+    }
+}
+
+impl fmt::Display for SignerName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl TryFrom<String> for SignerName {
+    type Error = NameError;
+
+    fn try_from(text: String) -> Result<Self, NameError> {
+        Ok(match text.strip_prefix("consortium.") {
+            Some(name) => Self::of_consortium(&ConsortiumName::new(name)?),
+            None => Self::of_agency(&AgencyName::new(text.strip_prefix("agency.").unwrap_or_default())?),
+        })
+    }
+}
+
+impl From<SignerName> for String {
+    fn from(name: SignerName) -> Self {
+        name.text
+    }
+}
+
 /// The name of one of a consortium's chain keys (root keys). The first key has the consortium's name, such as `trade`.
 /// Later keys append their number, as in `trade.2`. The key in `spec.registrar.secretName` is `trade.provided`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

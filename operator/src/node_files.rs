@@ -104,24 +104,28 @@ pub fn node_files(
             texts.push((folders.configured(&file), recovery_text(&file, recovery)?));
         }
     }
+    // A client authority is a root that clients already have. An agency's certificate is an intermediate, so it is
+    // appended.
+    let authority = own.listener.as_ref().and_then(|it| it.authority.as_ref());
+    let for_clients = |certificate: &Certificate| match authority {
+        Some(_) => bundle(slice::from_ref(certificate)),
+        None => bundle(&[certificate.clone(), own.agency_certificate.clone()]),
+    };
     if let Some(listener) = &own.listener {
         let names = ListenerFiles::SECOND;
+        let roots = authority.map_or(chain.trusted.as_slice(), slice::from_ref);
         texts.extend([
-            (
-                folders.configured(names.authority),
-                bundle(slice::from_ref(&listener.authority)),
-            ),
+            (folders.configured(names.authority), bundle(roots)),
             (
                 folders.configured(names.certificate),
-                bundle(slice::from_ref(&listener.certificate)),
+                for_clients(&listener.certificate),
             ),
         ]);
     }
-    // A client authority is a root that clients already have. An agency's certificate is an intermediate, so it is
-    // appended.
-    let above = own.listener.is_none().then(|| own.agency_certificate.clone());
-    let channel: Vec<_> = [own.channel.clone()].into_iter().chain(above).collect();
-    texts.push((folders.configured(ListenerFiles::CHANNEL_CERTIFICATE), bundle(&channel)));
+    texts.push((
+        folders.configured(ListenerFiles::CHANNEL_CERTIFICATE),
+        for_clients(&own.channel),
+    ));
     let file = |path: String, content| File {
         at: FileRef {
             node: node.name.clone(),
@@ -148,7 +152,11 @@ pub fn node_files(
         ));
     }
     files.sort_by(|one, other| one.at.cmp(&other.at));
-    let decided = non_default_lines(&config_text(&without_lists)?, &config_text(&NodeConfig::default())?);
+    let mut decided = non_default_lines(&config_text(&without_lists)?, &config_text(&NodeConfig::default())?);
+    // A node reads its key once, and would keep a private key that has since moved into the HSM.
+    if own.is_key_in_hsm {
+        decided.push_str("the key is in an HSM\n");
+    }
     Ok(NodeFiles {
         files,
         restart_digest: keccak256(decided),
@@ -202,8 +210,12 @@ fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &RevocationList)
     config.rpc.listen_port = ports.rpc;
     config.rpc.channel_listen_ip = client;
     config.rpc.channel_listen_port = ports.channel;
-    config.rpc.tls = rpc_tls(&own.endpoint, ListenerFiles::in_consortium(cryptography));
-    config.rpc.channel_tls = channel_tls(&own.endpoint, ListenerFiles::in_consortium(cryptography));
+    let listener_files = match own.listener {
+        Some(_) => ListenerFiles::SECOND,
+        None => ListenerFiles::of_node(cryptography),
+    };
+    config.rpc.tls = rpc_tls(&own.endpoint, listener_files);
+    config.rpc.channel_tls = channel_tls(&own.endpoint, listener_files);
     config.p2p.listen_ip = address("the p2p address", &own.endpoint.p2p_listen)?;
     config.p2p.listen_port = ports.p2p;
     config.metrics.listen_ip = client;

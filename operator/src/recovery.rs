@@ -8,9 +8,8 @@ use althing_types::genesis::Cryptography;
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{Address, B256, Recovery};
 
-use crate::pki::PrivateKey;
+use crate::pki::{PrivateKey, SignError};
 use crate::suite;
-use crate::transaction::SignError;
 
 /// Returns the digest of a quorum-recovery document under the edition's hash function. Committee members sign this
 /// digest, and it also identifies the recovery.
@@ -18,17 +17,20 @@ pub fn digest(recovery: &Recovery, cryptography: Cryptography) -> B256 {
     recovery.digest(suite::of(cryptography).hash_fn())
 }
 
-/// Signs a quorum-recovery document with an account key, and adds the signature to it. Signing is deterministic (RFC
-/// 6979), so signing again adds nothing.
+/// Signs a quorum-recovery document with an account key, and adds the signature to it. Nothing is added
+/// if the account has signed it already.
 ///
 /// # Errors
 ///
-/// Fails if `key` is not an account key.
+/// Fails if `key` is not an account key, or its HSM cannot be used.
 pub fn sign(key: &PrivateKey, recovery: &mut Recovery) -> Result<(), SignError> {
-    let wrong = || SignError::WrongKey(key.kind());
-    let signature = key.sign_account(&digest(recovery, key.kind().cryptography()));
-    let bytes = signature.ok_or_else(wrong)?.to_bytes();
-    let signature = AccountSignatureBytes::try_from(bytes.as_slice()).map_err(|_| wrong())?;
+    let cryptography = key.kind().cryptography();
+    let signed = signers(recovery, cryptography).unwrap_or_default();
+    if key.public().account().is_some_and(|account| signed.contains(&account)) {
+        return Ok(());
+    }
+    let bytes = key.sign_account(&digest(recovery, cryptography))?.to_bytes();
+    let signature = AccountSignatureBytes::try_from(bytes.as_slice()).map_err(|_| SignError::WrongKey(key.kind()))?;
     recovery.add_signatures([signature]);
     Ok(())
 }

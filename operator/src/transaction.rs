@@ -5,7 +5,7 @@ use alloy_primitives::{Bytes, TxKind, U256, hex};
 use althing_crypto::{AccountSignature, Signer};
 use althing_types::{Address, B256, FiscoRequest, FiscoSignature, GroupId};
 
-use crate::pki::PrivateKey;
+use crate::pki::{PrivateKey, SignError};
 use crate::suite;
 
 /// The number of blocks for which a transaction stays valid: the most that a group produces in ten seconds. After that it must be signed
@@ -34,14 +34,6 @@ pub struct UnsignedTransaction {
     pub input: Bytes,
 }
 
-/// The error for a transaction or quorum-recovery document that cannot be signed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SignError {
-    /// The key is of the given kind, which is not an account key.
-    #[error("the key is not an account key: {0}; a governance key signs transactions")]
-    WrongKey(crate::plan::KeyKind),
-}
-
 /// A signed transaction that is ready to submit, with its hash.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SignedTransaction {
@@ -52,12 +44,12 @@ pub struct SignedTransaction {
 
 /// Signs a transaction with an account key.
 ///
-/// Its `randomid` (FISCO's replacement for the nonce) is derived from the content, and the signature is deterministic
-/// (RFC 6979). The same input therefore gives the same transaction, and sending it again is harmless.
+/// Its `randomid` (FISCO's replacement for the nonce) is derived from the content. A group accepts each `randomid` of an
+/// account once, so signing and sending the same input again is harmless, even if the signature differs.
 ///
 /// # Errors
 ///
-/// Fails if `key` is not an account key.
+/// Fails if `key` is not an account key, or its HSM cannot be used.
 pub fn sign(key: &PrivateKey, message: &UnsignedTransaction) -> Result<SignedTransaction, SignError> {
     let hash = suite::of(key.kind().cryptography()).hash_fn();
     let ChainTarget {
@@ -76,8 +68,7 @@ pub fn sign(key: &PrivateKey, message: &UnsignedTransaction) -> Result<SignedTra
         group_id: group.get().into(),
         ..FiscoRequest::default()
     };
-    let signature = key.sign_account(&request.signing_hash(hash));
-    let AccountSignature { r, s, signer } = signature.ok_or_else(|| SignError::WrongKey(key.kind()))?;
+    let AccountSignature { r, s, signer } = key.sign_account(&request.signing_hash(hash))?;
     let signature = match signer {
         Signer::OddY(odd) => FiscoSignature::recoverable(r, s, odd),
         Signer::PublicKey(public_key) => FiscoSignature::with_key(r, s, &public_key),

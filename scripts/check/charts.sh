@@ -74,7 +74,7 @@ rendered() {
   for folder in deploy/kustomize/overlays/hosted deploy/kustomize/overlays/per-agency deploy/samples/four-agencies \
     deploy/samples/four-agencies-sm deploy/samples/fisco deploy/samples/fisco-sm deploy/samples/raft \
     deploy/samples/regulator deploy/samples/home-chain deploy/samples/postgresql deploy/samples/mongodb \
-    deploy/samples/cert-manager deploy/samples/quickstart deploy/gitops/argocd/health; do
+    deploy/samples/cert-manager deploy/samples/hsm deploy/samples/quickstart deploy/gitops/argocd/health; do
     echo ---
     "$KUBECTL" kustomize "$folder"
   done
@@ -102,7 +102,7 @@ manifests_conform() {
     "$root/crds/manifests" "$flux/config/crd/bases" "$issuer/deploy/crds")
   rendered | conform -
   conform crds deploy/gitops/argocd/applications.yaml deploy/gitops/flux deploy/monitoring/network-policy.yaml \
-    deploy/samples/cert-manager/issuer
+    deploy/samples/cert-manager/issuer deploy/samples/hsm/softhsm
   # The check itself: a field nobody knows is found.
   if "$KUBECTL" kustomize deploy/kustomize/overlays/hosted | sed 's/revisionHistoryLimit/revisionHistoryLimits/' |
     conform - >/dev/null; then

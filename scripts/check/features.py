@@ -9,7 +9,7 @@ import json
 import subprocess
 import sys
 
-UP = ("--package=althing-local", "--package=althing-node", "--package=althing-bridge")
+UP = ("--package=althing-local", "--package=althing-node", "--package=althing-bridge", "--package=althing-signer")
 
 
 def features(*selection):

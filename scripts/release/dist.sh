@@ -34,12 +34,13 @@ compile() {
       return 1
     fi
   done
+  build_signer
 }
 
 archive() {
   local folder=$dist/$name program shell
   mkdir -p "$folder"
-  for program in "${released[@]}"; do
+  for program in "${released[@]}" althing-signer; do
     strip --strip-all -o "$folder/${program#*=}" "$release_programs/${program#*=}"
   done
   rm "$folder/althing-operator" # it runs from its image
@@ -55,7 +56,7 @@ archive() {
   chmod -R a+rX "$folder/bridge-contracts"
   # Safe's licence, the LGPL, consists of additions to this one.
   cp /usr/share/common-licenses/GPL-3 "$folder/bridge-contracts/$(basename "$bridge_contracts")/LICENSE-gpl"
-  scripts/release/licences.py "${released[@]%%=*}" >"$folder/THIRD-PARTY-LICENCES"
+  scripts/release/licences.py "${released[@]%%=*}" althing-signer >"$folder/THIRD-PARTY-LICENCES"
   tar --create --gzip --owner=0 --group=0 --numeric-owner --sort=name --file "$dist/$name.tar.gz" --directory "$dist" "$name"
   rm -r "$folder"
 }
@@ -90,7 +91,7 @@ materials() {
   has cargo-cyclonedx || [ -x "$tools/cyclonedx/bin/cargo-cyclonedx" ] ||
     env -u CARGO_TARGET_DIR cargo install --locked --debug --quiet --root "$tools/cyclonedx" cargo-cyclonedx@0.5.10
   PATH=$tools/cyclonedx/bin:$PATH cargo cyclonedx --format json --describe crate --no-build-deps --target "$host" --quiet
-  for program in "${released[@]}"; do
+  for program in "${released[@]}" althing-signer; do
     package=${program%%=*}
     folder=$(dirname "$(cargo pkgid --package "$package" | sed -E 's|^path\+file://([^#]*)#.*|\1/Cargo.toml|')")
     scripts/release/sbom.py "$package" "$folder/$package.cdx.json"
@@ -110,7 +111,7 @@ tried() {
   (
     set -e
     cd "$folder/$name"
-    for program in ./althing ./althing-node ./althing-bridge ./kubectl-althing "$release_programs/althing-operator"; do env -i "$program" --version; done
+    for program in ./althing ./althing-node ./althing-bridge ./althing-signer ./kubectl-althing "$release_programs/althing-operator"; do env -i "$program" --version; done
     althing=(env -i "HOME=$folder" PATH=/usr/bin:/bin ALTHING_PORT_OFFSET=2000 ./althing)
     "${althing[@]}" up -f deploy/samples/quickstart 2>&1 | tail -n 3
     hash=$(curl --fail --silent --show-error --header 'Content-Type: application/json' \

@@ -28,6 +28,18 @@ add_roots() {
   awk 1 "${roots[@]}" | install -D --mode=0444 /dev/stdin "$1/etc/ssl/certs/ca-certificates.crt"
 }
 
+# Adds SoftHSM and a shell from this machine, so that the image can replace that of deploy/samples/hsm/softhsm without a registry.
+add_softhsm() {
+  local file
+  for file in /usr/lib/softhsm/libsofthsm2.so /usr/bin/softhsm2-util /bin/sh; do
+    install -D --mode=0555 "$file" "$1$file"
+    add_libraries "$file" "$1"
+  done
+  # softhsm2-util looks for the library in the folder of the architecture.
+  file=$(realpath /usr/lib/softhsm/libsofthsm2.so)
+  install -D --mode=0555 "$file" "$1$file"
+}
+
 # A storage of its own, so that nothing is left in the machine's.
 pack() {
   local context=$1 archive=$2 storage=$1/storage
@@ -44,6 +56,7 @@ pack() {
 build_image() {
   local image=$1 program=$from/althing-$1 archive=$archives/$1.tar context=$archives/$1.new
   [ "$image" != console ] || program=$from/kubectl-althing
+  [ "$image" != signer-softhsm ] || program=$from/althing-signer
   local name=localhost/althing/$image:$version
   local inputs=("$program" "deploy/container/$image.Containerfile" scripts/release/images.sh Cargo.toml "${licences[@]}")
   if [ -f "$archive" ] && stamp_is_fresh "image-$image" "${inputs[@]}"; then
@@ -56,6 +69,7 @@ build_image() {
   chmod 0555 "$context/files/althing-$image"
   add_libraries "$program" "$context/files"
   [ "$image" = operator ] || add_roots "$context/files"
+  [ "$image" != signer-softhsm ] || add_softhsm "$context/files"
   [ ${#licences[@]} -eq 0 ] || install -D --mode=0444 --target-directory="$context/files/licenses" "${licences[@]}"
   pack "$context" "$archive"
   rm -rf "$context"
@@ -76,3 +90,5 @@ flock 9
 for image in node operator bridge console; do
   step "image of the $image" build_image "$image"
 done
+# A release has no image of the signer, because each user builds one with the library of their HSM.
+[ $# -gt 0 ] || step 'image of the signer with SoftHSM' build_image signer-softhsm

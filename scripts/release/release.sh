@@ -21,6 +21,11 @@ build_release() {
     -C "link-arg=$lookups" -C "link-arg=-DSUM=$(sha256sum <"$lookups" | cut -c 1-16)"
 }
 
+# Builds the signer of HSMs. It must load a vendor's library, so it is the one program that is linked dynamically.
+build_signer() {
+  cargo build --locked --release --target "$host" --package althing-signer
+}
+
 # build_programs PACKAGE=PROGRAM…
 build_programs() {
   local program

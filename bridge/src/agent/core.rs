@@ -300,7 +300,10 @@ impl Plan<'_> {
         let is_missing = signed.iter().all(|it| it.0 != key.address());
         if is_missing && self.want(Purpose::Publish(subject)) && self.entries.len() < self.entries_max {
             let epoch = self.view.epochs().home;
-            let Signature { r, s, v } = key.sign(digest());
+            // The status reports the fault of an HSM, and a later step signs.
+            let Ok(Signature { r, s, v }) = key.sign(digest()) else {
+                return;
+            };
             self.entries.push(Hook::Entry {
                 subject,
                 kind,

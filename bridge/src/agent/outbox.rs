@@ -14,7 +14,7 @@ use crate::key::{Fees, Unsigned};
 /// The maximum number of pending transactions on a chain that charges for gas. Ethereum's transaction pools guarantee
 /// an account this many slots; a group allows more.
 const WINDOW: usize = 16;
-const FREE_WINDOW: usize = 64;
+pub(super) const FREE_WINDOW: usize = 64;
 /// The highest gas price that a replacement transaction offers, as a multiple of the current market price.
 const PRICE_FACTOR_MAX: u128 = 4;
 /// How many times a pending transaction is broadcast within the interval after which it is replaced

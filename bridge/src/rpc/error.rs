@@ -44,6 +44,9 @@ pub enum Error {
     Failed(B256),
     #[error("{0} still waits for a block; try again later")]
     Waiting(String),
+    /// The sender's key is in a hardware security module that cannot be used.
+    #[error(transparent)]
+    Signing(#[from] althing_crypto::SignError),
 }
 
 impl Error {

@@ -63,7 +63,7 @@ impl Client {
             to,
             data,
         };
-        let (hash, raw) = key.sign_transaction(&unsigned);
+        let (hash, raw) = key.sign_transaction(&unsigned)?;
         let sent = (hash, unsigned.nonce);
         let Err(error) = self.request::<B256>("eth_sendRawTransaction", json!([raw])).await else {
             return Ok(sent);

@@ -38,7 +38,7 @@ async fn mine_crowded_block(rig: &Rig, call: Call, count: u64) {
     rig.anvil(Side::Foreign, "evm_setAutomine", json!([false])).await;
     let mut last = None;
     for _ in 0..count / BATCH {
-        let (hash, raw) = rig.user.sign_transaction(&transaction);
+        let (hash, raw) = rig.user.sign_transaction(&transaction).unwrap();
         rig.anvil(Side::Foreign, "eth_sendRawTransaction", json!([raw])).await;
         transaction.nonce += 1;
         last = Some(hash);

@@ -35,14 +35,16 @@ async fn a_stuck_nonce_and_a_rising_price_are_outbid() {
     // Each agent has left a transaction in the pool before a restart.
     let Fees { max, tip } = rig.clients.foreign.fees().await.unwrap();
     for key in &rig.keys[..2] {
-        let (_, raw) = key.sign_transaction(&Unsigned {
-            chain_id: rig.clients.foreign.chain_id(),
-            nonce: 0,
-            gas: 21_000,
-            fees: Fees { max: max * 2, tip },
-            to: Address::ZERO.into(),
-            data: Bytes::new(),
-        });
+        let (_, raw) = key
+            .sign_transaction(&Unsigned {
+                chain_id: rig.clients.foreign.chain_id(),
+                nonce: 0,
+                gas: 21_000,
+                fees: Fees { max: max * 2, tip },
+                to: Address::ZERO.into(),
+                data: Bytes::new(),
+            })
+            .unwrap();
         rig.anvil(Side::Foreign, "eth_sendRawTransaction", json!([raw])).await;
     }
     rig.withdraw(10).await;

@@ -67,7 +67,7 @@ async fn tokenbridge_a_mint_without_a_deposit_stops_the_agents() {
     let mut thieves = rig.keys[..2].to_vec();
     thieves.sort_by_key(Key::address);
     let digest = rig.deployment.digest(Side::Foreign, &forged, 0);
-    let signatures: Vec<_> = thieves.iter().map(|it| it.sign(digest)).collect();
+    let signatures: Vec<_> = thieves.iter().map(|it| it.sign(digest).unwrap()).collect();
     let call = rig.deployment.process(Side::Foreign, &forged, 0, &signatures);
     rig.clients.home.transact(&rig.user, &call).await.unwrap();
     rig.withdraw(10).await;
@@ -117,7 +117,7 @@ async fn harmony_a_dishonest_agency_is_named_and_spoils_nothing() {
     rig.deposit(ALICE, 100).await;
     let message = |amount: u64| rig.deployment.message(Side::Foreign, 0, ALICE, U256::from(amount));
     let publish = async |key: &Key, subject: B256, digest: B256| {
-        let Signature { r, s, v } = key.sign(digest);
+        let Signature { r, s, v } = key.sign(digest).unwrap();
         let entries = vec![Hook::Entry {
             subject,
             r,
@@ -187,7 +187,11 @@ async fn tokenbridge_new_validators_sign_the_transfers_under_way() {
         .unwrap()
         .unwrap()
         .transaction;
-    let signatures = rig.keys.iter().map(|it| (it.address(), it.sign(change.hash))).collect();
+    let signatures = rig
+        .keys
+        .iter()
+        .map(|it| (it.address(), it.sign(change.hash).unwrap()))
+        .collect();
     let execution = change.execution(&old.safe, &signatures).unwrap();
     client.transact(&rig.user, &execution).await.unwrap();
     testing::fund(client, rig.keys[3].address()).await.unwrap();
@@ -293,7 +297,7 @@ async fn cancelled_and_refunded_deposit_leaves_the_agents_healthy() {
         let signatures = rig
             .keys
             .iter()
-            .map(|it| (it.address(), it.sign(transaction.hash)))
+            .map(|it| (it.address(), it.sign(transaction.hash).unwrap()))
             .collect();
         client
             .transact(&rig.user, &transaction.execution(&safe, &signatures).unwrap())

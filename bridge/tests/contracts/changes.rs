@@ -123,7 +123,7 @@ async fn emergency_pause(rig: &Rig, keys: &[Key]) -> Call {
     let mut pause = Proposed::new(Home, contracts, 0, vec![Proposed::pause_call(contracts)]);
     pause.nonce = pause.next_nonce(&rig.clients.home, deployment).await.unwrap();
     for key in &keys[..3] {
-        pause.sign(deployment, key);
+        pause.sign(deployment, key).unwrap();
     }
     let mut safe = rig.verify(Home).await.unwrap().safe;
     safe.owners = keys.iter().map(Key::address).collect();

@@ -91,17 +91,19 @@ async fn transaction_that_another_program_replaces_is_noticed() {
             tokio::task::yield_now().await;
         }
         let price = 100 * client.fees().await.unwrap().max;
-        let (_, raw) = key.sign_transaction(&Unsigned {
-            chain_id: 8,
-            nonce: 0,
-            gas: 21_000,
-            fees: Fees {
-                max: price,
-                tip: Some(price),
-            },
-            to: Address::ZERO.into(),
-            data: Bytes::new(),
-        });
+        let (_, raw) = key
+            .sign_transaction(&Unsigned {
+                chain_id: 8,
+                nonce: 0,
+                gas: 21_000,
+                fees: Fees {
+                    max: price,
+                    tip: Some(price),
+                },
+                to: Address::ZERO.into(),
+                data: Bytes::new(),
+            })
+            .unwrap();
         for (method, params) in [("eth_sendRawTransaction", json!([raw])), ("evm_mine", json!([]))] {
             client.request::<Value>(method, params).await.unwrap();
         }

@@ -124,8 +124,8 @@ async fn harmony_two_stolen_keys_of_five_mint_nothing() {
     let rig = Rig::start().await;
     let message = rig.invented(100);
     let digest = rig.deployment.digest(Foreign, &message, 0);
-    let first = rig.keys[0].sign(digest);
-    let second = rig.keys[1].sign(digest);
+    let first = rig.keys[0].sign(digest).unwrap();
+    let second = rig.keys[1].sign(digest).unwrap();
     for signatures in [[first; 3], [first, second, second], [second, first, first]] {
         let call = rig.deployment.process(Foreign, &message, 0, &signatures);
         refused(rig.send(Home, &call).await, "!threshold");
@@ -331,7 +331,7 @@ async fn a_waiting_transfer_is_delivered_by_hand() {
     // The first signs another epoch, which counts for nothing.
     for (key, epoch) in rig.keys.iter().zip([1, 0, 0, 0]) {
         assert_eq!(state(u64::MAX).await.stage, Stage::Signing);
-        let Signature { r, s, v } = key.sign(rig.deployment.digest(Foreign, &message, epoch));
+        let Signature { r, s, v } = key.sign(rig.deployment.digest(Foreign, &message, epoch)).unwrap();
         let entries = vec![Hook::Entry {
             subject: message.id(),
             r,

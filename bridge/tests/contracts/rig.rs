@@ -37,7 +37,9 @@ pub(crate) fn keys(numbers: impl IntoIterator<Item = u8>) -> Vec<Key> {
 }
 
 pub(crate) fn signatures(keys: &[Key], digest: B256) -> BTreeMap<Address, Signature> {
-    keys.iter().map(|key| (key.address(), key.sign(digest))).collect()
+    keys.iter()
+        .map(|key| (key.address(), key.sign(digest).unwrap()))
+        .collect()
 }
 
 #[track_caller]

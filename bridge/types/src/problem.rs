@@ -35,6 +35,8 @@ pub enum Cause {
     CatchingUp,
     /// The contracts do not list the bridge agent's account as a validator.
     NotASigner,
+    /// The bridge agent's key is in a hardware security module that cannot be used.
+    SignerUnavailable,
     /// The bridge agent's account cannot pay for a transaction.
     NoGas,
     /// A chain refuses the bridge agent's transactions, or does not include them.
@@ -49,7 +51,7 @@ pub enum Cause {
 
 impl Cause {
     /// All causes, from most to least severe.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Deficit,
         Self::Unreconciled,
         Self::UnsafeGroup,
@@ -60,6 +62,7 @@ impl Cause {
         Self::Unreachable,
         Self::CatchingUp,
         Self::NotASigner,
+        Self::SignerUnavailable,
         Self::NoGas,
         Self::TransactionsStuck,
         Self::FalseSignature,
@@ -80,6 +83,7 @@ impl Cause {
             Self::Unreachable => "Unreachable",
             Self::CatchingUp => "CatchingUp",
             Self::NotASigner => "NotASigner",
+            Self::SignerUnavailable => "SignerUnavailable",
             Self::NoGas => "NoGas",
             Self::TransactionsStuck => "TransactionsStuck",
             Self::FalseSignature => "FalseSignature",

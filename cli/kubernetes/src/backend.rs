@@ -19,7 +19,7 @@ use althing_operator::bundle_gossip::manifests_of;
 use althing_operator::controller::backup;
 use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, AgentName, GroupName, Namespace, NodeName};
+use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::{Identity, Ports, console};
 use althing_operator::status::ObjectRef;
@@ -158,7 +158,7 @@ impl ClusterBackend {
         })
     }
 
-    async fn key(&self, identity: &Identity) -> anyhow::Result<PrivateKey> {
+    async fn stored_key(&self, identity: &Identity) -> anyhow::Result<PrivateKey> {
         let secret = self.secret(&names::key_secret(identity)).await?;
         secrets::private_key(identity, &secret).map_err(|error| anyhow!(error))
     }
@@ -322,7 +322,7 @@ impl ClusterBackend {
             chain: self
                 .certificate_file(&identity, names::certificate_file(&identity))
                 .await?,
-            key: self.key(&identity).await?,
+            key: self.stored_key(&identity).await?,
         })
     }
 }
@@ -432,16 +432,16 @@ impl Backend for ClusterBackend {
         })
     }
 
-    fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
-        Box::pin(async move { self.key(&Identity::Governance(agency.clone())).await })
-    }
-
-    fn admin_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
-        Box::pin(async move { self.key(&Identity::Admin(agency.clone())).await })
-    }
-
-    fn agent_key<'a>(&'a self, agent: &'a AgentName) -> Pending<'a, PrivateKey> {
-        Box::pin(async move { self.key(&Identity::Agent(agent.clone())).await })
+    fn key(&self, identity: Identity) -> Pending<'_, PrivateKey> {
+        Box::pin(async move {
+            let key = self.stored_key(&identity).await?;
+            if key.reference().is_none() {
+                return Ok(key);
+            }
+            let signer = self.snapshot().manifests.signer_of(&identity);
+            let signer = signer.with_context(|| format!("the key of {identity} cannot be in an HSM"))?;
+            crate::signer::connect(key, self.api(), &signer).await
+        })
     }
 
     fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String> {

@@ -41,6 +41,7 @@ mod program;
 mod reports;
 mod sdk;
 mod shared_console;
+mod signer;
 mod snapshot;
 #[cfg(test)]
 mod status_tests;

@@ -10,7 +10,7 @@ use althing_cli::status::{NamespaceStatus, Observation, Platform};
 use althing_operator::bundle_gossip::manifests_of;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::manifest::status;
-use althing_operator::name::{AgencyName, AgentName, GroupName, NodeName};
+use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 use althing_operator::plan::Ports;
@@ -118,24 +118,8 @@ impl Backend for LocalBackend {
         })
     }
 
-    fn governance_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
-        Box::pin(async move { Ok(self.local.governance_key(&self.namespace, agency)?) })
-    }
-
-    fn admin_key<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, PrivateKey> {
-        Box::pin(async move {
-            Ok(self
-                .local
-                .private_key(&self.namespace, &Identity::Admin(agency.clone()))?)
-        })
-    }
-
-    fn agent_key<'a>(&'a self, agent: &'a AgentName) -> Pending<'a, PrivateKey> {
-        Box::pin(async move {
-            Ok(self
-                .local
-                .private_key(&self.namespace, &Identity::Agent(agent.clone()))?)
-        })
+    fn key(&self, identity: Identity) -> Pending<'_, PrivateKey> {
+        Box::pin(async move { Ok(self.local.private_key(&self.namespace, &identity)?) })
     }
 
     fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String> {

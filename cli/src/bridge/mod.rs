@@ -18,7 +18,8 @@ use alloy_primitives::{Address, B256};
 use althing_bridge::{Artifacts, Key, Party};
 use althing_bridge_types::{Side, Sides, is_mistyped};
 use althing_operator::name::AgencyName;
-use althing_operator::plan::KeyPurpose;
+use althing_operator::pki::PrivateKey;
+use althing_operator::plan::{Identity, KeyKind, KeyPurpose};
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -130,7 +131,7 @@ async fn deploy(
     let artifacts = Artifacts::find()?;
     let foreign = read_key(key)?;
     let home = match agency {
-        Some(agency) => Key::parse(&backend.governance_key(&AgencyName::new(agency)?).await?.to_pem())?,
+        Some(agency) => ethereum_key(&backend.key(Identity::Governance(AgencyName::new(agency)?)).await?)?,
         None => foreign.clone(),
     };
     let keys = Sides { foreign, home };
@@ -168,6 +169,16 @@ async fn deploy(
     }
 }
 
+/// Converts the key of an account for signing Ethereum transactions. Fails for a key of the SM edition.
+fn ethereum_key(key: &PrivateKey) -> anyhow::Result<Key> {
+    anyhow::ensure!(
+        key.kind() == KeyKind::Secp256k1,
+        "found {}; a bridge needs a secp256k1 key",
+        key.kind()
+    );
+    Ok(Key::new(std::sync::Arc::clone(key.signing_key(KeyPurpose::Account)?)))
+}
+
 fn read_key(file: &Path) -> anyhow::Result<Key> {
     let read = || {
         let bytes = key_file::beginning(file)?;
@@ -175,7 +186,7 @@ fn read_key(file: &Path) -> anyhow::Result<Key> {
             return anyhow::Ok(key);
         }
         let key = key_file::open(KeyPurpose::Account, file, &bytes)?;
-        Ok(Key::parse(&key.to_pem())?)
+        ethereum_key(&key)
     };
     read().with_context(|| format!("read the key in {}", file.display()))
 }

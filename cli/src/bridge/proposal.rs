@@ -18,6 +18,7 @@ use althing_bridge::safe::SafeState;
 use althing_bridge::{Call, Contracts, Deployment, Key, Message, read_settings, read_token};
 use althing_bridge_types::{Founding, Side, Stage, Token, Transfer};
 use althing_operator::name::{AgencyName, AgentName};
+use althing_operator::plan::Identity;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
 use futures::stream::FuturesUnordered;
@@ -152,10 +153,10 @@ impl Account {
             return self.key.as_deref().map(read_key).transpose();
         };
         let agent = AgentName::new(context.declared.name.clone(), AgencyName::new(agency)?);
-        let key = backend.agent_key(&agent).await;
+        let key = backend.key(Identity::Agent(agent)).await;
         let key =
             key.with_context(|| format!("read the key of {agency}'s agent; only a signer of this namespace has one"))?;
-        Ok(Some(Key::parse(&key.to_pem())?))
+        Ok(Some(super::ethereum_key(&key)?))
     }
 }
 
@@ -427,7 +428,7 @@ async fn sign_one(
     if !is_unrestricted {
         check_restricted(context, deployment, proposed).await?;
     }
-    proposed.sign(deployment, key);
+    proposed.sign(deployment, key)?;
     Ok(signers(context, proposed, &safe))
 }
 

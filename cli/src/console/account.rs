@@ -88,8 +88,7 @@ impl Account {
             group_id: chain.group.get().into(),
             ..FiscoRequest::default()
         };
-        let signature = self.key.sign_account(&request.signing_hash(hash));
-        let AccountSignature { r, s, signer } = signature.context("it is not the key of an account")?;
+        let AccountSignature { r, s, signer } = self.key.sign_account(&request.signing_hash(hash))?;
         let signature = match signer {
             Signer::OddY(odd) => FiscoSignature::recoverable(r, s, odd),
             Signer::PublicKey(public_key) => FiscoSignature::with_key(r, s, &public_key),

@@ -9,6 +9,7 @@ mod encryption;
 mod finding;
 mod group;
 mod history;
+pub(crate) mod hsm;
 mod location;
 mod log;
 mod network;
@@ -54,20 +55,26 @@ pub(crate) async fn examine(
     findings.extend(backup::examine(status));
     findings.extend(history::examine(status));
     findings.extend(encryption::examine(status));
+    findings.extend(hsm::reported(observation));
     findings.extend(bridge::examine(status));
     findings.extend(group::without_spare(status));
     findings.extend(tolerance::examine(status));
     let of_platform = backend.examine(observation, status, &findings).await?;
     findings.extend(of_platform);
+    for_platform(&mut findings, status);
+    findings.sort_by_key(rank);
+    Ok(findings)
+}
+
+/// Adapts the locations and commands of findings to the platform.
+fn for_platform(findings: &mut [Finding], status: &NamespaceStatus) {
     if status.platform == Platform::Cluster {
-        for finding in &mut findings {
+        for finding in findings {
             finding.location.namespace = Some(status.namespace.clone());
             // The operator does by itself what this command does on a machine.
             finding.commands.retain(|command| command != UP);
         }
     }
-    findings.sort_by_key(rank);
-    Ok(findings)
 }
 
 /// Returns the key by which findings are sorted. An unready node comes last among the problems, because it is usually

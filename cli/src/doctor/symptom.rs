@@ -112,6 +112,10 @@ pub enum Symptom {
     KeyUnavailable,
     #[error("it may not get its data key after a restart")]
     KeyAtRisk,
+    #[error("a key in the HSM cannot sign")]
+    CannotSign,
+    #[error("a key in the HSM could not be tested")]
+    KeyUntested,
 
     // Backups
     #[error("its ledger is not backed up")]
@@ -200,6 +204,7 @@ const fn agent_headline(cause: Cause) -> &'static str {
         Cause::Unreconciled => "both sides must be reconciled",
         Cause::UnsafeGroup => "one agency can fork a group of the bridge",
         Cause::WrongContracts => "the contracts are not those of this bridge",
+        Cause::SignerUnavailable => "the agent's key in the HSM cannot sign",
         Cause::BadConfig => "the agent cannot use its files",
         Cause::WrongChain => "the endpoints serve another chain",
         Cause::EndpointsDisagree => "the endpoints disagree",

@@ -55,6 +55,7 @@ impl NamespaceStatus {
             bridges: bridge::all(observation),
             objects: super::object::all(observation),
             certificates: certificate::all(observation),
+            keys: super::key::all(observation),
             approvals: approvals.collect(),
             nodes,
             groups,

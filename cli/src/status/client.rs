@@ -6,6 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use althing_operator::governance::{Act, ChainView, rpc, sign_acts};
+use althing_operator::plan::Identity;
 use althing_types::{B256, GroupId};
 use anyhow::{Context, anyhow};
 use futures::future::{join_all, try_join_all};
@@ -187,7 +188,7 @@ impl StatusClient {
     ///
     /// Fails if the key cannot be read or used, or if no node accepts the transaction.
     pub async fn submit(&self, status: &NamespaceStatus, act: &Act) -> anyhow::Result<B256> {
-        let key = self.backend.governance_key(&act.agency).await?;
+        let key = self.backend.key(Identity::Governance(act.agency.clone())).await?;
         let signed = sign_acts(std::slice::from_ref(act), &key).with_context(|| format!("sign as {}", act.agency))?;
         drop(key);
         let hash = signed.first().context("nothing was signed")?.hash;

@@ -19,6 +19,7 @@ mod certificate;
 mod client;
 mod disk;
 mod index;
+mod key;
 mod model;
 mod object;
 mod observation;
@@ -33,6 +34,7 @@ pub use certificate::Certificate;
 pub use client::StatusClient;
 pub use disk::DiskForecast;
 pub use index::NamespaceIndex;
+pub use key::KeyPlace;
 pub use model::{
     AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NamespaceStatus, NodeState, RaisedVersion, Verdict,
     protocol_name,

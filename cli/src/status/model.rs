@@ -48,6 +48,8 @@ pub struct NamespaceStatus {
     pub objects: Vec<ObjectSummary>,
     /// The namespace's certificates, sorted by expiry, earliest first.
     pub certificates: Vec<Certificate>,
+    /// The keys of the agencies and consortiums that have an HSM.
+    pub keys: Vec<super::KeyPlace>,
     /// The governance changes that are open to a vote, ordered by group.
     pub approvals: Vec<Approval>,
     /// The findings of `doctor`, with problems before warnings. Only [`super::StatusClient::diagnose`] fills in this

@@ -33,6 +33,8 @@ struct Report<'a> {
     external_nodes: Vec<&'a NodeState>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     objects: Vec<&'a ObjectSummary>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    keys: Vec<&'a super::KeyPlace>,
     /// The queries that failed, each with its reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     unknown: Vec<String>,
@@ -80,6 +82,7 @@ pub fn json(statuses: &[NamespaceStatus]) -> anyhow::Result<String> {
         permissions: permissions(statuses).collect(),
         external_nodes: external_nodes(statuses).collect(),
         objects: statuses.iter().flat_map(|it| &it.objects).collect(),
+        keys: statuses.iter().flat_map(|it| &it.keys).collect(),
         unknown: failed_queries(statuses),
         bridges: statuses.iter().flat_map(|status| &status.bridges).collect(),
     };
@@ -96,6 +99,7 @@ pub fn tables(statuses: &[NamespaceStatus], is_wide: bool, paint: Painter) -> St
         group_tables(statuses, width, paint),
         bridges(statuses, width, paint),
         store_table(statuses).fitted(width, paint),
+        key_table(statuses).fitted(usize::MAX, paint),
         space_lines(statuses, width, paint),
         program_table(statuses, is_wide).fitted(width, paint),
         permission_table(statuses).fitted(usize::MAX, paint),
@@ -317,6 +321,24 @@ fn problem_lines(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> 
         }
     }
     lines
+}
+
+/// Lists where the keys of agencies and consortiums with an HSM are.
+fn key_table(statuses: &[NamespaceStatus]) -> Table {
+    let mut table = Table::new(&["KEY", "KEPT IN", "URI"]);
+    for status in statuses {
+        for key in &status.keys {
+            let (place, style) = match (&key.uri, status.platform) {
+                (Some(_), _) => ("HSM", Style::Good),
+                (None, Platform::Cluster) => ("Secret", Style::Waiting),
+                (None, Platform::Machine) => ("file", Style::Waiting),
+            };
+            let name = qualified(statuses, &key.namespace, &key.identity.to_string());
+            let uri = key.uri.as_deref().unwrap_or("-");
+            table.painted_row(vec![name, place.to_owned(), uri.to_owned()], 1, style);
+        }
+    }
+    table
 }
 
 fn store_table(statuses: &[NamespaceStatus]) -> Table {

@@ -48,6 +48,7 @@ impl NamespaceStatus {
             nodes: visible.nodes.iter().map(|node| visible.node(node)).collect(),
             groups: groups.cloned().collect(),
             objects: vec![],
+            keys: vec![],
             certificates: kept(&self.certificates, |it| visible.has_certificate(it, &agencies)),
             approvals: kept(&self.approvals, |it| ids.contains(&it.group_id)),
             findings: kept(&self.findings, |it| visible.has_finding(it, &bridges)),

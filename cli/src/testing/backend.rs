@@ -9,8 +9,9 @@ use althing_cli::backend::{AbiFile, Access, Backend, Inventory, Pending, Running
 use althing_cli::doctor::Finding;
 use althing_cli::status::{NamespaceIndex, NamespaceStatus, Observation, Platform};
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, AgentName, GroupName, Namespace, NodeName};
+use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
+use althing_operator::plan::Identity;
 use althing_operator::plan::{KeyKind, KeyPurpose};
 use althing_types::genesis::{Cryptography, Genesis};
 use anyhow::bail;
@@ -112,7 +113,7 @@ impl Backend for FakeBackend {
         unreachable!("no test uses this")
     }
 
-    fn governance_key<'a>(&'a self, _: &'a AgencyName) -> Pending<'a, PrivateKey> {
+    fn key(&self, _: Identity) -> Pending<'_, PrivateKey> {
         Box::pin(async move {
             let mut next = 0_u8;
             let mut entropy = |bytes: &mut [u8]| {
@@ -122,14 +123,6 @@ impl Backend for FakeBackend {
             let kind = KeyKind::new(KeyPurpose::Account, self.cryptography);
             Ok(PrivateKey::generate(kind, &mut entropy)?)
         })
-    }
-
-    fn admin_key<'a>(&'a self, _: &'a AgencyName) -> Pending<'a, PrivateKey> {
-        unreachable!("no test uses this")
-    }
-
-    fn agent_key<'a>(&'a self, _: &'a AgentName) -> Pending<'a, PrivateKey> {
-        unreachable!("no test uses this")
     }
 
     fn secret_text<'a>(&'a self, _: &'a str, _: &'a str) -> Pending<'a, String> {

@@ -28,7 +28,7 @@ pub(crate) fn certified() -> SignedManifests {
         let status = agency.status.as_mut().unwrap();
         status.certificate = Some(certificate.clone());
         status.governance_account = governance.public().account().map(|it| it.to_string());
-        status.governance_proof = governance_proof::sign(&governance, &ca_key);
+        status.governance_proof = governance_proof::sign(&governance, &ca_key).ok();
     }
     for (name, node) in &mut manifests.nodes {
         node.status.as_mut().unwrap().address = Some(format!("{name}-p2p.trade.svc:30300"));

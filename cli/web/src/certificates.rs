@@ -152,6 +152,7 @@ pub(crate) fn kind(cx: &Context, kind: IdentityKind) -> String {
         IdentityKind::Node => t!(cx, "Node", "节点证书"),
         IdentityKind::ClientAuthority => t!(cx, "Authority of clients", "客户端签发证书"),
         IdentityKind::Listener => t!(cx, "RPC port", "RPC 端口证书"),
+        IdentityKind::Signer => t!(cx, "HSM signer", "硬件安全模块签名服务"),
         IdentityKind::Agent => t!(cx, "Bridge agent", "跨链桥代理账户"),
         IdentityKind::Channel => t!(cx, "Channel port", "通道端口证书"),
     }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::common::{Attestation, FactSource};
 use super::group::AgreedMember;
+use super::hsm::Hsm;
 use super::template::Template;
 use super::tokens::AgencyTokens;
 
@@ -56,6 +57,7 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.suspend))").message("spec.external excludes spec.image and spec.suspend: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
     validation = Rule::new("!has(self.external) || !has(self.tokens)").message("spec.external excludes spec.tokens: it applies only to a local agency"),
+    validation = Rule::new("!has(self.external) || !has(self.hsm)").message("spec.external excludes spec.hsm: the agency has no keys here"),
 )]
 #[serde(rename_all = "camelCase")]
 pub struct AgencySpec {
@@ -91,6 +93,10 @@ pub struct AgencySpec {
     /// needs no restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tokens: Option<AgencyTokens>,
+    /// The hardware security module in which new keys are generated: those of the agency's CA, governance account, nodes
+    /// and bridge agents. Existing keys stay where they are. Not available with the cryptography `SM`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hsm: Option<Hsm>,
 }
 
 /// Selects the governance changes for which the operator casts the agency's vote. With `Manifest`, the default, it
@@ -236,6 +242,10 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub node_sequences: BTreeMap<String, i64>,
+    /// With `spec.hsm`, where each key is, by its name: a PKCS#11 URI, or `file` for a key in a Secret.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 256))]
+    pub keys: BTreeMap<String, String>,
     /// The agency's certificate signing request in PEM. If another organisation holds the consortium's root key, send
     /// the request to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,5 +1,7 @@
 //! Consortium: the chain id, cryptography and root certificate that all member organisations share.
 
+use std::collections::BTreeMap;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
@@ -7,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::backup::ConsortiumBackup;
 use super::console::Console;
+use super::hsm::Hsm;
 use super::template::Template;
 
 /// The message that refuses a direct switch between `spec.registrar.managed` and `spec.registrar.secretName`.
@@ -101,6 +104,10 @@ pub struct ConsortiumSpec {
     /// Consortium of a namespace may have it. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub console: Option<Console>,
+    /// The hardware security module in which new chain keys of `registrar.managed` are generated. Existing keys stay where
+    /// they are, and each Agency has its own field. Not available with the cryptography `SM`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hsm: Option<Hsm>,
 }
 
 /// The set of cryptographic algorithms that a consortium uses.
@@ -294,6 +301,10 @@ pub struct ConsortiumStatus {
     /// The backups of the namespace's keys and records. Set if `spec.backup` is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_backup: Option<KeyBackupStatus>,
+    /// With `spec.hsm`, where each key is, by its name: a PKCS#11 URI, or `file` for a key in a Secret.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 256))]
+    pub keys: BTreeMap<String, String>,
     /// The expiry time of the consortium's root CA certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,

@@ -16,6 +16,7 @@ mod consortium;
 mod encryption;
 mod genesis_account;
 mod group;
+mod hsm;
 mod node;
 mod opaque;
 mod permissions;
@@ -50,6 +51,7 @@ pub use group::{
     GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, GenesisSnapshot, Group, GroupGenesis,
     GroupLocal, GroupService, GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
 };
+pub use hsm::{Hsm, KEY_IN_FILE};
 pub use node::{
     ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService,
     ServiceType,

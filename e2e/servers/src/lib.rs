@@ -13,6 +13,7 @@ mod mongo;
 mod postgres;
 mod process;
 mod s3;
+mod soft_hsm;
 mod tls;
 mod vault;
 
@@ -28,6 +29,7 @@ pub use azurite::Azurite;
 pub use gcs::Gcs;
 use process::{Process, output};
 pub use s3::S3;
+pub use soft_hsm::{HsmFault, SoftHsm};
 pub use vault::Vault;
 
 /// The user in every uri. It has only the rights that the documentation asks for.

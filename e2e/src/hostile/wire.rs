@@ -34,6 +34,7 @@ struct Status {
     begun: bool,
     unix_ms: u64,
     abstains_through: u64,
+    can_sign: bool,
     holdings: althing_types::AvailableRange,
 }
 
@@ -71,6 +72,7 @@ pub(super) fn false_status() -> Bytes {
             begun: true,
             unix_ms: 1,
             abstains_through: 0,
+            can_sign: true,
             holdings: Default::default(),
         },
     )
@@ -104,7 +106,7 @@ pub(super) async fn join_as(member: &Member, group: ServedGroup, peers: Vec<Stri
     let pem = |name: &str| read(member, name).map(|text| PemText::new(name, text));
     let settings = Settings {
         certificate: pem("conf/node.crt")?,
-        key: pem("conf/node.key")?,
+        key: pem("conf/node.key")?.into(),
         node_id: None,
         roots: vec![pem("conf/ca.crt")?],
         lists: Lists::default(),

@@ -1,4 +1,4 @@
-//! Faults of a single node on a cluster of this machine: killed, or cut off from the other nodes.
+//! Faults of a single node on a cluster of this machine: killed, frozen, or cut off from the other nodes.
 
 use std::fs;
 use std::path::Path;
@@ -19,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// The table that cuts a pod off.
 const TABLE: &str = "althing_cut";
 
-/// The process of a node, as this machine sees it.
+/// The process of a node or of its signer, as this machine sees it.
 #[derive(Clone, Copy, Debug)]
 pub struct NodeProcess(u32);
 
@@ -30,29 +30,51 @@ impl NodeProcess {
         case.eventually(&what, PATIENCE, || Self::find(case, node)).await
     }
 
-    /// Finds it by its control group.
+    /// Waits for the process in a pod of a signer, such as `bank-signer-0`.
+    pub async fn of_signer(case: &Case, pod: &str) -> anyhow::Result<Self> {
+        let find = || async {
+            let found = case.get(&format!("pod/{pod}")).await?.unwrap_or_default();
+            Self::in_pod(found["metadata"]["uid"].as_str().context("no pod")?, "althing-signer")
+        };
+        case.eventually(&format!("a process of {pod}"), PATIENCE, find).await
+    }
+
     async fn find(case: &Case, node: &str) -> anyhow::Result<Self> {
         let pods = pods(case).await?;
         let pod = uid(pods.get(node).with_context(|| format!("{node} has no pod"))?);
+        Self::in_pod(&pod, "althing-node")
+    }
+
+    /// Finds a program by the control group of the pod with this uid.
+    fn in_pod(pod: &str, program: &str) -> anyhow::Result<Self> {
         let slice = pod.replace('-', "_");
         let found = fs::read_dir("/proc")?.flatten().find_map(|entry| {
             let id: u32 = entry.file_name().to_str()?.parse().ok()?;
-            let is_node = fs::read_to_string(entry.path().join("comm")).ok()?.trim() == "althing-node";
+            let is_program = fs::read_to_string(entry.path().join("comm")).ok()?.starts_with(program);
             let group = fs::read_to_string(entry.path().join("cgroup")).ok()?;
-            (is_node && (group.contains(&pod) || group.contains(&slice))).then_some(id)
+            (is_program && (group.contains(pod) || group.contains(&slice))).then_some(id)
         });
         found
             .map(Self)
-            .with_context(|| format!("no process of {node} on this machine"))
+            .with_context(|| format!("no process of {program} in the pod {pod}"))
     }
 
     /// Ends it at once; its kubelet starts it again.
     pub fn kill(self) -> anyhow::Result<()> {
+        self.signal(Signal::KILL)
+    }
+
+    /// Stops it with its sockets open, until its kubelet restarts it.
+    pub fn freeze(self) -> anyhow::Result<()> {
+        self.signal(Signal::STOP)
+    }
+
+    fn signal(self, signal: Signal) -> anyhow::Result<()> {
         let id = i32::try_from(self.0)
             .ok()
             .and_then(Pid::from_raw)
             .context("a process id")?;
-        kill_process(id, Signal::KILL).context("kill a node")
+        kill_process(id, signal).with_context(|| format!("send {signal:?} to process {}", self.0))
     }
 
     /// Drops everything between it and other nodes, in the network of its pod; clients reach it still.

@@ -98,7 +98,7 @@ impl Ledger {
         Rpc::new(format!("http://{local}/group/{}", self.group))?.through(open)
     }
 
-    /// The Secret of a node's listener, in the edition in which that has a certificate of its own.
+    /// The Secret of a node's listener, if that has a certificate of its own: in the SM edition, or with an HSM.
     async fn listener(&self, node: &str) -> anyhow::Result<Option<Secret>> {
         let secrets: kube::Api<Secret> = kube::Api::namespaced(self.case.client(), &self.namespace);
         Ok(secrets.get_opt(&format!("{node}-tls")).await?)
@@ -153,10 +153,9 @@ impl Ledger {
     async fn account_at(&self, member: &str, seed: &str) -> anyhow::Result<Account> {
         let rpc = self.rpc(member).await?;
         let chain = rpc.quantity("eth_chainId", json!([])).await?;
-        let edition = match self.listener(member).await? {
-            None => Edition::Standard,
-            Some(_) => Edition::Sm,
-        };
+        let consortiums = self.case.within(&self.namespace).list("consortiums").await?;
+        let is_sm = consortiums.iter().any(|it| it["spec"]["cryptography"] == "SM");
+        let edition = if is_sm { Edition::Sm } else { Edition::Standard };
         edition.account(seed, chain, rpc.height().await?)
     }
 

@@ -127,7 +127,7 @@ impl Scene {
         let forged = self
             .deployment
             .message(Side::Foreign, nonce, key.address(), U256::from(1_000_000));
-        let signature = key.sign(self.deployment.digest(Side::Foreign, &forged, 0));
+        let signature = key.sign(self.deployment.digest(Side::Foreign, &forged, 0)).unwrap();
         let Signature { r, s, v } = signature;
         let subject = forged.id();
         let entries = vec![Hook::Entry {
@@ -349,7 +349,10 @@ async fn new_agents_catch_up_with_a_thousand_deposits() {
     scene.anvil("evm_setAutomine", json!([false])).await;
     for number in 1..=COUNT {
         scene
-            .anvil("eth_sendRawTransaction", json!([user.sign_transaction(&transaction).1]))
+            .anvil(
+                "eth_sendRawTransaction",
+                json!([user.sign_transaction(&transaction).unwrap().1]),
+            )
             .await;
         transaction.nonce += 1;
         if number % 50 == 0 {

@@ -22,6 +22,7 @@ mod genesis;
 mod go_sdk;
 mod home_chain;
 mod hostile;
+mod hsm;
 mod identity;
 mod import;
 mod invitations;

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use alloy_primitives::B256;
-use althing_crypto::{HashFn, NodeKey, Suite};
+use althing_crypto::{HashFn, SigningKey, Suite};
 use althing_types::genesis::ConsensusKind;
 use althing_types::{CommitCertificate, DecodeError, SealerSet};
 
@@ -22,7 +22,7 @@ impl Protocol for AuraProtocol {
         ConsensusKind::Aura
     }
 
-    fn create(&self, key: Arc<dyn NodeKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus> {
+    fn create(&self, key: Arc<dyn SigningKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus> {
         PbftProtocol.create(key, hash, genesis, settings)
     }
 

@@ -48,6 +48,8 @@ pub enum Timer {
     Resend,
     /// Peers appear to be at a higher height: time to fetch the missing blocks.
     Behind,
+    /// The node's key has failed to sign: time to try again.
+    Sign,
 }
 
 /// A reason to build a block or to run the round timer. The node reports with `Input::Work` when each begins or ceases

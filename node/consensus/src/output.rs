@@ -157,3 +157,12 @@ pub enum Output {
         reason: String,
     },
 }
+
+impl Output {
+    /// The action after the node's key has failed to sign. A state machine leaves the message unsent, and signs it in a
+    /// later step if it is still due. This timer makes sure that there is such a step.
+    pub const RETRY_SIGNING: Self = Self::Timer {
+        timer: Timer::Sign,
+        after_ms: 250,
+    };
+}

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use alloy_primitives::B256;
-use althing_crypto::{HashFn, NodeKey, Suite};
+use althing_crypto::{HashFn, SigningKey, Suite};
 use althing_types::genesis::ConsensusKind;
 use althing_types::{CommitCertificate, DecodeError, FaultModel, NodeId, SealerSet};
 
@@ -21,7 +21,7 @@ pub trait Protocol: Debug + Sync {
     }
 
     /// Creates the state machine for the ledger with this genesis hash. It does nothing before [`Input::Start`].
-    fn create(&self, key: Arc<dyn NodeKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus>;
+    fn create(&self, key: Arc<dyn SigningKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus>;
 
     /// Parses a peer's bytes within `limits`, without decoding a block or verifying a signature. A message begins with a byte below
     /// 0x10: the host uses the others.

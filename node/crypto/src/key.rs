@@ -45,16 +45,44 @@ impl KeyError {
     }
 }
 
-/// A node's private key. It signs votes.
-pub trait NodeKey: Debug + Send + Sync {
-    /// Returns the public key as X followed by Y, which is also the nodeID.
+/// The reason why a key that is kept outside this process cannot sign at present, as a sentence for a person. A later
+/// attempt may succeed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct SignError(pub String);
+
+/// A private key that is in this process's memory or in a hardware security module (HSM).
+///
+/// Signing may block for seconds, may fail, and may give a different signature for the same message each time.
+pub trait SigningKey: Debug + Send + Sync {
+    /// Returns the public key as X followed by Y. For a node, this is the nodeID.
     fn public_key(&self) -> [u8; 64];
-    /// Signs a digest and returns `r` followed by `s`. The same key and digest always give the same signature.
+
+    /// Signs `message`, and returns `r` followed by `s`.
+    ///
+    /// A P-256 or SM2 key hashes the message first, as X.509 and TLS require. A secp256k1 key signs the message as it is,
+    /// so it must be a digest of 32 bytes. [`Suite::sign_account`](crate::Suite::sign_account) gives the form that
+    /// transactions need.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key is in an HSM that cannot be used. A key in memory fails only for a message of the wrong length.
+    fn try_sign(&self, message: &[u8]) -> Result<[u8; 64], SignError>;
+
+    /// Returns the reason why the key is known to be unable to sign at present. It never blocks.
+    fn fault(&self) -> Option<SignError> {
+        None
+    }
+}
+
+/// A node's private key in memory, which cannot fail to sign.
+pub trait NodeKey: SigningKey {
+    /// Signs a digest and returns `r` followed by `s`.
     fn sign(&self, digest: &B256) -> [u8; 64];
 }
 
-/// An account's private key. It signs transactions and committee decisions.
-pub trait AccountKey: Debug + Send + Sync {
+/// An account's private key in memory, which cannot fail to sign.
+pub trait AccountKey: SigningKey {
     /// Returns the address of the account that this key controls.
     fn address(&self) -> Address;
     /// Signs a digest deterministically, in the form from which [`Suite::recover_account`](crate::Suite::recover_account) finds

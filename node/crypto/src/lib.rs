@@ -9,7 +9,7 @@
 //! ```
 //!
 //! A caller holds a `dyn Suite` and never branches on the edition. The differences are contained in the values that a
-//! suite produces and accepts ([`AccountSignature`], [`AccountKey`], [`NodeKey`]).
+//! suite produces and accepts ([`AccountSignature`], [`SigningKey`]).
 //!
 //! Invariant: nothing here uses the ledger's types, a clock, a socket or a disk. Keys are passed in as text, and are
 //! never printed.
@@ -39,7 +39,7 @@ mod trie;
 pub use aead::Aead;
 pub use batch::HintedSignature;
 pub use certificate::{CertifiedKey, Curve, SM2_ID, VerifyError, is_signature_in_der, verify_signed};
-pub use key::{AccountKey, KeyError, NodeKey};
+pub use key::{AccountKey, KeyError, NodeKey, SignError, SigningKey};
 pub use signature::{AccountSignature, SignatureError, Signer};
 pub use sm::SmSuite;
 pub use standard::StandardSuite;

@@ -6,7 +6,9 @@ use std::sync::Arc;
 use alloy_primitives::{Address, B256, Bytes};
 use zeroize::Zeroizing;
 
-use crate::{AccountKey, AccountSignature, Aead, HintedSignature, KeyError, NodeKey, SignatureError, trie};
+use crate::{
+    AccountKey, AccountSignature, Aead, HintedSignature, KeyError, NodeKey, SignError, SignatureError, SigningKey, trie,
+};
 
 /// The hash function for transactions, blocks, receipts and state: Keccak-256 or SM3, depending on the cryptographic
 /// edition (standard or SM).
@@ -94,6 +96,13 @@ pub trait Suite: Debug + Send + Sync {
     ///
     /// Fails if the scalar is zero, or too large for this suite's curve for accounts.
     fn account_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn AccountKey>, KeyError>;
+
+    /// Signs `digest` with an account's key, in the form from which [`Self::recover_account`] finds the account.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key cannot sign, or is not on the edition's curve for accounts.
+    fn sign_account(&self, key: &dyn SigningKey, digest: &B256) -> Result<AccountSignature, SignError>;
 
     /// Verifies that the node with `public_key` signed `digest`.
     ///

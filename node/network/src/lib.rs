@@ -43,6 +43,7 @@ mod config;
 mod edition;
 mod lists;
 mod refusal;
+mod remote_key;
 mod settings;
 
 mod agency;
@@ -83,6 +84,6 @@ pub use lists::{Blacklist, Lists, Serial, SerialError};
 pub use refusal::{Direction, Refusal, RefusalReason, RefusalRecord};
 pub use routes::Listener;
 pub use rustls::pki_types::CertificateDer;
-pub use settings::{DialTarget, PemText, Settings, SettingsError};
+pub use settings::{DialTarget, PemText, Settings, SettingsError, TlsKey};
 pub use trust::TrustSet;
 pub use verify::{ClientIdentity, not_after, verify_client, verify_peer};

@@ -2,8 +2,9 @@
 //! and the peers to dial. The caller reads and watches the files, and passes their contents in.
 
 use std::fmt;
+use std::sync::Arc;
 
-use althing_crypto::Curve;
+use althing_crypto::{Curve, SigningKey};
 use althing_types::NodeId;
 use althing_types::config::PeerAddress;
 use zeroize::Zeroizing;
@@ -66,13 +67,42 @@ impl From<PeerAddress> for DialTarget {
     }
 }
 
+/// The key with which a node signs its TLS handshakes.
+#[derive(Debug, Clone)]
+pub enum TlsKey {
+    /// A private key in PKCS#8 or SEC 1 format. It must be on the consortium's curve, P-256 or SM2.
+    Pem(PemText),
+    /// A P-256 key that may be slow or fail, such as one in a hardware security module. It needs a runtime with several
+    /// threads.
+    Remote {
+        /// The name of the file that refers to the key, for error messages.
+        file: String,
+        key: Arc<dyn SigningKey>,
+    },
+}
+
+impl TlsKey {
+    pub(crate) fn file(&self) -> &str {
+        match self {
+            Self::Pem(pem) => pem.file(),
+            Self::Remote { file, .. } => file,
+        }
+    }
+}
+
+impl From<PemText> for TlsKey {
+    fn from(pem: PemText) -> Self {
+        Self::Pem(pem)
+    }
+}
+
 /// The network settings that can be reloaded without a restart.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct Settings {
     /// This node's certificate, followed by its intermediate certificates and optionally the root.
     pub certificate: PemText,
-    /// This node's private key in PKCS#8 or SEC 1 format. It must be on the consortium's curve, P-256 or SM2.
-    pub key: PemText,
+    /// This node's key.
+    pub key: TlsKey,
     /// This node's expected nodeID, from the file `node.nodeid`. If it is given, the certificate must match it.
     pub node_id: Option<NodeId>,
     /// The trusted root (chain) certificates. There are several while a root is being rotated.

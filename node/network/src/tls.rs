@@ -26,7 +26,8 @@ use crate::api::PeerIdentity;
 use crate::edition::TlsEdition;
 use crate::lists::Lists;
 use crate::refusal::{Direction, Refusal, RefusalReason};
-use crate::settings::{Settings, SettingsError};
+use crate::remote_key::HandshakeKey;
+use crate::settings::{Settings, SettingsError, TlsKey};
 use crate::trust::{TrustSet, certificates};
 use crate::verify::{verify_as_of, verify_peer};
 
@@ -38,7 +39,10 @@ pub(crate) struct Credentials {
     pub(crate) trust: TrustSet,
     pub(crate) lists: Lists,
     pub(crate) edition: TlsEdition,
+    /// The certificate and key for inbound handshakes.
     certified: Arc<CertifiedKey>,
+    /// The same for outbound handshakes. With a key in an HSM, these do not wait behind the handshakes of strangers.
+    certified_outbound: Arc<CertifiedKey>,
 }
 
 impl Credentials {
@@ -88,7 +92,8 @@ impl Credentials {
             trust,
             lists: settings.lists.clone(),
             edition: edition.clone(),
-            certified: Arc::new(CertifiedKey::new(chain, key)),
+            certified: Arc::new(CertifiedKey::new(chain.clone(), key)),
+            certified_outbound: Arc::new(CertifiedKey::new(chain, signing_key(settings, edition)?)),
         })
     }
 
@@ -112,13 +117,16 @@ impl Credentials {
 }
 
 fn signing_key(settings: &Settings, edition: &TlsEdition) -> Result<Arc<dyn rustls::sign::SigningKey>, SettingsError> {
+    let pem = match &settings.key {
+        TlsKey::Pem(pem) => pem,
+        TlsKey::Remote { key, .. } => return Ok(Arc::new(HandshakeKey::new(key))),
+    };
     let bad = |found: String| SettingsError::Key {
         file: settings.key.file().to_owned(),
         found,
         curve: edition.curve,
     };
-    let der =
-        PrivateKeyDer::from_pem_slice(settings.key.bytes()).map_err(|_| bad("no private key in PEM".to_owned()))?;
+    let der = PrivateKeyDer::from_pem_slice(pem.bytes()).map_err(|_| bad("no private key in PEM".to_owned()))?;
     edition
         .provider
         .key_provider
@@ -366,7 +374,9 @@ pub(crate) fn client(
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
         .with_custom_certificate_verifier(Arc::clone(&verifier) as Arc<dyn ServerCertVerifier>)
-        .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(&credentials.certified))));
+        .with_client_cert_resolver(Arc::new(SingleCertAndKey::from(Arc::clone(
+            &credentials.certified_outbound,
+        ))));
     config.resumption = Resumption::disabled();
     config.enable_sni = false;
     config.enable_early_data = false;

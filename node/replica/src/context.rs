@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use althing_consensus::{ConsensusStatus, Protocol};
-use althing_crypto::Suite;
+use althing_crypto::{SigningKey, Suite};
 use althing_ledger::Ledger;
 use althing_replication::gossip::GossipEvent;
 use althing_replication::sync::silent;
@@ -38,6 +38,8 @@ use crate::txpool::{STANDSTILL_MS, TxPool};
 /// The state that the tasks of a running group share. State that only one task uses belongs in that task.
 pub(crate) struct Context {
     pub(crate) own: NodeId,
+    /// The node's key, which signs votes and liveness attestations.
+    pub(crate) key: Arc<dyn SigningKey>,
     pub(crate) account: OwnAccount,
     /// A random value that identifies the vote log's current state. A quorum-recovery document can list it to let this
     /// node vote again after it may have lost votes.

@@ -13,7 +13,7 @@ use crate::txpool::{Forwarded, Origin, Verdict, Verifier};
 /// Transactions as an honest peer forwards them, and their sender.
 fn forwarded(fixture: &Fixture, count: u64) -> (Vec<Forwarded>, Address) {
     let edition = Edition::Standard;
-    let account = OwnAccount::new(&*edition.node_key(), &*edition.suite(), fixture.ledger.genesis()).unwrap();
+    let account = OwnAccount::new(&B256::repeat_byte(7), &*edition.suite(), fixture.ledger.genesis()).unwrap();
     let peer = admission(fixture);
     let one = |number: u64| {
         let seed = B256::left_padding_from(&number.to_be_bytes());

@@ -13,7 +13,7 @@
 use std::sync::Arc;
 
 use althing_consensus::{ConsensusStatus, Settings};
-use althing_crypto::NodeKey;
+use althing_crypto::SignError;
 use althing_execution::{GOVERNANCE, alive_call, alive_digest, governance};
 use althing_governance::{BlockTime, PROOF_BLOCKS, Role};
 use althing_types::{B256, Bytes};
@@ -31,7 +31,6 @@ const PAUSE_MS_MIN: u64 = 1_000;
 /// Submits this node's liveness attestations and empty transactions to one group.
 pub(crate) struct Liveness {
     context: Arc<Context>,
-    key: Arc<dyn NodeKey>,
     /// Whether the chain requires proof that this node is running, cached with the ledger height at which
     /// `pending_change` computed it.
     checked_at: Option<(u64, PendingChange)>,
@@ -60,10 +59,9 @@ enum Submission {
 }
 
 impl Liveness {
-    pub(crate) fn new(context: Arc<Context>, key: Arc<dyn NodeKey>) -> Self {
+    pub(crate) fn new(context: Arc<Context>) -> Self {
         Self {
             context,
-            key,
             checked_at: None,
             sent_ms: None,
             pause: Pause::default(),
@@ -160,7 +158,10 @@ impl Liveness {
         }
         let head = self.context.ledger.head();
         let (to, input) = match submission {
-            Submission::Proof => (GOVERNANCE, self.proof(head.height, head.hash)),
+            Submission::Proof => match self.proof(head.height, head.hash) {
+                Ok(proof) => (GOVERNANCE, proof),
+                Err(error) => return debug!("a liveness attestation is not signed: {error}"),
+            },
             Submission::EmptyTransaction => (address, Bytes::new()),
         };
         // The attestation would be too old for any block above this limit.
@@ -174,7 +175,7 @@ impl Liveness {
         }
     }
 
-    fn proof(&self, height: u64, block: B256) -> Bytes {
+    fn proof(&self, height: u64, block: B256) -> Result<Bytes, SignError> {
         let genesis = self.context.ledger.genesis_hash();
         let digest = alive_digest(
             self.context.suite.hash_fn(),
@@ -184,13 +185,14 @@ impl Liveness {
             &block,
             self.context.newest_version,
         );
-        alive_call(
+        let signature = self.context.key.try_sign(digest.as_slice())?;
+        Ok(alive_call(
             &self.context.own,
             height,
             block,
             self.context.newest_version,
-            &self.key.sign(&digest),
-        )
+            &signature,
+        ))
     }
 }
 

@@ -3,18 +3,14 @@
 //!
 //! Its transactions use FISCO's format (ADR 0025), which both editions support. The randomid, that format's replacement
 //! for a nonce, is derived from the newest block and the call. Repeating a call on the same block therefore yields the
-//! same transaction, even after a restart.
+//! same transaction. Each start of a group makes a new account.
 
 use std::sync::Arc;
 
 use alloy_primitives::TxKind;
-use althing_crypto::{AccountKey, KeyError, NodeKey, Suite};
+use althing_crypto::{AccountKey, KeyError, Suite};
 use althing_execution::fisco_signature;
 use althing_types::{Address, B256, Bytes, FiscoRequest, Genesis, HashFn, U256};
-
-/// The text that the node key signs to derive the key of the node's account. The account is therefore private to the
-/// node and stable across restarts.
-const ACCOUNT: &[u8] = b"althing/alive-account/v1";
 
 /// The account with which a node signs its own transactions, such as liveness attestations.
 #[derive(Clone, Debug)]
@@ -26,16 +22,15 @@ pub(crate) struct OwnAccount {
 }
 
 impl OwnAccount {
-    /// Derives the node's account from its node key.
+    /// Creates an account whose private key derives from the random number `seed`.
     ///
     /// # Errors
     ///
     /// Fails if the derived secret is not a valid account key, which is very unlikely.
-    pub(crate) fn new(key: &dyn NodeKey, suite: &dyn Suite, genesis: &Genesis) -> Result<Self, KeyError> {
+    pub(crate) fn new(seed: &B256, suite: &dyn Suite, genesis: &Genesis) -> Result<Self, KeyError> {
         let hash = suite.hash_fn();
-        let secret = hash(&key.sign(&hash(ACCOUNT)));
         Ok(Self {
-            key: suite.account_key_of(&secret.0)?,
+            key: suite.account_key_of(&hash(seed.as_slice()).0)?,
             hash,
             chain_id: genesis.chain_id,
             group_id: genesis.group_id.get().into(),
@@ -74,7 +69,7 @@ mod tests {
 
     fn account(edition: Edition) -> OwnAccount {
         let genesis = testing::genesis(edition, &testing::node(1));
-        OwnAccount::new(&*edition.node_key(), &*edition.suite(), &genesis).unwrap()
+        OwnAccount::new(&B256::repeat_byte(7), &*edition.suite(), &genesis).unwrap()
     }
 
     fn call(account: &OwnAccount, newest: u8, input: u8) -> Bytes {

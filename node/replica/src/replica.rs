@@ -205,6 +205,11 @@ impl Replica {
         self.context.consensus.load()
     }
 
+    /// Returns the reason why the node's key cannot sign at present, if it is known to be unable to.
+    pub fn key_fault(&self) -> Option<althing_crypto::SignError> {
+        self.context.key.fault()
+    }
+
     /// Returns the state of block sync: the heights that peers have announced, and whether blocks are being fetched.
     pub fn sync(&self) -> Arc<SyncView> {
         self.context.view.load()

@@ -116,7 +116,7 @@ impl Closed {
         let fixture = Fixture::of(&genesis);
         Self {
             pool: pool_of(&fixture),
-            account: OwnAccount::new(&*edition.node_key(), &*edition.suite(), &genesis).unwrap(),
+            account: OwnAccount::new(&B256::repeat_byte(7), &*edition.suite(), &genesis).unwrap(),
             fixture,
         }
     }

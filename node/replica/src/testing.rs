@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::time::Duration;
 
 use althing_consensus::{ConsensusStatus, Head};
-use althing_crypto::{NodeKey, SmSuite, StandardSuite, Suite};
+use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_types::events::GroupEvent;
 use althing_types::genesis::parse_genesis;
 use althing_types::{B256, FaultModel, Genesis, NodeId, SealerSet};
@@ -38,10 +38,6 @@ impl Edition {
             Self::Standard => Arc::new(StandardSuite),
             Self::Sm => Arc::new(SmSuite),
         }
-    }
-
-    pub(crate) fn node_key(self) -> Arc<dyn NodeKey> {
-        self.suite().node_key_of(&[7; 32]).unwrap()
     }
 }
 

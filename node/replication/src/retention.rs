@@ -63,6 +63,7 @@ mod tests {
             begun: true,
             unix_ms: 0,
             abstains_through: 0,
+            can_sign: true,
             available,
             distance: None,
         };

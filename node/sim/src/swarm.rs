@@ -102,6 +102,8 @@ pub enum Fault {
     SlowLines,
     /// One task of a node is not scheduled for seconds, and a block exceeds its time budget.
     SlowTask,
+    /// The HSM with a node's key, or with the keys of all nodes, is down, fails now and then, or is slow.
+    FailingSigner,
     /// Up to f sealers, and any observers, lie in the consensus or in sync.
     Liar,
     /// The only sealer of the genesis lies after the group has grown.

@@ -48,6 +48,7 @@ mod tests {
             begun: true,
             unix_ms: 0,
             abstains_through: 0,
+            can_sign: true,
             available: Default::default(),
             distance: None,
         };

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use althing_crypto::SigningKey;
 use althing_network::NetworkHandle;
 use althing_rpc::amop::Amop;
 use althing_rpc::backend::{
@@ -34,6 +35,8 @@ pub struct NodeFacts {
     pub network: NetworkHandle,
     pub amop: Arc<Amop>,
     pub bundles: Arc<Bundles>,
+    /// The node's key, whose faults the status reports.
+    pub key: Arc<dyn SigningKey>,
     pub disk_key: Arc<DiskKey>,
     pub metrics: NodeMetrics,
     /// The time at which the node started, in seconds since 1970.
@@ -200,6 +203,7 @@ impl NodeBackend for NodeRpc {
             stores: self.facts.groups.stores.statuses(),
             backups,
             encryption: self.facts.disk_key.status(),
+            signer_problem: self.facts.key.fault().map(|fault| fault.to_string()),
             disk: self.facts.metrics.disk(),
         }
     }

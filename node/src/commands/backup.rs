@@ -91,8 +91,8 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
         "this node has no backups; spec.backup gives it a target"
     );
     let suite = crate::app::suite_of(config.chain.cryptography);
-    let own = match (files.key(&config, &*suite), &options.action) {
-        (Ok(key), _) => NodeId::new(key.public_key()),
+    let own = match (files.own_id(&config, &*suite), &options.action) {
+        (Ok(own), _) => own,
         // The ID is then only written into a scratch ledger.
         (Err(_), Action::List | Action::Verify { .. }) if options.from.is_some() => NodeId::new([0; 64]),
         (Err(error), Action::List | Action::Verify { .. }) => {

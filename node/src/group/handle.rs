@@ -3,7 +3,7 @@
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
-use althing_crypto::NodeKey;
+use althing_crypto::SigningKey;
 use althing_ledger::store::{MaintenanceThread, Monitor};
 use althing_network::{NetworkHandle, ServedGroup};
 use althing_replica::{HaltReason, OpenReplica, Replica};
@@ -66,7 +66,7 @@ impl Group {
     pub fn start(
         mut open: OpenReplica,
         metrics: Metrics,
-        key: Arc<dyn NodeKey>,
+        key: Arc<dyn SigningKey>,
         network: &NetworkHandle,
         clock: Clock,
         checkpoint_file: std::path::PathBuf,

@@ -25,6 +25,14 @@ impl Group {
         abstention(&self.consensus()).is_some()
     }
 
+    /// Returns an explanation if this node is a sealer that casts no votes at present, which makes it count as down.
+    fn why_no_votes(&self, consensus: &ConsensusStatus) -> Option<String> {
+        let fault = self.key_fault().filter(|_| consensus.sealing);
+        fault
+            .map(|fault| format!("it casts no votes, because {fault}"))
+            .or_else(|| abstention(consensus))
+    }
+
     /// Returns this node's role in the group, according to its own ledger.
     pub fn role(&self) -> GroupRole {
         if self.consensus().sealing {
@@ -84,8 +92,9 @@ impl Group {
             bail!("group {} waits for its database, which does not answer", self.id());
         }
         let consensus = self.consensus();
-        let why =
-            abstention(&consensus).or_else(|| too_many_abstain(&consensus, &self.sync(), self.clock().monotonic_ms()));
+        let why = self
+            .why_no_votes(&consensus)
+            .or_else(|| too_many_abstain(&consensus, &self.sync(), self.clock().monotonic_ms()));
         let why = why.or_else(|| standstill(self.standstill_ms(), consensus.height));
         why.map_or(Ok(()), |why| Err(anyhow!("group {}: {why}", self.id())))
     }
@@ -100,7 +109,7 @@ impl Group {
             || sync
                 .highest
                 .is_some_and(|highest| highest.height > head.height + LAG_BLOCKS_MAX);
-        let abstains = abstention(&consensus);
+        let abstains = self.why_no_votes(&consensus);
         let in_sync = halted.is_none() && !behind && abstains.is_none();
         let live = live(
             self.own(),
@@ -289,6 +298,7 @@ mod tests {
             begun: true,
             unix_ms: 0,
             abstains_through: 0,
+            can_sign: true,
             available: Default::default(),
             distance: None,
         };

@@ -66,6 +66,7 @@ mod tests {
             begun: true,
             unix_ms: u64::from(peer) * 1_000,
             abstains_through: 0,
+            can_sign: true,
             available: Default::default(),
             distance: Some(1),
         };

@@ -9,7 +9,7 @@ pub(crate) mod stores;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use althing_crypto::{NodeKey, Suite};
+use althing_crypto::{SigningKey, Suite};
 use althing_ledger::store::PATIENCE;
 use althing_network::NetworkHandle;
 use althing_replica::HaltReason;
@@ -40,7 +40,7 @@ pub(crate) struct Supervisor {
     pub(crate) config: NodeConfig,
     pub(crate) own: NodeId,
     pub(crate) suite: Arc<dyn Suite>,
-    pub(crate) key: Arc<dyn NodeKey>,
+    pub(crate) key: Arc<dyn SigningKey>,
     pub(crate) network: NetworkHandle,
     pub(crate) clock: Clock,
     pub(crate) disk_key: Arc<DiskKey>,

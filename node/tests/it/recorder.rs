@@ -75,7 +75,7 @@ async fn stand_in(node: &Folder, other: &Folder, served: ServedGroup) -> (Networ
     let text = |name: &str| PemText::new(name, fs::read_to_string(other.file(&identity(name))).unwrap());
     let settings = Settings {
         certificate: text("node.crt"),
-        key: text("node.key"),
+        key: text("node.key").into(),
         node_id: None,
         roots: vec![text("ca.crt")],
         lists: Lists::default(),

@@ -41,6 +41,9 @@ pub struct NodeStatus {
     /// The state of disk encryption, or `None` if the node does not encrypt its disk.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub encryption: Option<EncryptionStatus>,
+    /// The reason why the node's key, which is in a hardware security module, cannot sign at present.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub signer_problem: Option<String>,
     /// The space for the node's data, or `None` until the node has measured it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskStatus>,

@@ -9,7 +9,9 @@ use std::iter;
 
 use althing_operator::clients::ListenerFiles;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, GroupName, NodeName};
+use althing_operator::name::{
+    AgencyName, AgentName, ChainKeyName, ConsortiumName, GroupName, NodeName, SignerName, SignerOwner,
+};
 use althing_operator::plan::Identity;
 use althing_operator::sdk;
 use althing_operator::status::ObjectRef;
@@ -59,6 +61,8 @@ pub mod label {
     pub const ALTHING_NODE: &str = "althing-node";
     /// The value of the [`NAME`] label on the pods of bridge agents.
     pub const ALTHING_BRIDGE: &str = "althing-bridge";
+    /// The value of [`NAME`] on the pods of a signer.
+    pub const ALTHING_SIGNER: &str = althing_signer_types::PROGRAM;
     /// The value of the [`NAME`] label on backup pods.
     pub const ALTHING_BACKUP: &str = "althing-backup";
     /// The value of the [`NAME`] label on the operator's own pods.
@@ -203,6 +207,20 @@ pub fn agent_pod(name: &AgentName) -> String {
     format!("{}-0", agent(name))
 }
 
+/// Returns the name of a signer's StatefulSet, Service and ServiceAccount.
+pub fn signer(signer: &SignerName) -> String {
+    match signer.owner() {
+        SignerOwner::Agency(name) => format!("{name}-signer"),
+        SignerOwner::Consortium(name) => format!("{name}-ca-signer"),
+    }
+}
+
+/// Returns the names of the pods that a signer can have.
+pub fn signer_pods(name: &SignerName) -> impl Iterator<Item = String> + use<> {
+    let set = signer(name);
+    (0..althing_crds::v1alpha1::Hsm::REPLICAS_MAX).map(move |number| format!("{set}-{number}"))
+}
+
 /// Returns the name of a node's headless Service, which peers connect to even when the node is not ready.
 pub fn p2p_service(node: &NodeName) -> String {
     format!("{node}-p2p")
@@ -252,6 +270,7 @@ pub fn key_secret(identity: &Identity) -> String {
         Identity::Listener(name) => format!("{name}-tls-key"),
         Identity::Channel(name) => format!("{name}-channel-key"),
         Identity::Agent(name) => format!("{name}-agent-key"),
+        Identity::Signer(name) => format!("{}-key", signer(name)),
     }
 }
 
@@ -280,7 +299,7 @@ pub fn certificate_secret(identity: &Identity) -> Option<String> {
         Identity::ChainCa(key) if key.is_provided() => None,
         Identity::ChainCa(key) => Some(format!("{}-chain{}", key.consortium(), chain_key_suffix(key))),
         Identity::AgencyCa(name) => Some(format!("{name}-ca")),
-        Identity::Governance(_) | Identity::Agent(_) => None,
+        Identity::Governance(_) | Identity::Agent(_) | Identity::Signer(_) => None,
         Identity::Sdk(name) => Some(format!("{name}-sdk")),
         Identity::Admin(name) => Some(format!("{name}-admin")),
         Identity::Node(name) => Some(format!("{name}-certificate")),
@@ -346,16 +365,7 @@ impl MountedIdentity {
 
 /// Returns the manifest that owns an identity's Secrets.
 pub fn owner_of(identity: &Identity) -> ObjectRef {
-    match identity {
-        Identity::ChainCa(key) => ObjectRef::Consortium(key.consortium().clone()),
-        Identity::AgencyCa(name)
-        | Identity::Governance(name)
-        | Identity::Sdk(name)
-        | Identity::Admin(name)
-        | Identity::ClientAuthority(name) => ObjectRef::Agency(name.clone()),
-        Identity::Node(name) | Identity::Listener(name) | Identity::Channel(name) => ObjectRef::Node(name.clone()),
-        Identity::Agent(name) => ObjectRef::Bridge(name.bridge().clone()),
-    }
+    identity.into()
 }
 
 /// Returns whether the Secret with this identity's key gets [`annotation::UID`], by which the operator recognises a copied

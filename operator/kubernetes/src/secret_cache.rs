@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use althing_operator::plan::backup::BACKUP_SECRET;
+use althing_operator::plan::signer::ObservedReference;
 use althing_operator::plan::{Identity, KeyState};
 use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Secret;
@@ -55,6 +56,7 @@ fn bytes_of(files: &PublicFiles) -> usize {
 #[derive(Clone, Debug)]
 struct ObservedKey {
     state: KeyState,
+    reference: Option<ObservedReference>,
     provided_certificate: Option<String>,
     sdk_files: Option<SdkDigests>,
     is_tls_pair: bool,
@@ -142,6 +144,9 @@ impl SecretCache {
                     .sdk_files
                     .extend(found.sdk_files.map(|files| (identity.clone(), files)));
                 contents.tls_pairs.extend(found.is_tls_pair.then(|| identity.clone()));
+                contents
+                    .references
+                    .extend(found.reference.map(|it| (identity.clone(), it)));
                 contents.keys.insert(identity, found.state);
             }
         }
@@ -188,7 +193,9 @@ impl SecretCache {
         let state = key_state(identity, location, &secret);
         let is_usable = matches!(state, KeyState::Present(_));
         let provided = state.public().filter(|_| location.is_provided);
+        let key = secrets::private_key(identity, &secret).ok().filter(|_| is_usable);
         let found = ObservedKey {
+            reference: key.and_then(|key| key.reference().map(Into::into)),
             provided_certificate: provided.and_then(|key| secrets::provided_certificate(key, &secret)),
             state,
             is_tls_pair: location.is_provided || secrets::entry(&secret, names::key_file(identity)).is_none(),
@@ -265,6 +272,7 @@ mod tests {
             state: KeyState::Unreadable("as the agency's".to_owned()),
             provided_certificate: None,
             sdk_files: None,
+            reference: None,
             is_tls_pair: false,
         };
         let secrets = SecretCache::default();

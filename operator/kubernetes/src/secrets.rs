@@ -10,6 +10,7 @@ use althing_operator::controller::consortium;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgentName, BridgeName};
 use althing_operator::pki::{KeyError, PrivateKey, inspect, issuers};
+use althing_operator::plan::signer::ObservedReference;
 use althing_operator::plan::{FileDigest, Identity, KeyState, PublicKey};
 use althing_operator::sdk;
 use k8s_openapi::api::core::v1::Secret;
@@ -111,7 +112,13 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
         let recorded = agents_in_status(manifests, name).map(|(agent, _)| agent);
         manifests.agents_of(name).chain(recorded).map(Identity::Agent).map(own)
     });
-    chains.chain(agencies).chain(nodes).chain(agents).collect()
+    let signers = manifests.signers().map(|(name, _)| own(Identity::Signer(name)));
+    chains
+        .chain(agencies)
+        .chain(nodes)
+        .chain(agents)
+        .chain(signers)
+        .collect()
 }
 
 /// The contents of a certificate Secret, as text by file name.
@@ -126,6 +133,8 @@ pub type SdkDigests = BTreeMap<&'static str, FileDigest>;
 pub struct SecretContents {
     /// The public key of each identity whose key Secret exists, or the reason why it is unusable.
     pub keys: BTreeMap<Identity, KeyState>,
+    /// The place of each key that is in an HSM.
+    pub references: BTreeMap<Identity, ObservedReference>,
     /// The files of each certificate Secret, by the Secret's name.
     pub public: BTreeMap<String, Arc<PublicFiles>>,
     /// The digests of the configuration and certificate files in the Secret for each agency's applications. Immutable

@@ -23,7 +23,10 @@ pub(super) fn apply(
         }
     }
     match step {
-        Step::CreateKey(order) => make_key(supervisor, namespace, order),
+        Step::CreateKey(order) => match &order.hsm {
+            Some(hsm) => supervisor.obtain_key(namespace, order, hsm),
+            None => make_key(supervisor, namespace, order),
+        },
         Step::CreateRequest(order) => {
             let request = certificates::request(layout, namespace, order)?;
             durable::replace(

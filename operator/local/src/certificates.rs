@@ -1,6 +1,10 @@
 //! Creates certificates, signing requests and attestations (signatures over public data for other agencies) with the
 //! private keys in the state directory.
 
+use std::sync::Arc;
+
+use althing_signer_client::RemoteKey;
+
 use super::apply::private_key;
 use super::{Layout, LocalError, durable, keys};
 use althing_operator::name::Namespace;
@@ -14,13 +18,14 @@ fn failed(what: &str, why: impl ToString) -> LocalError {
     }
 }
 
-fn key(layout: &Layout, namespace: &Namespace, identity: &Identity) -> Result<PrivateKey, LocalError> {
+/// Reads the key of `identity`. If it is in an HSM, it signs through the signer that its reference names.
+pub(super) fn key(layout: &Layout, namespace: &Namespace, identity: &Identity) -> Result<PrivateKey, LocalError> {
     let pem = private_key(layout, namespace, identity)?;
-    let path = layout.key(namespace, identity);
-    PrivateKey::read(identity.purpose(), &pem, None).map_err(|error| LocalError::Malformed {
-        path,
+    let key = PrivateKey::read(identity.purpose(), &pem, None).map_err(|error| LocalError::Malformed {
+        path: layout.key(namespace, identity),
         why: error.to_string(),
-    })
+    })?;
+    Ok(key.connect(|reference| Arc::new(RemoteKey::new(reference))))
 }
 
 /// Creates a certificate signing request with the identity's stored key, and returns it in PEM.

@@ -4,7 +4,7 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use althing_operator::name::{AgentName, Namespace, NodeName};
+use althing_operator::name::{Namespace, NodeName};
 use althing_operator::plan::Identity;
 
 /// An error in reading or changing the state directory, or in managing its processes. The failed operation leaves
@@ -129,9 +129,13 @@ pub enum LocalError {
     /// A node's process did not exit, even after SIGKILL.
     #[error("{node} (process {pid}) does not end, not even by SIGKILL; look for a hanging disk")]
     WillNotEnd { node: NodeName, pid: u32 },
-    /// A bridge agent's process did not exit, even after SIGKILL.
-    #[error("the agent {agent} (process {pid}) does not end, not even by SIGKILL; look for a hanging disk")]
-    AgentWillNotEnd { agent: AgentName, pid: u32 },
+    /// The process of a bridge agent or a signer did not exit, even after SIGKILL.
+    #[error("{program} in {} (process {pid}) does not end, not even by SIGKILL; look for a hanging disk", folder.display())]
+    ProgramWillNotEnd {
+        program: &'static str,
+        folder: PathBuf,
+        pid: u32,
+    },
 }
 
 impl LocalError {

@@ -1,4 +1,4 @@
-//! Checks the Secrets that Nodes and Bridges name, and writes their keys as private files. The Secrets must be among the manifests.
+//! Checks the Secrets that manifests name, and writes their keys as private files. The Secrets must be among the manifests.
 
 use std::path::Path;
 
@@ -26,8 +26,11 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
         let secrets = of_signers.chain(&bridge.spec.foreign.endpoints_secret_name);
         secrets.map(|secret| (ObjectRef::Bridge(name.clone()), GivenSecret::endpoints(secret)))
     });
+    let of_signers = manifests.signers();
+    let of_signers = of_signers.map(|(name, hsm)| (ObjectRef::from(&name), GivenSecret::hsm(&hsm.secret_name)));
     of_nodes
         .chain(of_bridges)
+        .chain(of_signers)
         .filter_map(|(user, secret)| fault(all, namespace, &secret).map(|fault| ((user, secret), fault)))
         .collect()
 }

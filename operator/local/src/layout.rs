@@ -15,6 +15,7 @@
 //!                                 store/{uri,ca.crt,client.pem} (0600)
 //!     processes/<node>.json       the settings, pid, start time and boot id of the process
 //!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/, and links <node>.token
+//!     signers/<kind>.<owner>/     signer.key, hsm/pin, token, process.json (all 0600), log/
 //!     accepted.json               the last accepted spec of each object
 //!     bundles.json                the newest gossiped bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last
@@ -154,6 +155,11 @@ impl Layout {
     /// Returns a bridge agent's working directory.
     pub fn agent(&self, namespace: &Namespace, agent: &AgentName) -> PathBuf {
         self.agents(namespace).join(agent.as_str())
+    }
+
+    /// Returns the folder that contains the folders of the signers of a namespace's HSMs.
+    pub fn signers(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("signers")
     }
 
     /// Returns the folder with the process records (pid files) of a namespace's nodes.

@@ -43,6 +43,8 @@ mod ports;
 mod process;
 mod program;
 mod record;
+mod signers;
+mod stateless;
 mod supervise;
 #[cfg(test)]
 mod tests;
@@ -153,6 +155,8 @@ pub struct LocalEdge {
     program: Option<String>,
     /// The SHA-256 digest of the bridge agent's executable. It is computed once, when first needed.
     agent_program: Option<String>,
+    /// The same for the executable of the signers of HSMs.
+    signer_program: Option<String>,
     children: Children,
     reap_timeout: Duration,
     reports: BTreeMap<Namespace, LocalReports>,
@@ -188,6 +192,7 @@ impl LocalEdge {
             canary_period: settings.canary_period,
             program: None,
             agent_program: None,
+            signer_program: None,
             children: Children::new(),
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
@@ -226,7 +231,7 @@ impl LocalEdge {
         clock::ClockSnapshot::take(now).map_or(Ok(()), write)
     }
 
-    /// Stops all bridge agents, and then all nodes in parallel. Keys, files and data are kept. Waits until the
+    /// Stops all bridge agents, then all nodes in parallel, and then the signers of HSMs. Keys, files and data are kept. Waits until the
     /// processes are reaped, or until the reap timeout.
     ///
     /// # Errors
@@ -256,7 +261,11 @@ impl LocalEdge {
                 .filter_map(|stop| stop.join().ok())
                 .collect::<Result<Vec<_>, _>>()
         })?;
-        let unreaped = self.wait_until_unlisted(ended.into_iter().flatten().chain(of_agents).collect());
+        let mut ended: Vec<_> = ended.into_iter().flatten().chain(of_agents).collect();
+        for namespace in view.namespaces()? {
+            ended.extend(supervisor.stop_signers(&namespace, |_| true)?);
+        }
+        let unreaped = self.wait_until_unlisted(ended);
         Ok(StopReport {
             nodes,
             agents,
@@ -317,6 +326,10 @@ impl Observe for LocalEdge {
                 .iter()
                 .filter_map(|(node, report)| Some((node.clone(), report.encryption.clone()?)))
                 .collect(),
+            signer_problems: nodes
+                .iter()
+                .filter_map(|(node, report)| Some((node.clone(), report.signer_problem.clone()?)))
+                .collect(),
             protocol_versions: nodes
                 .iter()
                 .map(|(node, report)| (node.clone(), report.protocol_version))
@@ -361,6 +374,11 @@ impl Apply for LocalEdge {
 
     fn write_secrets(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
         given::write(self.layout(), all, plan)
+    }
+
+    fn run_signers(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<bool, LocalError> {
+        let digest = &mut self.signer_program;
+        self.supervisor.run_signers(all, plan, digest, &mut self.children)
     }
 
     fn run_agents(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {

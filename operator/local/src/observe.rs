@@ -6,6 +6,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
+use althing_signer_types::KeyReference;
 use althing_types::{CheckpointFile, GroupId};
 use zeroize::Zeroizing;
 
@@ -13,7 +14,7 @@ use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
 use althing_operator::controller::certificate::Certificate;
-use althing_operator::name::{AgencyName, AgentName, ChainKeyName, GroupName, Namespace, NodeName};
+use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::file::is_checkpoint_record;
 use althing_operator::plan::{
     FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity, ProcessState,
@@ -95,34 +96,20 @@ pub(super) fn bundles(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap
     Ok(durable::read_json(&layout.bundles(namespace))?.unwrap_or_default())
 }
 
-/// Returns the identity that the folder `identities/<kind>/<owner>` belongs to, or `None` if `owner` is not a valid
-/// name.
-fn identity_of(kind: IdentityKind, owner: &str) -> Option<Identity> {
-    let agency = || AgencyName::new(owner).ok();
-    match kind {
-        IdentityKind::ChainCa => ChainKeyName::try_from(owner.to_owned()).ok().map(Identity::ChainCa),
-        IdentityKind::AgencyCa => agency().map(Identity::AgencyCa),
-        IdentityKind::Governance => agency().map(Identity::Governance),
-        IdentityKind::Sdk => agency().map(Identity::Sdk),
-        IdentityKind::Admin => agency().map(Identity::Admin),
-        IdentityKind::Node => NodeName::new(owner).ok().map(Identity::Node),
-        IdentityKind::ClientAuthority => agency().map(Identity::ClientAuthority),
-        IdentityKind::Listener => NodeName::new(owner).ok().map(Identity::Listener),
-        IdentityKind::Channel => NodeName::new(owner).ok().map(Identity::Channel),
-        IdentityKind::Agent => AgentName::try_from(owner.to_owned()).ok().map(Identity::Agent),
-    }
-}
-
 fn identities(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<Identity, ObservedIdentity>, LocalError> {
     let mut found = BTreeMap::new();
     for kind in IdentityKind::ALL {
         let folder = layout.identities(namespace).join(kind.as_str());
         for owner in durable::entries(&folder)? {
-            let Some(identity) = identity_of(kind, &owner) else {
+            let Some(identity) = Identity::of(kind, &owner) else {
                 continue;
             };
+            let file = durable::read(&layout.key(namespace, &identity))?.map(Zeroizing::new);
             let observed = ObservedIdentity {
-                key: key_state(layout, namespace, &identity)?,
+                key: file
+                    .as_ref()
+                    .map_or(KeyState::Missing, |file| key_state(&identity, file)),
+                reference: file.and_then(|file| Some((&KeyReference::read(&file)?).into())),
                 certificate: durable::read_text(&layout.certificate(namespace, &identity))?,
                 request: durable::read_text(&layout.request(namespace, &identity))?,
                 trusted: None,
@@ -137,16 +124,11 @@ fn identities(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<Identit
     Ok(found)
 }
 
-fn key_state(layout: &Layout, namespace: &Namespace, identity: &Identity) -> Result<KeyState, LocalError> {
-    Ok(
-        match durable::read(&layout.key(namespace, identity))?.map(Zeroizing::new) {
-            None => KeyState::Missing,
-            Some(bytes) => match keys::public_key(identity.purpose(), &bytes) {
-                Ok(public) => KeyState::Present(public),
-                Err(error) => KeyState::Unreadable(error.to_string()),
-            },
-        },
-    )
+fn key_state(identity: &Identity, file: &[u8]) -> KeyState {
+    match keys::public_key(identity.purpose(), file) {
+        Ok(public) => KeyState::Present(public),
+        Err(error) => KeyState::Unreadable(error.to_string()),
+    }
 }
 
 fn genesis(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<GroupName, String>, LocalError> {

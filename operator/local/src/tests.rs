@@ -138,6 +138,7 @@ fn file(path: &str, content: FileContent) -> File {
 
 fn key_step() -> Step {
     Step::CreateKey(KeyOrder {
+        hsm: None,
         identity: Identity::Node(node()),
         kind: KeyKind::P256,
     })

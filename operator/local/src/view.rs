@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use super::agents::LocalAgent;
 use super::layout::Layout;
 use super::supervise::Supervisor;
-use super::{LOOPBACK, LocalError, apply, durable, record};
+use super::{LOOPBACK, LocalError, certificates, durable, record};
 use althing_operator::controller::Hold;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::name::{AgencyName, GroupName, Namespace};
@@ -125,11 +125,7 @@ impl LocalView {
 
     /// Reads the private key of an identity, such as an agency's governance account. Fails if it is missing or malformed.
     pub fn private_key(&self, namespace: &Namespace, identity: &Identity) -> Result<PrivateKey, LocalError> {
-        let pem = apply::private_key(self.layout(), namespace, identity)?;
-        PrivateKey::read(identity.purpose(), &pem, None).map_err(|error| LocalError::Malformed {
-            path: self.layout().key(namespace, identity),
-            why: error.to_string(),
-        })
+        certificates::key(self.layout(), namespace, identity)
     }
 
     /// Returns each agency's signed, gossiped bundle of certificates and addresses as `althing up` last stored it: the

@@ -1,14 +1,34 @@
 //! Decides when a private key is generated.
 //!
 //! A key is generated only once (spec/safety.md 1), on the curve that the consortium's edition requires. If a key is
-//! missing but there is evidence that it has existed, its object is stalled until the key is restored.
+//! missing but there is evidence that it has existed, its object is stalled until the key is restored. With an
+//! HSM, such a key is looked up in the token instead, because only its reference may have been lost.
 
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, NodeId};
 
+use super::certificate::Certificate;
+use super::hsm_key::Place;
 use super::{Context, Hold, Outcome, edition, key_backup, restore};
 use crate::plan::{Identity, KeyOrder, KeyState, PublicKey};
-use crate::status::Reason;
+use crate::status::{ObjectRef, Reason};
+
+impl From<&Identity> for ObjectRef {
+    /// Returns the manifest that a key belongs to.
+    fn from(identity: &Identity) -> Self {
+        match identity {
+            Identity::ChainCa(key) => Self::Consortium(key.consortium().clone()),
+            Identity::AgencyCa(name)
+            | Identity::Governance(name)
+            | Identity::Sdk(name)
+            | Identity::Admin(name)
+            | Identity::ClientAuthority(name) => Self::Agency(name.clone()),
+            Identity::Node(name) | Identity::Listener(name) | Identity::Channel(name) => Self::Node(name.clone()),
+            Identity::Agent(name) => Self::Bridge(name.bridge().clone()),
+            Identity::Signer(name) => name.into(),
+        }
+    }
+}
 
 /// Evidence that a key has existed. Such a key is never generated again.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +62,14 @@ pub fn identity(
     evidence: &KeyEvidence<NodeId>,
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<NodeId> {
-    ensure(ctx, identity, edition, evidence, PublicKey::point, orders)
+    ensure(
+        ctx,
+        identity,
+        edition,
+        evidence,
+        (PublicKey::point, PublicKey::Identity),
+        orders,
+    )
 }
 
 /// Returns the address of an account key, or plans the generation of the key if there is no evidence that it ever
@@ -59,15 +86,25 @@ pub fn account(
     evidence: &KeyEvidence<Address>,
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<Address> {
-    ensure(ctx, identity, edition, evidence, PublicKey::account, orders)
+    ensure(
+        ctx,
+        identity,
+        edition,
+        evidence,
+        (PublicKey::account, PublicKey::Account),
+        orders,
+    )
 }
 
-fn ensure<R: PartialEq>(
+/// The conversions between a public key and the part of it that a caller records.
+type Conversions<R> = (fn(&PublicKey) -> Option<R>, fn(Cryptography, R) -> PublicKey);
+
+fn ensure<R: Copy + PartialEq>(
     ctx: &Context<'_>,
     identity: &Identity,
     edition: Outcome<Cryptography>,
     evidence: &KeyEvidence<R>,
-    half: fn(&PublicKey) -> Option<R>,
+    (half, whole): Conversions<R>,
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<R> {
     let observed = ctx.identity(identity);
@@ -78,7 +115,9 @@ fn ensure<R: PartialEq>(
             edition::check_key(&what, key.kind(), identity.kind(), edition)?;
             match (half(key), &evidence.recorded) {
                 (Some(public), recorded) if recorded.as_ref().is_none_or(|recorded| *recorded == public) => {
-                    key_backup::check_key(ctx, identity, key, recorded.is_some()).map(|()| public)
+                    key_backup::check_key(ctx, identity, key, recorded.is_some())?;
+                    orders.extend(Place::of(ctx, identity).and_then(|place| place.replacement(ctx, identity, key)));
+                    Ok(public)
                 }
                 _ => Err(Hold::stalled(
                     Reason::KeyMismatch,
@@ -98,6 +137,20 @@ fn ensure<R: PartialEq>(
                 (None, None, Some(_)) if !identity.kind().is_replaceable() => Some("its certificate is there"),
                 (None, None, _) => None,
             };
+            if let Some(place) = Place::of(ctx, identity) {
+                key_backup::check_new_key(ctx, identity)?;
+                let edition = edition?;
+                let certified = || Certificate::read(certificate?).ok()?.facts.key();
+                let expected = evidence.recorded.map(|it| whole(edition, it)).or_else(certified);
+                let is_new = found.is_none() && restore::open(ctx).is_none();
+                orders.push(KeyOrder {
+                    identity: identity.clone(),
+                    kind: identity.kind().key(edition),
+                    hsm: Some(place.order(ctx, identity, is_new, expected)?),
+                });
+                let text = format!("the key of {identity} is being obtained from the HSM");
+                return Err(Hold::pending(Reason::Progressing, text));
+            }
             if let Some(found) = found {
                 let text = format!(
                     "the key of {identity} is missing, but {found}: it is never made again; put it back from a backup"
@@ -115,6 +168,7 @@ fn ensure<R: PartialEq>(
             orders.push(KeyOrder {
                 identity: identity.clone(),
                 kind: identity.kind().key(edition?),
+                hsm: None,
             });
             Err(Hold::pending(
                 Reason::Progressing,

@@ -19,6 +19,7 @@ pub mod consortium;
 pub mod duration;
 pub mod edition;
 pub mod group;
+mod hsm_key;
 pub mod inherited;
 mod issuer;
 pub mod key;
@@ -26,6 +27,7 @@ pub(crate) mod key_backup;
 pub mod node;
 pub mod restore;
 mod settings;
+pub(crate) mod signer;
 pub mod template;
 
 use jiff::Timestamp;

@@ -58,6 +58,12 @@ pub trait Apply: Observe {
         Ok(())
     }
 
+    /// Starts, restarts and stops the signers of HSMs to match the plan. Returns whether that has changed a key's file,
+    /// which makes the plan out of date. The default implementation does nothing.
+    fn run_signers(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<bool, Self::Error> {
+        Ok(false)
+    }
+
     /// Starts, restarts and stops bridge agents (relayers) to match the plan. An agent that fails to start is not an
     /// error here, because the next observation reports the cause. The default implementation does nothing.
     fn run_agents(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
@@ -117,7 +123,11 @@ pub fn round<E: Edge>(
     mut on_step: impl FnMut(&Step),
 ) -> Result<NamespacePlan, E::Error> {
     edge.take_keys(all, manifests)?;
-    let plan = plan_once(edge, all, manifests, now)?;
+    let mut plan = plan_once(edge, all, manifests, now)?;
+    // Signers start first, because steps and nodes need them.
+    if edge.run_signers(all, &plan)? {
+        plan = plan_once(edge, all, manifests, now)?;
+    }
     // Store the specs first, because files derived from them stay behind if a later step fails.
     edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;
     let records = plan

@@ -13,8 +13,8 @@ use serde::{Serialize, Serializer};
 
 use super::{ChainView, Names};
 use crate::name::{AgencyName, GroupName};
-use crate::pki::PrivateKey;
-use crate::transaction::{ChainTarget, SignError, SignedTransaction, UnsignedTransaction, sign};
+use crate::pki::{PrivateKey, SignError};
+use crate::transaction::{ChainTarget, SignedTransaction, UnsignedTransaction, sign};
 
 /// The `reason` value that marks a lease (on-chain permission to take a node down) as about to be given back. The
 /// operator gives a lease back only once the chain shows this mark. Otherwise a delayed transaction could end a lease
@@ -55,8 +55,8 @@ pub fn by_account(acts: &[Act]) -> BTreeMap<(GroupName, AgencyName), Vec<Act>> {
     grouped
 }
 
-/// Signs one account's planned transactions for one group with `key`. Signing is deterministic: the same call planned
-/// at the same block gives the same transaction.
+/// Signs one account's planned transactions for one group with `key`. A group includes the same call, planned
+/// at the same block, only once.
 pub fn sign_acts(acts: &[Act], key: &PrivateKey) -> Result<Vec<SignedTransaction>, SignError> {
     let messages = acts.iter().map(|act| UnsignedTransaction {
         chain: act.chain,

@@ -9,7 +9,7 @@ use super::runtimes::NodeRuntimes;
 use crate::controller::agency::Orders;
 use crate::controller::certificate::Certificate;
 use crate::controller::group::GroupFacts;
-use crate::controller::{Context, consortium, key_backup};
+use crate::controller::{Context, consortium, key_backup, signer};
 use crate::name::{ConsortiumName, NodeName};
 use crate::plan::{Desired, DesiredStore, File, GenesisRecord, Identity, Step};
 
@@ -73,6 +73,7 @@ impl Outcomes {
             secrets: runtimes().filter_map(|run| self.secrets(&run.process.node)).collect(),
             network: runtimes().map(|run| run.network.clone()).collect(),
             agents: self.agents(ctx),
+            signers: signer::desired(&self.signers),
             console: crate::controller::console::desired(ctx),
             trust: self.trust(),
             bundles: BTreeMap::new(),
@@ -130,6 +131,7 @@ impl Outcomes {
             .flat_map(|name| ctx.manifests.agents_of(name));
         let mut identities: Vec<_> = chains.chain(agencies).chain(nodes).collect();
         identities.extend(agents.map(Identity::Agent));
+        identities.extend(ctx.manifests.signers().map(|(name, _)| Identity::Signer(name)));
         identities.sort();
         identities
     }

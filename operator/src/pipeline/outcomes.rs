@@ -11,9 +11,10 @@ use crate::controller::bridge::BridgeFacts;
 use crate::controller::consortium::{self, ChainFacts};
 use crate::controller::group::{self, GroupFacts};
 use crate::controller::node::{self, Acceptance, NodeFacts, ValidatedNode};
-use crate::controller::{Context, Hold, Outcome, backup, inherited};
+use crate::controller::{Context, Hold, Outcome, backup, inherited, signer};
 use crate::governance::tolerance::Owners;
-use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName};
+use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName, SignerName};
+use crate::plan::signer::Signer;
 use crate::status::{ObjectRef, Reason};
 
 /// The planning result of every object in a namespace: either its resolved data, or the reason why it is waiting or
@@ -28,6 +29,7 @@ pub(crate) struct Outcomes {
     pub(crate) nodes: BTreeMap<NodeName, Outcome<NodeFacts>>,
     pub(crate) groups: BTreeMap<GroupName, Outcome<GroupFacts>>,
     pub(crate) bridges: BTreeMap<BridgeName, Outcome<BridgeFacts>>,
+    pub(crate) signers: BTreeMap<SignerName, Outcome<Signer>>,
 }
 
 impl Outcomes {
@@ -37,12 +39,14 @@ impl Outcomes {
         let chains = each(&manifests.consortiums, |name, object| {
             let valid = consortium::validate(name, object)?;
             backup::check_consortium(ctx, name, &object.spec)?;
+            signer::validate(ctx, &SignerName::of_consortium(name))?;
             inherited::check_new_image(ctx, &ObjectRef::Consortium(name.clone()))?;
             consortium::plan(ctx, valid, &mut orders.keys, &mut orders.certificates)
         });
         let mut accounts = BTreeMap::new();
         let agencies = each(&manifests.agencies, |name, object| {
             inherited::check_new_image(ctx, &ObjectRef::Agency(name.clone()))?;
+            signer::validate(ctx, &SignerName::of_agency(name))?;
             agency::plan(ctx, &agency::validate(name, object)?, &chains, &mut accounts, orders)
         });
         let mut index = NodeIndex::default();
@@ -67,6 +71,7 @@ impl Outcomes {
             nodes,
             groups,
             bridges: BTreeMap::new(),
+            signers: signer::plan(ctx, &mut orders.keys),
         };
         outcomes.refuse_conflicts(ctx);
         outcomes.refuse_storage_conflicts(ctx);

@@ -65,7 +65,7 @@ fn sign(
     order: &RevocationOrder,
     (name, identifier): (Name, OctetString),
     (this_update, next_update): (Time, Time),
-    signer: &CertificateSigner,
+    signer: &CertificateSigner<'_>,
 ) -> x509_cert::builder::Result<String> {
     let authority = AuthorityKeyIdentifier {
         key_identifier: Some(identifier),

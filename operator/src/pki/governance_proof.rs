@@ -8,7 +8,7 @@ use alloy_primitives::hex;
 use althing_crypto::AccountSignature;
 use althing_types::{Address, B256};
 
-use super::key::PrivateKey;
+use super::key::{PrivateKey, SignError};
 use crate::plan::PublicKey;
 use crate::suite;
 
@@ -16,9 +16,9 @@ use crate::suite;
 const TAG: &[u8] = b"althing/governance-proof/v1";
 
 /// Returns the signature of the `governance` key over `ca_key`, in hex, or `None` if a key is of the wrong kind.
-pub fn sign(governance: &PrivateKey, ca_key: &PublicKey) -> Option<String> {
-    let signature = governance.sign_account(&digest(ca_key)?)?;
-    Some(hex::encode(signature.to_bytes()))
+pub fn sign(governance: &PrivateKey, ca_key: &PublicKey) -> Result<String, SignError> {
+    let digest = digest(ca_key).ok_or_else(|| SignError::WrongKey(ca_key.kind()))?;
+    Ok(hex::encode(governance.sign_account(&digest)?.to_bytes()))
 }
 
 /// Returns the account that has signed `proof` over `ca_key`. A wrong proof gives `None` or an arbitrary account, so

@@ -1,12 +1,15 @@
 //! Generates, parses and serialises private keys. Keys are generated from entropy that the caller supplies, read in the
 //! formats that nodes accept, and written as PKCS#8 PEM. They are wiped when dropped and never printed.
+//!
+//! A key in an HSM is read from its reference. This module does no I/O, so the edge connects such a key to its signer.
 
 use std::sync::Arc;
 
-use althing_crypto::{AccountKey, AccountSignature, NodeKey, SM2_ID};
+use althing_crypto::{AccountSignature, SigningKey};
 use althing_key_files::{Curve, Error as FileError, Key, PASSPHRASE};
+use althing_signer_types::{self as hsm, KeyReference};
 use althing_types::genesis::Cryptography;
-use althing_types::{B256, NodeId};
+use althing_types::{Address, B256, NodeId};
 use zeroize::Zeroizing;
 
 use super::signer::CertificateSigner;
@@ -41,24 +44,35 @@ pub enum KeyError {
     },
 }
 
-/// A private key, which is wiped from memory when dropped. It can be exported only through [`PrivateKey::to_pem`].
-pub struct PrivateKey {
-    kind: KeyKind,
-    secret: Zeroizing<[u8; 32]>,
-    signing_key: SigningKey,
+/// Why a key has not signed.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum SignError {
+    /// Keys of this kind do not make the signature that was asked for.
+    #[error("{0} cannot sign this: an account's key signs transactions, and a key with a certificate signs statements")]
+    WrongKey(KeyKind),
+    /// The key is in an HSM that cannot be used.
+    #[error(transparent)]
+    Unavailable(#[from] althing_crypto::SignError),
 }
 
-/// The signing implementation of a private key, which depends on the key's purpose.
-enum SigningKey {
-    Identity(Arc<dyn NodeKey>),
-    Account(Arc<dyn AccountKey>),
-    /// A key for FISCO's channel protocol. The operator never signs with it, so the variant holds only the public key.
-    Channel(NodeId),
+/// A private key in memory, where it is wiped when dropped, or in an HSM. It can be exported only through
+/// [`PrivateKey::to_pem`].
+pub struct PrivateKey {
+    public: PublicKey,
+    stored: Stored,
+    /// The means to sign. It is `None` for a key in an HSM until [`PrivateKey::connect`] is called.
+    signing_key: Option<Arc<dyn SigningKey>>,
+}
+
+/// The content of a key's file.
+enum Stored {
+    Secret(Zeroizing<[u8; 32]>),
+    Reference(KeyReference),
 }
 
 impl std::fmt::Debug for PrivateKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "PrivateKey({:?}, …)", self.kind)
+        write!(f, "PrivateKey({:?}, …)", self.kind())
     }
 }
 
@@ -80,22 +94,59 @@ impl PrivateKey {
     }
 
     fn from_scalar(kind: KeyKind, secret: Zeroizing<[u8; 32]>) -> Result<Self, althing_crypto::KeyError> {
-        let suite = suite::of(kind.cryptography());
-        let signing_key = match kind.purpose() {
-            KeyPurpose::Identity => SigningKey::Identity(suite.node_key_of(&secret)?),
-            KeyPurpose::Account => SigningKey::Account(suite.account_key_of(&secret)?),
+        let cryptography = kind.cryptography();
+        let suite = suite::of(cryptography);
+        let (public, signing_key): (_, Arc<dyn SigningKey>) = match kind.purpose() {
+            KeyPurpose::Identity => {
+                let key = suite.node_key_of(&secret)?;
+                (PublicKey::Identity(cryptography, NodeId::new(key.public_key())), key)
+            }
+            KeyPurpose::Account => {
+                let key = suite.account_key_of(&secret)?;
+                (PublicKey::Account(cryptography, key.address()), key)
+            }
             KeyPurpose::Channel => {
-                // The suite refuses a scalar that is out of range.
-                suite.account_key_of(&secret)?;
-                let point = Key::new(Curve::Secp256k1, &*secret).map_or([0; 64], |key| *key.point());
-                SigningKey::Channel(NodeId::new(point))
+                let key = suite.account_key_of(&secret)?;
+                (PublicKey::Channel(NodeId::new(key.public_key())), key)
             }
         };
         Ok(Self {
-            kind,
-            secret,
-            signing_key,
+            public,
+            stored: Stored::Secret(secret),
+            signing_key: Some(signing_key),
         })
+    }
+
+    /// Returns the key in an HSM that `reference` describes.
+    pub fn in_hsm(reference: KeyReference) -> Self {
+        let point = reference.public_key.0;
+        let public = match reference.curve {
+            hsm::Curve::P256 => PublicKey::Identity(Cryptography::Standard, NodeId::new(point)),
+            hsm::Curve::Secp256k1 => PublicKey::Account(Cryptography::Standard, Address::from_raw_public_key(&point)),
+        };
+        Self {
+            public,
+            stored: Stored::Reference(reference),
+            signing_key: None,
+        }
+    }
+
+    /// Returns the reference of a key in an HSM, or `None` for a key in memory.
+    pub const fn reference(&self) -> Option<&KeyReference> {
+        match &self.stored {
+            Stored::Secret(_) => None,
+            Stored::Reference(reference) => Some(reference),
+        }
+    }
+
+    /// Makes a key in an HSM able to sign, through the client that `client_of` creates for its reference. A key in memory
+    /// is returned unchanged.
+    #[must_use]
+    pub fn connect(mut self, client_of: impl FnOnce(KeyReference) -> Arc<dyn SigningKey>) -> Self {
+        if let Stored::Reference(reference) = &self.stored {
+            self.signing_key = Some(client_of(reference.clone()));
+        }
+        self
     }
 
     /// Parses an unencrypted private key from PEM. See [`Self::read`] for the errors.
@@ -119,6 +170,12 @@ impl PrivateKey {
                 format!("{standard}, or {sm} in a consortium whose cryptography is SM")
             },
         };
+        if let Some(key) = KeyReference::read(file).map(Self::in_hsm) {
+            let found = key.kind();
+            return Some(key)
+                .filter(|_| found == standard)
+                .ok_or_else(|| other(format!("{found} in an HSM")));
+        }
         let key = Key::read(file, passphrase).map_err(|error| match error {
             FileError::OtherKind(found) => other(found),
             FileError::PassphraseMissing => KeyError::Locked,
@@ -138,58 +195,79 @@ impl PrivateKey {
         })
     }
 
-    /// Exports the key as unencrypted PKCS#8 PEM. Store the result only where nobody but its owner can read it.
+    /// Returns the text of the key's file: unencrypted PKCS#8 PEM, or the reference of a key in an HSM. Store it only where
+    /// nobody but its owner can read it.
     pub fn to_pem(&self) -> Zeroizing<String> {
-        // This cannot fail: the scalar was validated when the key was created.
-        let key = Key::new(curve(self.kind), &*self.secret);
-        key.map(|key| key.to_pem()).unwrap_or_default()
+        match &self.stored {
+            // This cannot fail: the scalar was validated when the key was created.
+            Stored::Secret(secret) => Key::new(curve(self.kind()), &**secret)
+                .map(|key| key.to_pem())
+                .unwrap_or_default(),
+            Stored::Reference(reference) => reference.to_text().into(),
+        }
     }
 
     /// Returns the key's kind, which gives its purpose and curve.
     pub const fn kind(&self) -> KeyKind {
-        self.kind
+        self.public.kind()
     }
 
     /// Returns the corresponding public key, or the address for an account key.
-    pub fn public(&self) -> PublicKey {
-        let cryptography = self.kind.cryptography();
-        match &self.signing_key {
-            SigningKey::Identity(key) => PublicKey::Identity(cryptography, NodeId::new(key.public_key())),
-            SigningKey::Account(key) => PublicKey::Account(cryptography, key.address()),
-            SigningKey::Channel(point) => PublicKey::Channel(*point),
-        }
+    pub const fn public(&self) -> PublicKey {
+        self.public
     }
 
-    /// Signs `digest` deterministically with an identity key (P-256 or SM2), and returns `r` followed by `s`. Returns
-    /// `None` for an account or channel key.
-    pub fn sign(&self, digest: &B256) -> Option<[u8; 64]> {
-        match &self.signing_key {
-            SigningKey::Identity(key) => Some(key.sign(digest)),
-            SigningKey::Account(_) | SigningKey::Channel(_) => None,
+    /// Returns the means to sign with this key.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the key has another purpose, or is in an HSM and is not connected.
+    pub fn signing_key(&self, purpose: KeyPurpose) -> Result<&Arc<dyn SigningKey>, SignError> {
+        if self.kind().purpose() != purpose {
+            return Err(SignError::WrongKey(self.kind()));
         }
+        let unconnected =
+            || althing_crypto::SignError("the key is in an HSM, which this command cannot use".to_owned());
+        Ok(self.signing_key.as_ref().ok_or_else(unconnected)?)
     }
 
-    /// Signs `digest` deterministically with a ledger account key. Returns `None` for any other kind of key.
-    pub fn sign_account(&self, digest: &B256) -> Option<AccountSignature> {
-        match &self.signing_key {
-            SigningKey::Identity(_) | SigningKey::Channel(_) => None,
-            SigningKey::Account(key) => Some(key.sign(digest)),
-        }
+    /// Returns the reason why the last attempt to sign has failed, if the key is in an HSM.
+    pub fn fault(&self) -> Option<althing_crypto::SignError> {
+        self.signing_key.as_ref()?.fault()
     }
 
-    /// Returns a signer for certificates, signing requests and revocation lists, or `None` for an account or channel
-    /// key.
-    pub(super) fn signer(&self) -> Option<CertificateSigner> {
-        match self.kind {
-            KeyKind::P256 => {
-                let signer = p256::ecdsa::SigningKey::from_slice(self.secret.as_slice()).ok()?;
-                Some(CertificateSigner::P256(signer))
-            }
-            KeyKind::Sm2 => {
-                let signer = sm2::dsa::SigningKey::from_slice(SM2_ID, self.secret.as_slice()).ok()?;
-                Some(CertificateSigner::Sm2(signer))
-            }
-            KeyKind::Secp256k1 | KeyKind::Sm2Account | KeyKind::Secp256k1Channel => None,
+    /// Signs `digest` with an identity key (P-256 or SM2), and returns `r` followed by `s`.
+    ///
+    /// # Errors
+    ///
+    /// Fails for any other kind of key, and if the key's HSM cannot be used.
+    pub fn sign(&self, digest: &B256) -> Result<[u8; 64], SignError> {
+        Ok(self.signing_key(KeyPurpose::Identity)?.try_sign(digest.as_slice())?)
+    }
+
+    /// Signs `digest` with a ledger account key.
+    ///
+    /// # Errors
+    ///
+    /// Fails for any other kind of key, and if the key's HSM cannot be used.
+    pub fn sign_account(&self, digest: &B256) -> Result<AccountSignature, SignError> {
+        let key = self.signing_key(KeyPurpose::Account)?;
+        Ok(suite::of(self.kind().cryptography()).sign_account(key.as_ref(), digest)?)
+    }
+
+    /// Returns a signer for certificates, signing requests and revocation lists, or `None` if the key cannot sign them.
+    pub(super) fn signer(&self) -> Option<CertificateSigner<'_>> {
+        CertificateSigner::new(self.signing_key(KeyPurpose::Identity).ok()?.as_ref(), &self.public)
+    }
+}
+
+impl KeyKind {
+    /// Returns the curve on which an HSM keeps such a key, or `None` if none can.
+    pub const fn hsm_curve(self) -> Option<hsm::Curve> {
+        match self {
+            Self::P256 => Some(hsm::Curve::P256),
+            Self::Secp256k1 => Some(hsm::Curve::Secp256k1),
+            Self::Sm2 | Self::Sm2Account | Self::Secp256k1Channel => None,
         }
     }
 }
@@ -204,7 +282,6 @@ const fn curve(kind: KeyKind) -> Curve {
 
 #[cfg(test)]
 mod tests {
-    use althing_types::Address;
     use p256::pkcs8::LineEnding;
     use p256::pkcs8::der::pem;
 
@@ -241,8 +318,8 @@ mod tests {
             let node = suite::of(kind.cryptography()).node_key(&key.to_pem()).unwrap();
             assert_eq!(key.public().node_id(), Some(NodeId::new(node.public_key())));
             let digest = B256::repeat_byte(5);
-            assert_eq!(key.sign(&digest), Some(node.sign(&digest)));
-            assert_eq!(key.sign_account(&digest), None);
+            assert_eq!(key.sign(&digest), Ok(node.sign(&digest)));
+            assert_eq!(key.sign_account(&digest), Err(SignError::WrongKey(kind)));
         }
     }
 

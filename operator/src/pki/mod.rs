@@ -30,7 +30,7 @@ mod x509;
 pub use crl::{RevocationOrder, Revoked, revoke};
 pub use inspect::{CertificateFacts, InspectError, trust_hash};
 pub use issue::{IssueError, IssuerMaterial, issue};
-pub use key::{KeyError, PrivateKey};
+pub use key::{KeyError, PrivateKey, SignError};
 pub use profile::{Profile, Role};
 pub use request::{Request, RequestError};
 

@@ -1,10 +1,11 @@
-//! The six kinds of certificates, with their usages and lifetimes.
+//! The kinds of certificates, with their usages and lifetimes.
 //!
 //! | profile | OU | CA | key usage | extended |
 //! | --- | --- | --- | --- | --- |
 //! | chain | chain | path ≤ 1 | keyCertSign, cRLSign | |
 //! | agency | agency | path 0 | keyCertSign, cRLSign, digitalSignature (attestations) | |
 //! | node | node | no | digitalSignature, contentCommitment, keyEncipherment | server and client |
+//! | listener | listener | no | as node | server |
 //! | sdk | sdk | no | as node | client |
 //! | admin | admin | no | as node | client |
 //! | client authority | client-authority | path 0 | keyCertSign, cRLSign | |
@@ -21,6 +22,8 @@ pub enum Role {
     /// An agency's intermediate certificate authority.
     Agency,
     Node,
+    /// The server certificate of a node's ports for clients, if the agency issues it. Peers do not accept it.
+    Listener,
     /// A client certificate for an application.
     Sdk,
     /// A client certificate for an administrator of nodes.
@@ -31,10 +34,11 @@ pub enum Role {
 
 impl Role {
     /// All certificate roles.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Chain,
         Self::Agency,
         Self::Node,
+        Self::Listener,
         Self::Sdk,
         Self::Admin,
         Self::ClientAuthority,
@@ -46,6 +50,7 @@ impl Role {
             Self::Chain => "chain",
             Self::Agency => "agency",
             Self::Node => "node",
+            Self::Listener => "listener",
             Self::Sdk => "sdk",
             Self::Admin => "admin",
             Self::ClientAuthority => "client-authority",
@@ -68,7 +73,7 @@ impl Role {
         match self {
             Self::Chain => SignedDuration::from_hours(10 * 365 * 24),
             Self::Agency | Self::ClientAuthority => SignedDuration::from_hours(5 * 365 * 24),
-            Self::Node | Self::Sdk | Self::Admin => SignedDuration::from_hours(365 * 24),
+            Self::Node | Self::Listener | Self::Sdk | Self::Admin => SignedDuration::from_hours(365 * 24),
         }
     }
 }

@@ -71,6 +71,9 @@ impl Request {
 /// Creates a certificate signing request signed by the agency's `key`, and returns it in PEM. Fails if this kind of key
 /// cannot sign requests or a name cannot be encoded.
 pub fn make(order: &RequestOrder, key: &PrivateKey) -> Result<String, RequestError> {
+    if let Some(published) = &order.published {
+        return Ok(published.clone());
+    }
     let signer = key
         .signer()
         .ok_or_else(|| RequestError::Make("the key is an account's and signs no requests".to_owned()))?;

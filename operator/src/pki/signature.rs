@@ -1,13 +1,13 @@
 //! Signs and verifies messages, such as attestations, with identity keys. The key's cryptographic edition selects both
 //! the hash function and the signature scheme, so that the two editions are never mixed.
 
-use super::PrivateKey;
+use super::{PrivateKey, SignError};
 use crate::plan::PublicKey;
 use crate::suite;
 
 /// Hashes and signs `message`, and returns `r` followed by `s`. Returns `None` unless `key` is an identity key; account
 /// keys sign only transactions.
-pub fn sign(key: &PrivateKey, message: &[u8]) -> Option<[u8; 64]> {
+pub fn sign(key: &PrivateKey, message: &[u8]) -> Result<[u8; 64], SignError> {
     let hash = suite::of(key.kind().cryptography()).hash_fn();
     key.sign(&hash(message))
 }
@@ -37,7 +37,7 @@ mod tests {
             let key = |seed| PrivateKey::generate(kind, &mut entropy(seed)).unwrap();
             let (key, other) = (key(1), key(2));
             let signature = sign(&key, b"this").unwrap();
-            assert_eq!(sign(&key, b"this"), Some(signature), "signing is deterministic");
+            assert_eq!(sign(&key, b"this"), Ok(signature), "signing is deterministic");
             assert!(verify(&key.public(), b"this", &signature));
             assert!(!verify(&other.public(), b"this", &signature));
             assert!(!verify(&key.public(), b"that", &signature));
@@ -63,14 +63,14 @@ mod tests {
         let signature = sign(&key, b"abc").unwrap();
         // GB/T 32905, A.1.
         let digest = alloy_primitives::b256!("66c7f0f462eeedd9d1f2d46bdc10e4e24167c4875cf2f7a2297da02b8f4ba8e0");
-        assert_eq!(key.sign(&digest), Some(signature));
+        assert_eq!(key.sign(&digest), Ok(signature));
     }
 
     #[test]
     fn an_account_attests_nothing() {
         for kind in [KeyKind::Secp256k1, KeyKind::Sm2Account] {
             let account = PrivateKey::generate(kind, &mut entropy(1)).unwrap();
-            assert_eq!(sign(&account, b"this"), None);
+            assert_eq!(sign(&account, b"this"), Err(SignError::WrongKey(kind)));
             assert!(!verify(&account.public(), b"this", &[1; 64]));
         }
     }

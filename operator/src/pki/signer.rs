@@ -1,8 +1,10 @@
 //! Adapts the signing keys and public keys of both cryptographic editions to the traits that the X.509 builders need.
 
+use althing_crypto::SigningKey;
 use althing_types::NodeId;
 use althing_types::genesis::Cryptography;
 use p256::ecdsa::signature::{Error, Keypair, Signer};
+use x509_cert::der::oid::ObjectIdentifier;
 use x509_cert::der::oid::db::rfc5912::ECDSA_WITH_SHA_256;
 use x509_cert::der::{self, Document, asn1::BitString};
 use x509_cert::spki::{
@@ -15,29 +17,39 @@ use crate::plan::PublicKey;
 pub(super) const SECP256K1_INFO_HEAD: [u8; 24] =
     alloy_primitives::hex!("3056301006072a8648ce3d020106052b8104000a03420004");
 
-/// A P-256 or SM2 private key that signs certificates. Signing is deterministic (RFC 6979), so it needs no randomness.
-pub(super) enum CertificateSigner {
-    P256(p256::ecdsa::SigningKey),
-    Sm2(sm2::dsa::SigningKey),
+/// The identifier of the signature algorithm SM2 with SM3 (GM/T 0006).
+const SM2_WITH_SM3: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.156.10197.1.501");
+
+/// A P-256 or SM2 key that signs certificates.
+pub(super) struct CertificateSigner<'a> {
+    key: &'a dyn SigningKey,
+    public: VerifyingKey,
+}
+
+impl<'a> CertificateSigner<'a> {
+    /// Returns `None` if `public`, the public key of `key`, is not a point of its curve.
+    pub(super) fn new(key: &'a dyn SigningKey, public: &PublicKey) -> Option<Self> {
+        VerifyingKey::of(public).map(|public| Self { key, public })
+    }
 }
 
 /// A signature in the encoding that X.509 requires: `SEQUENCE { r, s }` in DER. This type is needed because the `sm2`
 /// crate would encode it as `r` followed by `s`.
 pub(super) struct DerSignature(Vec<u8>);
 
-impl Signer<DerSignature> for CertificateSigner {
+impl Signer<DerSignature> for CertificateSigner<'_> {
     fn try_sign(&self, message: &[u8]) -> Result<DerSignature, Error> {
-        let der = match self {
-            Self::P256(key) => {
-                let signature: p256::ecdsa::Signature = key.try_sign(message)?;
-                signature.to_der().as_bytes().to_vec()
-            }
-            Self::Sm2(key) => {
-                let signature: sm2::dsa::Signature = key.try_sign(message)?;
-                signature.to_der().as_bytes().to_vec()
-            }
-        };
-        Ok(DerSignature(der))
+        let signature = self.key.try_sign(message).map_err(Error::from_source)?;
+        Ok(DerSignature(match self.public {
+            VerifyingKey::Sm2(_) => sm2::dsa::Signature::from_slice(&signature)?
+                .to_der()
+                .as_bytes()
+                .to_vec(),
+            _ => p256::ecdsa::Signature::from_slice(&signature)?
+                .to_der()
+                .as_bytes()
+                .to_vec(),
+        }))
     }
 }
 
@@ -47,26 +59,21 @@ impl SignatureBitStringEncoding for DerSignature {
     }
 }
 
-impl DynSignatureAlgorithmIdentifier for CertificateSigner {
+impl DynSignatureAlgorithmIdentifier for CertificateSigner<'_> {
     fn signature_algorithm_identifier(&self) -> spki::Result<AlgorithmIdentifierOwned> {
-        match self {
-            Self::P256(_) => Ok(AlgorithmIdentifierOwned {
-                oid: ECDSA_WITH_SHA_256,
-                parameters: None,
-            }),
-            Self::Sm2(key) => key.signature_algorithm_identifier(),
-        }
+        let oid = match self.public {
+            VerifyingKey::Sm2(_) => SM2_WITH_SM3,
+            _ => ECDSA_WITH_SHA_256,
+        };
+        Ok(AlgorithmIdentifierOwned { oid, parameters: None })
     }
 }
 
-impl Keypair for CertificateSigner {
+impl Keypair for CertificateSigner<'_> {
     type VerifyingKey = VerifyingKey;
 
     fn verifying_key(&self) -> VerifyingKey {
-        match self {
-            Self::P256(key) => VerifyingKey::P256(*key.verifying_key()),
-            Self::Sm2(key) => VerifyingKey::Sm2(key.verifying_key().into()),
-        }
+        self.public.clone()
     }
 }
 

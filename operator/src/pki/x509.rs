@@ -98,7 +98,7 @@ impl Contents<'_> {
         let path_len_constraint = match self.profile.role {
             Role::Chain => Some(1),
             Role::Agency | Role::ClientAuthority => Some(0),
-            Role::Node | Role::Sdk | Role::Admin => None,
+            Role::Node | Role::Listener | Role::Sdk | Role::Admin => None,
         };
         let constraints = BasicConstraints {
             ca: self.profile.role.is_ca(),
@@ -125,7 +125,7 @@ impl Contents<'_> {
         match self.profile.role {
             Role::Chain | Role::ClientAuthority => KeyUsages::KeyCertSign | KeyUsages::CRLSign,
             Role::Agency => KeyUsages::KeyCertSign | KeyUsages::CRLSign | KeyUsages::DigitalSignature,
-            Role::Node | Role::Sdk | Role::Admin => {
+            Role::Node | Role::Listener | Role::Sdk | Role::Admin => {
                 KeyUsages::DigitalSignature | KeyUsages::NonRepudiation | KeyUsages::KeyEncipherment
             }
         }
@@ -136,6 +136,7 @@ impl Contents<'_> {
             Role::Chain | Role::Agency | Role::ClientAuthority => vec![],
             // A node is server and client of every other node.
             Role::Node => vec![ID_KP_SERVER_AUTH, ID_KP_CLIENT_AUTH],
+            Role::Listener => vec![ID_KP_SERVER_AUTH],
             Role::Sdk | Role::Admin => vec![ID_KP_CLIENT_AUTH],
         }
     }

@@ -8,7 +8,7 @@ use althing_crds::v1alpha1::{AgencyTrust, Attestation};
 use althing_types::B256;
 use serde::{Deserialize, Serialize};
 
-use crate::pki::{PrivateKey, governance_proof, signature};
+use crate::pki::{PrivateKey, SignError, governance_proof, signature};
 use crate::plan::Identity;
 
 /// The stored form of a key's latest signature over one object's public data.
@@ -102,11 +102,6 @@ pub struct AttestationOrder {
     pub unsigned: Vec<UnsignedStatement>,
 }
 
-/// The error for an attempt to sign an attestation with the wrong kind of key, such as an account key.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the key is an account's; accepted: the key that the agency's certificate is over")]
-pub struct AttestationKeyError;
-
 impl AttestationOrder {
     /// Returns the governance identity whose key [`Self::sign`] needs as well. There is one if an agency signs the
     /// statement about itself.
@@ -119,16 +114,16 @@ impl AttestationOrder {
         }
     }
 
-    /// Signs all statements with `key`, and returns the existing attestations updated with the new ones. The result is
-    /// deterministic. `governance` is the key of [`Self::governance_signer`].
+    /// Signs all statements with `key`, and returns the existing attestations updated with the new ones.
+    /// `governance` is the key of [`Self::governance_signer`].
     ///
     /// # Errors
     ///
-    /// Fails if `key` is of a kind that cannot sign attestations.
-    pub fn sign(&self, key: &PrivateKey, governance: Option<&PrivateKey>) -> Result<Attestations, AttestationKeyError> {
+    /// Fails if `key` is of a kind that cannot sign attestations, or if the HSM of either key cannot be used.
+    pub fn sign(&self, key: &PrivateKey, governance: Option<&PrivateKey>) -> Result<Attestations, SignError> {
         let mut all = self.before.clone();
         for wanted in &self.unsigned {
-            let signature = signature::sign(key, &wanted.message).ok_or(AttestationKeyError)?;
+            let signature = signature::sign(key, &wanted.message)?;
             let governance = governance.filter(|_| wanted.is_about_agency());
             let attested = AttestationRecord {
                 sequence: wanted.sequence,
@@ -136,7 +131,9 @@ impl AttestationOrder {
                 signature: alloy_primitives::hex::encode(signature),
                 trust: wanted.trust.clone(),
                 checkpoint: wanted.checkpoint.clone(),
-                governance_proof: governance.and_then(|it| governance_proof::sign(it, &key.public())),
+                governance_proof: governance
+                    .map(|it| governance_proof::sign(it, &key.public()))
+                    .transpose()?,
             };
             all.0.insert(wanted.object.clone(), attested);
         }

@@ -20,7 +20,7 @@ const CONNECTION_FOLDER: &str = "store";
 /// have any Secret mounted (ADR 0041).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub enum SecretLabel {
-    /// Only the Node or Bridge that uses the Secret. A database, for example, belongs to a single node (ADR 0077).
+    /// Only the object that names the Secret. A database, for example, belongs to a single node (ADR 0077).
     User,
     /// The Node that uses the Secret, or its Agency, whose nodes may then all use it.
     UserOrAgency,
@@ -168,6 +168,19 @@ impl GivenSecret {
             required_key: Some(CLIENT_SECRET_FILE),
             // The console would otherwise take itself for a public client, which the provider explains poorly.
             blocks_start: true,
+        }
+    }
+
+    /// Describes the Secret `name` as the source of an HSM's PIN, and of files for the vendor's library.
+    pub fn hsm(name: &str) -> Self {
+        Self {
+            field: "spec.hsm.secretName",
+            name: name.to_owned(),
+            label: Some(SecretLabel::User),
+            folder: althing_signer_types::SECRET_FOLDER,
+            files: althing_signer_types::SECRET_FILES,
+            required_key: Some(althing_signer_types::PIN_FILE),
+            blocks_start: false,
         }
     }
 

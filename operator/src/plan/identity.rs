@@ -3,12 +3,13 @@
 
 use std::fmt;
 
+use althing_signer_types::KeyUri;
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, NodeId};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, NodeName};
+use crate::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, NodeName, SignerName};
 use crate::pki::profile::Profile;
 
 /// Names a private key within one namespace by its role and its owner. At most one key ever exists per identity.
@@ -32,13 +33,15 @@ pub enum Identity {
     /// An agency's separate, self-signed certificate authority for RPC in the SM edition ([`crate::clients`]). It
     /// issues the sdk and admin certificates, and those of the nodes' RPC listeners.
     ClientAuthority(AgencyName),
-    /// The TLS server key of a node's RPC listener in the SM (Chinese cryptography) edition, where clients cannot use
-    /// the node's main certificate.
+    /// The TLS server key of a node's RPC listener, where that cannot use the node's main key: in the SM (Chinese
+    /// cryptography) edition, and in an agency with an HSM.
     Listener(NodeName),
     /// The TLS server key of a node's channel port, for FISCO SDKs that support only secp256k1 (ADR 0072).
     Channel(NodeName),
     /// The key of the account with which a bridge agent (relayer) signs on both chains. It has no certificate.
     Agent(AgentName),
+    /// The key with which the signer of an HSM authenticates itself and its callers. It has no certificate.
+    Signer(SignerName),
 }
 
 /// The role of a key, without its owner. It is the first part of an identity's text form, `kind/owner`.
@@ -65,11 +68,13 @@ pub enum IdentityKind {
     Channel,
     /// The account key of a bridge agent (relayer) ([`Identity::Agent`]).
     Agent,
+    /// The key of an HSM's signer ([`Identity::Signer`]).
+    Signer,
 }
 
 impl IdentityKind {
     /// All kinds of identity, in the order of their declaration.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::ChainCa,
         Self::AgencyCa,
         Self::Governance,
@@ -80,6 +85,7 @@ impl IdentityKind {
         Self::Listener,
         Self::Channel,
         Self::Agent,
+        Self::Signer,
     ];
 
     /// Returns the kind's name in kebab case, such as `chain-ca` or `node`.
@@ -95,6 +101,7 @@ impl IdentityKind {
             Self::Listener => "listener",
             Self::Channel => "channel",
             Self::Agent => "agent",
+            Self::Signer => "signer",
         }
     }
 
@@ -123,7 +130,9 @@ impl IdentityKind {
     /// TLS with clients use standard curves in both editions.
     pub const fn key(self, consortium: Cryptography) -> KeyKind {
         let edition = match self {
-            Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel => Cryptography::Standard,
+            Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel | Self::Signer => {
+                Cryptography::Standard
+            }
             Self::ChainCa | Self::AgencyCa | Self::Governance | Self::Node | Self::Agent => consortium,
         };
         KeyKind::new(self.purpose(), edition)
@@ -131,6 +140,31 @@ impl IdentityKind {
 }
 
 impl Identity {
+    /// Returns the identity of this kind and owner, or `None` if `owner` is not a valid name.
+    pub fn of(kind: IdentityKind, owner: &str) -> Option<Self> {
+        let agency = || AgencyName::new(owner).ok();
+        let node = || NodeName::new(owner).ok();
+        match kind {
+            IdentityKind::ChainCa => owner.to_owned().try_into().ok().map(Self::ChainCa),
+            IdentityKind::AgencyCa => agency().map(Self::AgencyCa),
+            IdentityKind::Governance => agency().map(Self::Governance),
+            IdentityKind::Sdk => agency().map(Self::Sdk),
+            IdentityKind::Admin => agency().map(Self::Admin),
+            IdentityKind::Node => node().map(Self::Node),
+            IdentityKind::ClientAuthority => agency().map(Self::ClientAuthority),
+            IdentityKind::Listener => node().map(Self::Listener),
+            IdentityKind::Channel => node().map(Self::Channel),
+            IdentityKind::Agent => owner.to_owned().try_into().ok().map(Self::Agent),
+            IdentityKind::Signer => owner.to_owned().try_into().ok().map(Self::Signer),
+        }
+    }
+
+    /// Parses the form `kind/owner`, such as `node/node-0`.
+    pub fn parse(text: &str) -> Option<Self> {
+        let (kind, owner) = text.split_once('/')?;
+        Self::of(IdentityKind::ALL.into_iter().find(|it| it.as_str() == kind)?, owner)
+    }
+
     /// Returns the identity of the root CA key in a consortium's `spec.registrar.secretName`.
     pub fn provided_chain_ca(consortium: ConsortiumName) -> Self {
         Self::ChainCa(ChainKeyName::provided(consortium))
@@ -154,6 +188,7 @@ impl Identity {
             Self::Listener(_) => IdentityKind::Listener,
             Self::Channel(_) => IdentityKind::Channel,
             Self::Agent(_) => IdentityKind::Agent,
+            Self::Signer(_) => IdentityKind::Signer,
         }
     }
 
@@ -162,6 +197,7 @@ impl Identity {
         match self {
             Self::ChainCa(name) => name.as_str(),
             Self::Agent(name) => name.as_str(),
+            Self::Signer(name) => name.as_str(),
             Self::AgencyCa(name)
             | Self::Governance(name)
             | Self::Sdk(name)
@@ -307,6 +343,39 @@ pub struct KeyOrder {
     pub identity: Identity,
     /// The purpose and curve of the key to generate.
     pub kind: KeyKind,
+    /// If the key belongs in an HSM, how to obtain it there. A reference to it is then stored in place of the key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hsm: Option<HsmKeyOrder>,
+}
+
+/// The part of a [`KeyOrder`] for a key in an HSM. The reference replaces a stored key or reference only if that has the
+/// same public key, and only after the HSM has signed with it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct HsmKeyOrder {
+    pub signer: SignerName,
+    pub uri: KeyUri,
+    /// Whether the key is generated if the token lacks it. It is false if the key is known to have existed.
+    pub may_generate: bool,
+    /// The public key that the token's key must have, if that is known.
+    pub expected: Option<PublicKey>,
+}
+
+impl HsmKeyOrder {
+    /// Checks the public key that was found in the token.
+    ///
+    /// # Errors
+    ///
+    /// Fails, with a message for the user, if another key is expected.
+    pub fn check(&self, found: &PublicKey) -> Result<(), String> {
+        match self.expected {
+            Some(expected) if expected != *found => Err(format!(
+                "the key {} in the token is another key than the one that this identity has had; \
+                 correct spec.hsm.keys, or restore the key in the HSM",
+                self.uri
+            )),
+            _ => Ok(()),
+        }
+    }
 }
 
 /// An instruction to create a certificate signing request, for an agency whose registrar (the consortium's root CA) is
@@ -321,6 +390,10 @@ pub struct RequestOrder {
     pub organization: String,
     /// The agency's voting account. It is included in the request, so that the root CA's signature covers it.
     pub governance_account: Address,
+    /// The request that the Agency's status already shows for this key and account, which is used again. The registrar
+    /// has admitted its fingerprint, and an HSM would sign a new one differently.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub published: Option<String>,
 }
 
 /// An instruction to issue a certificate for an existing key. A renewal keeps the key, and changes only the dates and

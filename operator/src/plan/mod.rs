@@ -23,7 +23,9 @@ pub mod file;
 pub mod given;
 pub mod identity;
 mod observed;
+mod pod_problem;
 pub mod process;
+pub mod signer;
 pub mod step;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,12 +39,14 @@ pub use disruption::{Disruption, DisruptionReason, HeldLease, Verdict};
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
 pub use given::{GivenAccount, GivenSecret, SecretLabel, connection_folder};
 pub use identity::{
-    CertificateOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey, RequestOrder,
+    CertificateOrder, HsmKeyOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey,
+    RequestOrder,
 };
 pub use observed::{
     ClusterIssuer, KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement,
-    PodProblem, PodProblemKind, ProcessState, Run, SavedKeys, SecretFaults,
+    ProcessState, Run, SavedKeys, SecretFaults,
 };
+pub use pod_problem::{PodProblem, PodProblemKind};
 pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,
 };
@@ -114,6 +118,9 @@ pub struct Desired {
     /// directly and have no entries in the plan's steps.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub agents: agent::Agents,
+    /// The desired signers of HSMs. Like agents, they have no entries in the plan's steps.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub signers: signer::Signers,
     /// The shared web console, if the namespace should have one. Like an agent, it has no entries in the plan's steps.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub console: Option<console::Console>,

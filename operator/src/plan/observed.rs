@@ -12,10 +12,12 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::governance::ChainView;
-use crate::name::{AgencyName, AgentName, GroupName, NodeName};
+use crate::name::{AgencyName, AgentName, GroupName, NodeName, SignerName};
 use crate::plan::agent::ObservedAgent;
 use crate::plan::file::{FileRef, ObservedFile};
+use crate::plan::pod_problem::PodProblem;
 use crate::plan::process::{Endpoint, Process};
+use crate::plan::signer::{ObservedReference, ObservedSigner};
 use crate::plan::{DisruptionReason, GivenAccount, GivenSecret, Identity, PublicKey};
 use crate::status::{ObjectRef, ObjectStatus};
 
@@ -79,6 +81,12 @@ pub struct Observed {
     pub cluster_issuer: Option<Result<ClusterIssuer, String>>,
     /// The state of each bridge agent (relayer) that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
+    /// The state of the pods of each signer. It is empty on a single machine, where signers are started before each step.
+    pub signers: BTreeMap<SignerName, ObservedSigner>,
+    /// The patterns of the images that signers may run. An empty list allows all.
+    pub allowed_images: Vec<String>,
+    /// For each running node whose key is in an HSM and cannot sign, the reason that it reports.
+    pub signer_problems: BTreeMap<NodeName, String>,
     /// The reason why the pod of the shared web console does not run, if one is known.
     pub console_problem: Option<PodProblem>,
     /// The process of each node that has been started, including processes that have since stopped.
@@ -188,68 +196,12 @@ impl ObstructionKind {
     }
 }
 
-/// A problem outside the node that keeps its process from running.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct PodProblem {
-    pub kind: PodProblemKind,
-    /// The message of the component that detected the problem.
-    pub message: String,
-}
-
-impl PodProblem {
-    /// Returns advice for a pod that Kubernetes did not admit, chosen by keywords in the refusal message `why`.
-    pub fn remedy_for_refusal(why: &str) -> &'static str {
-        let mentions = |words: &[&str]| words.iter().any(|word| why.contains(word));
-        if mentions(&["security context constraint", "runAsUser", "runAsGroup", "fsGroup"]) {
-            "the platform chooses the user and group ids of pods: set the operator's ALTHING_ASSIGNED_IDS=true (docs/operations/platform.md)"
-        } else if mentions(&[
-            "quota",
-            "usage per",
-            "limit to request ratio",
-            "must be less than or equal",
-        ]) {
-            "fit spec.resources to the namespace's quota and LimitRange"
-        } else {
-            "correct what the named policy or object objects to, in spec.template, spec.image or spec.resources, or have the policy changed"
-        }
-    }
-
-    /// Returns advice for an unschedulable pod, chosen by keywords in the scheduler's message `why`.
-    pub fn remedy_for_scheduling(why: &str) -> &'static str {
-        if why.contains("anti-affinity") {
-            "the sealers of a group must run apart: add a machine or zone that has none of them, or relax spec.template.sealersApart"
-        } else if why.contains("node affinity/selector") {
-            "label a machine for spec.template.nodeSelector, or with its zone for spec.template.sealersApart; else uncordon one, or lower spec.resources"
-        } else {
-            "uncordon a machine, make room, or lower spec.resources"
-        }
-    }
-}
-
-/// The causes that keep a pod from running.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum PodProblemKind {
-    /// The container image does not exist, or access to it is denied.
-    ImageCannotBePulled,
-    /// The pod's PersistentVolumeClaim cannot be bound to a volume.
-    VolumeCannotBind,
-    /// The pod's volume is bound to a machine on which the pod cannot be scheduled.
-    VolumeOutOfReach,
-    /// Kubernetes refused to admit the pod, for example because of a quota or a policy.
-    PodRefused,
-    /// The pod is scheduled, but its machine cannot start it.
-    PodCannotStart,
-    /// The container exits repeatedly.
-    ContainerCrashes,
-    /// The scheduler finds no suitable machine for the pod.
-    Unschedulable,
-}
-
 /// The observed key and certificate material of one identity.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ObservedIdentity {
     pub key: KeyState,
+    /// The key's place in an HSM, or `None` if the private key itself is stored.
+    pub reference: Option<ObservedReference>,
     /// Whether the key is the `tls.key` of a Secret, as cert-manager writes them.
     pub is_tls_pair: bool,
     /// The identity's certificate in PEM, with the leaf first. [`crate::pki::inspect`] parses it.

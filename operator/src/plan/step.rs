@@ -45,6 +45,14 @@ pub enum Step {
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::CreateKey(KeyOrder {
+                identity,
+                hsm: Some(hsm),
+                ..
+            }) => {
+                let verb = if hsm.may_generate { "make" } else { "find" };
+                write!(f, "{verb} key {identity} in the HSM, as {}", hsm.uri)
+            }
             Self::CreateKey(order) => write!(f, "make key {}", order.identity),
             Self::CreateRequest(order) => write!(f, "make certificate request of {}", order.identity),
             Self::IssueCertificate(order) => write!(f, "issue certificate of {} by {}", order.subject, order.issuer),

@@ -364,6 +364,9 @@ pub struct StatusFacts {
     /// The state of the key backups that a Consortium declares. The edge fills it in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_backup: Option<althing_crds::v1alpha1::KeyBackupStatus>,
+    /// For an Agency or Consortium with an HSM, where each of its keys is, by the key's name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub keys: BTreeMap<String, String>,
     /// The SHA-256 fingerprint of a Consortium's current chain (root) certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,

@@ -22,6 +22,8 @@ pub enum Reason {
     InvalidSpec,
     /// A private key that was generated earlier is missing.
     KeyMissing,
+    /// A key in a hardware security module cannot be used, because of the signer, the token or the PIN.
+    SignerUnavailable,
     /// A key or genesis is not created or used until the backup target has been listed, or has a backup of it.
     AwaitingKeyBackup,
     /// The last attempt to list or write the key backups has failed.
@@ -189,6 +191,7 @@ impl Reason {
             Self::DependencyNotReady => "DependencyNotReady",
             Self::InvalidSpec => "InvalidSpec",
             Self::KeyMissing => "KeyMissing",
+            Self::SignerUnavailable => "SignerUnavailable",
             Self::AwaitingKeyBackup => "AwaitingKeyBackup",
             Self::KeyBackupFailed => "KeyBackupFailed",
             Self::RestoreRequired => "RestoreRequired",

@@ -26,6 +26,7 @@ fn proof(governance: u8, ca: u8) -> Option<String> {
         &key(KeyPurpose::Account, governance),
         &key(KeyPurpose::Identity, ca).public(),
     )
+    .ok()
 }
 
 /// Adds a partner that claims the account in a valid attestation, and in a certificate from the registrar.

@@ -19,6 +19,7 @@ mod fix_point;
 mod gate;
 mod groups;
 mod histories;
+mod hsm;
 mod in_force;
 mod inherited_backups;
 mod key_backups;

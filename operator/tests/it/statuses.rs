@@ -302,6 +302,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
             let (account, hash, faults, until, changes) = numbers;
             let all = StatusFacts {
                 signers: vec![],
+                keys: Default::default(),
                 source: None,
                 bundle: None,
                 asks: vec![],

@@ -76,6 +76,18 @@ fn changes_wait_while_the_data_key_fails() {
 }
 
 #[test]
+fn changes_wait_while_the_key_in_an_hsm_cannot_sign() {
+    let (all, mut edge) = running_in_cluster();
+    edge.observed
+        .signer_problems
+        .insert(node(NODE), "no token matches".to_owned());
+    let all = with(&all, "image", json!("node:2"));
+    assert!(held(&mut edge, &all).unwrap().contains("no token matches"));
+    edge.observed.signer_problems.clear();
+    assert_eq!(held(&mut edge, &all), None);
+}
+
+#[test]
 fn drain_of_a_cordoned_machine_waits_while_the_data_key_fails() {
     let (all, mut edge) = with_sealed_vault();
     let cordon = Obstruction {

@@ -113,6 +113,7 @@ impl PkiFiles {
         let by_clients = (&clients_id, &clients_key, Some(clients.as_str()));
         let listener = issued((&listener_id, &listener_key), by_clients, Role::Node);
         let asked = RequestOrder {
+            published: None,
             identity: agency_id.clone(),
             common_name: "agency-a".to_owned(),
             organization: "trade".to_owned(),

@@ -5,6 +5,8 @@ use std::path::Path;
 
 use alloy_primitives::{B256, Keccak256};
 use althing_bridge_types::{Chain, ClientTls, Config, Endpoints as Source, Side, Sides};
+use althing_signer_client::MonitoredKey;
+use althing_signer_types::{Curve, KeyReference};
 use anyhow::{Context, ensure};
 use zeroize::Zeroizing;
 
@@ -80,7 +82,7 @@ impl Files {
         };
         Ok(Some(Self {
             fingerprint,
-            key: Key::parse(&key).with_context(|| format!("read {}", key_file.display()))?,
+            key: open_key(&key_file, &key).with_context(|| format!("read {}", key_file.display()))?,
             endpoints: Sides {
                 foreign: connect(Side::Foreign)?,
                 home: connect(Side::Home)?,
@@ -88,6 +90,18 @@ impl Files {
             config,
         }))
     }
+}
+
+/// Returns the key whose `file` has the content `text`: a private key, or the reference to one in an HSM.
+fn open_key(file: &Path, text: &str) -> anyhow::Result<Key> {
+    let Some(reference) = KeyReference::read(text.as_bytes()) else {
+        return Ok(Key::parse(text)?);
+    };
+    ensure!(
+        reference.curve == Curve::Secp256k1,
+        "the key in the HSM is not on secp256k1"
+    );
+    Ok(Key::new(MonitoredKey::start(file, reference)?))
 }
 
 fn connect(

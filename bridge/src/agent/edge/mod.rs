@@ -16,6 +16,7 @@ use std::time::Duration;
 use althing_bridge_types::{Cause, Problem, Timing};
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use tokio::task::JoinSet;
 
 use self::files::Files;
 use self::round::Agent;
@@ -28,8 +29,11 @@ const ROUND_MAX: Duration = Duration::from_secs(60);
 /// Runs a bridge agent with the configuration in `file`, and serves its status. It ends only if the listener fails.
 pub async fn run(file: PathBuf, listener: TcpListener) -> std::io::Result<()> {
     let (publisher, published) = watch::channel(Published::default());
+    // The server has a task of its own, because the agent's work blocks while an HSM signs.
+    let mut server = JoinSet::new();
+    server.spawn(serve::serve(listener, published));
     tokio::select! {
-        ended = serve::serve(listener, published) => ended,
+        Some(ended) = server.join_next() => ended?,
         never = work(file, publisher) => match never {},
     }
 }

@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use alloy_primitives::B256;
+use alloy_primitives::{B256, Bytes};
 use althing_bridge_types::{Cause, Endpoints as Source, Finality, Founding, Problem, Side, Sides, Status, Transfer};
+use althing_crypto::SignError;
 use futures::future::join_all;
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, timeout};
@@ -17,7 +18,7 @@ use super::files::Files;
 use super::reader::{self, Outcome, Request};
 use super::serve::{Published, publish};
 use crate::agent::core::{Core, Step};
-use crate::agent::outbox::Job;
+use crate::agent::outbox::{FREE_WINDOW, Job};
 use crate::deployment::Deployment;
 use crate::key::Unsigned;
 use crate::rpc::{Block, Error};
@@ -77,6 +78,9 @@ pub(super) struct Agent {
     was_short: bool,
     /// The hashes of the transactions that sent the transfers in the status, by message id.
     transactions: BTreeMap<B256, B256>,
+    /// The transactions that were signed last on each chain, by nonce, each with its hash and encoding. An HSM would sign
+    /// a repeated one differently, and a pool would take that for an underpriced replacement.
+    signed: Sides<BTreeMap<u64, (Unsigned, B256, Bytes)>>,
 }
 
 impl Agent {
@@ -85,7 +89,9 @@ impl Agent {
     pub(super) fn new(files: Files, previous: Option<Self>) -> Self {
         let deployment = Deployment::of(&files.config);
         match previous {
-            Some(it) if it.core.deployment == deployment && it.core.key.address() == files.key.address() => {
+            Some(mut it) if it.core.deployment == deployment && it.core.key.address() == files.key.address() => {
+                // The key may have moved into an HSM.
+                it.core.key = files.key.clone();
                 let progress = Sides::default();
                 Self { files, progress, ..it }
             }
@@ -98,6 +104,7 @@ impl Agent {
                 doubted: None,
                 was_short: false,
                 transactions: BTreeMap::new(),
+                signed: Sides::default(),
             },
         }
     }
@@ -145,6 +152,14 @@ impl Agent {
             again,
         } = step;
         self.add_faults(&mut status);
+        if let Some(fault) = self.core.key.fault() {
+            status.problems.push(Problem {
+                cause: Cause::SignerUnavailable,
+                message: fault.to_string(),
+                remedy: "repair the agency's signer or its HSM (docs/operations/hsm.md)".to_owned(),
+            });
+            status.problems.sort_by_key(|problem| problem.cause);
+        }
         let unnamed = self.add_transactions(&mut status);
         let is_short = status.problem(Cause::Deficit).is_some();
         if is_short {
@@ -372,8 +387,23 @@ impl Agent {
         transactions
     }
 
+    /// Signs `transaction`, unless it has been signed before, and returns its hash and encoding.
+    fn sign(&mut self, side: Side, transaction: &Unsigned) -> Result<(B256, Bytes), SignError> {
+        let signed = &mut self.signed[side];
+        if let Some((_, hash, raw)) = signed.get(&transaction.nonce).filter(|it| it.0 == *transaction) {
+            return Ok((*hash, raw.clone()));
+        }
+        let (hash, raw) = self.core.key.sign_transaction(transaction)?;
+        signed.retain(|nonce, _| nonce.abs_diff(transaction.nonce) < FREE_WINDOW as u64);
+        signed.insert(transaction.nonce, (transaction.clone(), hash, raw.clone()));
+        Ok((hash, raw))
+    }
+
     async fn send(&mut self, side: Side, transaction: &Unsigned) {
-        let (hash, raw) = self.core.key.sign_transaction(transaction);
+        let (hash, raw) = match self.sign(side, transaction) {
+            Ok(signed) => signed,
+            Err(error) => return self.core.outboxes[side].note_answer(transaction.nonce, Some(error.to_string())),
+        };
         let refusal = self.files.endpoints[side]
             .broadcast(&raw)
             .await

@@ -190,7 +190,7 @@ impl Run {
             };
             let digest = world.deployment.digest(origin, &message, settings.epoch);
             let faulty = world.agents.iter().filter(|it| !it.is_honest);
-            signatures.extend(faulty.map(|it| (it.key.address(), it.key.sign(digest))));
+            signatures.extend(faulty.map(|it| (it.key.address(), it.key.sign(digest).unwrap())));
             if let Some(call) = world.deployment.delivery(origin, &message, settings, &signatures) {
                 world.mine(side, |block, deployment| {
                     block.execute(deployment, side, Address::ZERO, &call.data);

@@ -62,7 +62,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that can appear in an unhealthy status condition, and `PartlyApplied`.
-const REASONS: [Reason; 73] = [
+const REASONS: [Reason; 74] = [
     Reason::PartlyApplied,
     Reason::UpgradeStopped,
     Reason::Forked,
@@ -78,6 +78,7 @@ const REASONS: [Reason; 73] = [
     Reason::DependencyNotReady,
     Reason::InvalidSpec,
     Reason::KeyMissing,
+    Reason::SignerUnavailable,
     Reason::AwaitingKeyBackup,
     Reason::KeyBackupFailed,
     Reason::RestoreRequired,
@@ -172,6 +173,10 @@ fn of(reason: Reason) -> Advice {
             User,
         ),
         Reason::KeyMissing | Reason::KeyMismatch => ("put the Secret with the first key back from a backup", User),
+        Reason::SignerUnavailable => (
+            "correct spec.hsm, its Secret or the HSM, as the message says (docs/operations/hsm.md)",
+            OperatorWithBackoff,
+        ),
         Reason::AwaitingKeyBackup => (
             "wait, unless the Consortium's condition KeysBackedUp is false",
             Operator,

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use althing_operator::name::AgencyName;
+use althing_operator::plan::Identity;
 use althing_types::Address;
 use anyhow::{Context, anyhow, ensure};
 use serde_json::json;
@@ -65,7 +66,7 @@ impl Session {
             return Ok(Arc::clone(loaded));
         }
         let agency = self.current_agency()?;
-        let account = Account::new(self.backend.governance_key(&agency).await?);
+        let account = Account::new(self.backend.key(Identity::Governance(agency.clone())).await?);
         Ok(Arc::new(
             account.with_context(|| format!("the governance key of {agency}"))?,
         ))

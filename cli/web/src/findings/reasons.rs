@@ -13,6 +13,7 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         InvalidSpec => ("清单中有无效的字段", "请修正详细信息中指出的字段，然后重新应用。"),
         KeyMissing | KeyMismatch => ("密钥丢失或已被替换", "请从备份中恢复保存原密钥的 Secret。"),
         KeyUnreadable => ("无法读取密钥", "请按详细信息修正该 Secret。"),
+        SignerUnavailable => ("硬件安全模块中的密钥无法使用", "请按详细信息修复签名服务、令牌或 PIN。"),
         AwaitingKeyBackup => ("正在等待密钥备份", "请等待；如果密钥备份失败，请先处理该问题。"),
         KeyBackupFailed => ("密钥备份失败", "请修正联盟的 `spec.backup`、其 Secret 或备份目标。"),
         RestoreRequired => ("需要先恢复密钥", "请按 `docs/operations/backup.md` 恢复密钥。"),

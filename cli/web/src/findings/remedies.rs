@@ -71,6 +71,8 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         VolumeFilling => "请调大节点的 `spec.storage.size`。",
         DiskRunsOut => "请扩大磁盘，或通过 `spec.storage.retention` 只保留较新的区块。",
         KeyUnavailable => "请按详细信息修正 `spec.encryption`、其引用的 Secret 或密钥服务；之后群组会自行启动。",
+        CannotSign => "请按详细信息修复签名服务或硬件安全模块。节点会自动恢复签名。",
+        KeyUntested => "测试密钥需要签名服务正在运行，并且需要读取该密钥的 Secret 和进行端口转发的权限。",
         KeyAtRisk => "请按详细信息修正 `spec.encryption`、其引用的 Secret 或密钥服务。在此之前不要重启节点。",
         BackupFailed => "请排除详细信息中的原因。节点会自动重试，也可以运行 `backup now` 立即备份。",
         CheckpointOutdated => {

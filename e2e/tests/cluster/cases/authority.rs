@@ -86,7 +86,7 @@ impl Authority {
     /// Itself as somebody else's agency.
     pub(super) fn as_external(&self, name: &str) -> anyhow::Result<Value> {
         let proof = governance_proof::sign(&governance_key()?, &self.key.public());
-        let mut external = json!({"certificate": self.certificate, "governanceProof": proof});
+        let mut external = json!({"certificate": self.certificate, "governanceProof": proof.ok()});
         let typed = serde_json::from_value(external.clone())?;
         external["attestation"] = self.attestation(&Statement::agency(name, CONSORTIUM, &typed))?;
         Ok(external)

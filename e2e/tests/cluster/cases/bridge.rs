@@ -1,6 +1,8 @@
 //! A Bridge, set up as docs/operations/bridges.md says. Anvil runs on the host, which pods reach through their gateway.
 
+use alloy_primitives::{Address, U256};
 use alloy_sol_types::SolCall;
+use althing_bridge::Key;
 use althing_bridge::abi::Erc20;
 use althing_bridge::rpc::Block;
 use althing_bridge::testing::{Anvil, SUPPLY, deploy_token, fund, key};
@@ -10,61 +12,105 @@ use althing_e2e::operator::{Object, Operator};
 use althing_e2e::{binary, run};
 use anyhow::{Context, ensure};
 use serde_json::json;
+use tempfile::TempDir;
 use tokio::process::Command;
 
 use super::consortium::{API, CONVERGENCE, manifests, whole};
+
+/// The foreign chain of the Bridge `rlc`, with a token and its holder.
+pub(super) struct ForeignChain<'a> {
+    case: &'a Case,
+    anvil: Anvil,
+    user: Key,
+    token: Address,
+    folder: TempDir,
+}
+
+impl<'a> ForeignChain<'a> {
+    /// Starts the chain at the address `host`, and stores its URL in the Secret `foreign`, which gets no label.
+    pub(super) async fn start(case: &'a Case, host: &str) -> anyhow::Result<Self> {
+        let anvil = Anvil::start(31_337, &["--host", host])?;
+        let user = key("user")?;
+        let client = anvil.client()?;
+        fund(&client, user.address()).await?;
+        let token = deploy_token(&client, &user).await?;
+        let folder = tempfile::tempdir()?;
+        std::fs::write(
+            folder.path().join("user.key"),
+            alloy_primitives::keccak256("user").to_string(),
+        )?;
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "foreign"}, "stringData": {"urls": anvil.url}});
+        case.apply(&secret.to_string()).await?;
+        Ok(Self {
+            case,
+            anvil,
+            user,
+            token,
+            folder,
+        })
+    }
+
+    /// Runs `kubectl althing bridge` with the holder's key.
+    async fn plugin(&self, words: &str) -> anyhow::Result<String> {
+        let mut command = Command::new(binary("kubectl-althing")?);
+        command.env("KUBECONFIG", self.case.target().kubeconfig());
+        command
+            .arg("bridge")
+            .args(words.split(' '))
+            .args(["-n", self.case.namespace(), "--key"])
+            .arg(self.folder.path().join("user.key"));
+        run(&mut command, CONVERGENCE).await
+    }
+
+    /// Declares the Bridge, for which both `signers` must sign, and deploys its contracts.
+    pub(super) async fn deploy(&self, signers: [&str; 2]) -> anyhow::Result<Object<'a>> {
+        let spec = json!({
+            "group": "group-1", "token": {"address": self.token}, "signers": signers.map(|it| json!({"agency": it})), "threshold": 2,
+            "limits": {"minimum": "1", "daily": "1000000000000"},
+            "foreign": {"chainId": self.anvil.chain_id, "endpointsSecretName": "foreign", "finality": {"depth": 0}},
+        });
+        let manifest = format!("{{{API}, kind: Bridge, metadata: {{name: rlc}}, spec: {spec}}}");
+        self.case.apply(&manifest).await?;
+        let bridge = Object::of(self.case, "bridges", "rlc");
+        bridge
+            .wait_for_condition("Reconciling", "NotDeployed", CONVERGENCE)
+            .await?;
+        for signer in bridge.get().await?["status"]["signers"].as_array().context("signers")? {
+            fund(
+                &self.anvil.client()?,
+                serde_json::from_value(signer["account"].clone())?,
+            )
+            .await?;
+        }
+        let contracts = self.plugin("deploy -o json").await?;
+        bridge.change(&serde_json::from_str(&contracts)?).await?;
+        Ok(bridge)
+    }
+
+    /// Lets the agents use the Secret, and has them carry a deposit and a withdrawal.
+    pub(super) async fn transfer(&self) -> anyhow::Result<()> {
+        let label = ["label", "secret", "foreign", "althing.dev/secret-of=bridge.rlc"];
+        self.case.kubectl(&label).await?;
+        whole(self.case, CONVERGENCE).await?;
+        self.plugin("deposit 3").await?;
+        self.plugin("withdraw 1").await?;
+        let balance = Erc20::balanceOfCall::new((self.user.address(),));
+        let left = self.anvil.client()?.call(self.token, &balance, Block::Latest).await?;
+        ensure!(left == U256::from(SUPPLY - 2_000_000_000), "the user has {left}");
+        Ok(())
+    }
+}
 
 pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case) -> anyhow::Result<()> {
     let Some(cluster) = case.target().cluster() else {
         return Ok(());
     };
-    let host = cluster.network().gateway().to_string();
-    let anvil = Anvil::start(31_337, &["--host", &host])?;
-    let user = key("user")?;
-    let foreign = anvil.client()?;
-    fund(&foreign, user.address()).await?;
-    let token = deploy_token(&foreign, &user).await?;
-    let folder = tempfile::tempdir()?;
-    let key_file = folder.path().join("user.key");
-    std::fs::write(&key_file, alloy_primitives::keccak256("user").to_string())?;
-    let plugin = async |words: &str| {
-        let mut command = Command::new(binary("kubectl-althing")?);
-        command.env("KUBECONFIG", case.target().kubeconfig());
-        command
-            .arg("bridge")
-            .args(words.split(' '))
-            .args(["-n", case.namespace(), "--key"])
-            .arg(&key_file);
-        run(&mut command, CONVERGENCE).await
-    };
-
+    let foreign = ForeignChain::start(&case, &cluster.network().gateway().to_string()).await?;
+    let plugin = async |words: &str| foreign.plugin(words).await;
     let _operator = Operator::start(&case).await?;
-    let nodes = with_four_agencies(&manifests(4));
-    case.apply(&format!(
-        "{nodes}---\n{{apiVersion: v1, kind: Secret, metadata: {{name: foreign}}, stringData: {{urls: '{}'}}}}",
-        anvil.url
-    ))
-    .await?;
+    case.apply(&with_four_agencies(&manifests(4))).await?;
     whole(&case, CONVERGENCE).await?;
-    let spec = json!({
-        "group": "group-1", "token": {"address": token}, "signers": [{"agency": "agency-a"}, {"agency": "agency-b"}], "threshold": 2,
-        "limits": {"minimum": "1", "daily": "1000000000000"},
-        "foreign": {"chainId": anvil.chain_id, "endpointsSecretName": "foreign", "finality": {"depth": 0}},
-    });
-    case.apply(&format!(
-        "{{{API}, kind: Bridge, metadata: {{name: rlc}}, spec: {spec}}}"
-    ))
-    .await?;
-    let bridge = Object::of(&case, "bridges", "rlc");
-    bridge
-        .wait_for_condition("Reconciling", "NotDeployed", CONVERGENCE)
-        .await?;
-    for signer in bridge.get().await?["status"]["signers"].as_array().context("signers")? {
-        fund(&foreign, serde_json::from_value(signer["account"].clone())?).await?;
-    }
-
-    let contracts = plugin("deploy -o json").await?;
-    bridge.change(&serde_json::from_str(&contracts)?).await?;
+    let bridge = foreign.deploy(["agency-a", "agency-b"]).await?;
     let refusal = bridge
         .wait_for_condition("Reconciling", "WrongEndpoints", CONVERGENCE)
         .await?;
@@ -78,21 +124,10 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
         )
     };
     ensure!(agents().await? == 0, "an agent has a Secret without the label");
-    case.kubectl(&["label", "secret", "foreign", "althing.dev/secret-of=bridge.rlc"])
-        .await?;
-    whole(&case, CONVERGENCE).await?;
-
-    plugin("deposit 3").await?;
-    plugin("withdraw 1").await?;
-    let balance = Erc20::balanceOfCall::new((user.address(),));
-    let left = foreign.call(token, &balance, Block::Latest).await?;
-    ensure!(
-        left == alloy_primitives::U256::from(SUPPLY - 2_000_000_000),
-        "the user has {left}"
-    );
+    foreign.transfer().await?;
 
     // The plugin signs with the agents' keys from their Secrets.
-    let file = folder.path().join("pause.json").display().to_string();
+    let file = foreign.folder.path().join("pause.json").display().to_string();
     let bare = async |words: &[&str]| {
         let mut command = Command::new(binary("kubectl-althing")?);
         command.env("KUBECONFIG", case.target().kubeconfig());

@@ -20,6 +20,7 @@ mod genesis;
 mod groups;
 mod home_chain;
 mod hostile;
+mod hsm;
 mod interrupted;
 mod invitations;
 mod issuer;
@@ -140,6 +141,9 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(disaster::namespace_deleted_at_a_random_moment_is_restored),
         case!(disaster::namespace_with_cert_manager_as_issuer_is_restored),
         case!(bridge::applied_bridge_carries_a_deposit_and_a_withdrawal),
+        case!(hsm::a_consortium_in_hsms_works_and_its_keys_are_found_nowhere),
+        case!(hsm::running_agencies_move_their_keys_into_hsms),
+        case!(hsm::a_node_returns_after_its_signer_is_killed_frozen_or_given_a_new_key),
         case!(drift::drift_is_repaired_soon_and_without_a_restart),
         case!(rollout::a_changed_image_rolls_one_node_at_a_time),
         case!(rollout::the_leader_is_restarted_last),

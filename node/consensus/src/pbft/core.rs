@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use alloy_primitives::B256;
-use althing_crypto::{HashFn, NodeKey};
+use althing_crypto::{HashFn, SigningKey};
 use althing_types::{NodeId, SealerSet};
 
 use super::future::FutureMessages;
@@ -33,7 +33,7 @@ pub(super) enum UnsavedMessage {
 /// The PBFT state machine of one group on one node.
 #[derive(Debug)]
 pub struct Pbft {
-    pub(super) key: Arc<dyn NodeKey>,
+    pub(super) key: Arc<dyn SigningKey>,
     pub(super) me: NodeId,
     pub(super) hash: HashFn,
     pub(super) domains: Domains,
@@ -72,7 +72,7 @@ pub struct Pbft {
 impl Pbft {
     /// Creates a state machine that signs with `key`, for the ledger with this genesis hash. It does nothing before
     /// [`Input::Start`].
-    pub fn new(key: Arc<dyn NodeKey>, hash: HashFn, genesis: B256, settings: Settings) -> Self {
+    pub fn new(key: Arc<dyn SigningKey>, hash: HashFn, genesis: B256, settings: Settings) -> Self {
         Self {
             me: NodeId::new(key.public_key()),
             key,
@@ -136,6 +136,8 @@ impl Pbft {
             Input::Wake(Timer::Seal) => self.timers.seal.wake(self.now, Timer::Seal, &mut self.out),
             Input::Wake(Timer::Resend) => self.on_resend_timer(),
             Input::Wake(Timer::Behind) => self.on_behind_timer(),
+            // The rules try again in every step.
+            Input::Wake(Timer::Sign) => {}
         }
     }
 
@@ -144,9 +146,13 @@ impl Pbft {
     pub(super) fn apply_rules(&mut self) {
         // After any change the evaluation restarts at the first rule, so a decision or a view jump takes precedence over signing.
         while !self.halted
-            && (self.rule_future() || self.rule_decide() || self.rule_jump() || self.rule_propose() || self.rule_vote())
-        {
-        }
+            && (self.rule_future()
+                || self.rule_decide()
+                || self.rule_jump()
+                || self.rule_announce_view()
+                || self.rule_propose()
+                || self.rule_vote())
+        {}
         if !self.halted {
             self.update_timers();
         }
@@ -226,7 +232,8 @@ impl Pbft {
 
     // Actions shared by the rules.
 
-    pub(super) fn sign(&self, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
+    /// Signs a message. If the key fails, returns `None` and asks for a later step in which to try again.
+    pub(super) fn sign(&mut self, slot: Slot, phase: Phase, subject: B256) -> Option<SignedBy> {
         let Slot { height, view } = slot;
         let digest = Tag {
             genesis: self.domains.at(height, self.hash),
@@ -236,13 +243,17 @@ impl Pbft {
             subject,
         }
         .digest(self.hash);
-        SignedBy {
+        let Ok(signature) = self.key.try_sign(digest.as_slice()) else {
+            self.out.push(Output::RETRY_SIGNING);
+            return None;
+        };
+        Some(SignedBy {
             sealer: self.me,
-            signature: self.key.sign(&digest),
-        }
+            signature,
+        })
     }
 
-    pub(super) fn sign_change(&self, slot: Slot, claim: Option<PreparedClaim>) -> RoundChange {
+    pub(super) fn sign_change(&mut self, slot: Slot, claim: Option<PreparedClaim>) -> Option<RoundChange> {
         let unsigned = RoundChange {
             slot,
             claim,
@@ -251,10 +262,10 @@ impl Pbft {
                 signature: [0; 64],
             },
         };
-        RoundChange {
-            by: self.sign(slot, Phase::RoundChange, unsigned.subject(self.hash)),
+        Some(RoundChange {
+            by: self.sign(slot, Phase::RoundChange, unsigned.subject(self.hash))?,
             ..unsigned
-        }
+        })
     }
 
     pub(super) fn persist(&mut self, record: impl Into<Record>, unsaved: Option<UnsavedMessage>) -> PersistId {

@@ -122,7 +122,9 @@ impl Pbft {
         let Some(candidate) = self.round.candidates.get(&block).cloned() else {
             return false;
         };
-        let by = self.sign(slot, Phase::Propose, block);
+        let Some(by) = self.sign(slot, Phase::Propose, block) else {
+            return false;
+        };
         let proposal = Proposal {
             view,
             candidate,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use alloy_primitives::B256;
-use althing_crypto::{HashFn, NodeKey, Suite};
+use althing_crypto::{HashFn, SigningKey, Suite};
 use althing_types::genesis::ConsensusKind;
 use althing_types::{CommitCertificate, DecodeError, SealerSet};
 
@@ -20,7 +20,7 @@ impl Protocol for PbftProtocol {
         ConsensusKind::Pbft
     }
 
-    fn create(&self, key: Arc<dyn NodeKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus> {
+    fn create(&self, key: Arc<dyn SigningKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus> {
         Box::new(Pbft::new(key, hash, genesis, settings))
     }
 

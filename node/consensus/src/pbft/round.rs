@@ -58,6 +58,8 @@ pub(super) struct Round {
     /// The newest message of each phase that this node signed.
     pub(super) own: BTreeMap<Phase, SentMessage>,
     pub(super) own_change: Option<SentRoundChange>,
+    /// Whether this node has entered the current view and has yet to sign the round change that announces it.
+    pub(super) owes_change: bool,
     pub(super) build: Build,
     /// The hash of the block that this node built as leader of the current view.
     pub(super) built: Option<B256>,

@@ -6,7 +6,7 @@ use super::round::Build;
 use super::round::SentRoundChange;
 use super::round_changes::Insertion;
 use super::{Pbft, Phase, PreparedClaim, RoundChange, RoundChangeMessage, SignedRecord};
-use crate::{Evidence, Output, Refusal, SignedTag, Slot, To};
+use crate::{Evidence, Output, Refusal, SignedTag, To};
 
 impl Pbft {
     pub(super) fn on_round_change(&mut self, message: RoundChangeMessage) {
@@ -87,27 +87,37 @@ impl Pbft {
         round.proposed = None;
         round.build = Build::Open;
         round.built = None;
+        round.owes_change = false;
         self.timers.end_round(&mut self.out);
     }
 
-    /// Moves to `view` and, if this node votes, announces that with a ROUND-CHANGE. The message is written to the vote
-    /// log before it is sent.
+    /// Moves to `view` and, if this node votes, announces that with a ROUND-CHANGE.
     pub(super) fn enter_view(&mut self, view: u64) {
         self.leave_view(view);
-        if !self.may_vote() {
-            return;
+        self.round.owes_change = self.may_vote();
+        self.rule_announce_view();
+    }
+
+    /// Signs the ROUND-CHANGE that this node owes, writes it to the vote log, and sends it once it is durable. Returns
+    /// whether it did.
+    ///
+    /// If the key was failing until the view's proposal arrived, no round change is needed any more. It could even claim
+    /// a lock from its own view, which peers take for a lie.
+    pub(super) fn rule_announce_view(&mut self) -> bool {
+        if !self.round.owes_change || self.round.accepted.is_some() {
+            return false;
         }
-        let slot = Slot {
-            height: self.round.slot.height,
-            view,
-        };
+        let slot = self.round.slot;
         // The locked block may be decided elsewhere. Any quorum of round changes includes an honest claim of it.
         let lock = self.round.lock.clone();
         let claim = lock.as_ref().map(|lock| PreparedClaim {
             view: lock.slot.view,
             block: lock.block,
         });
-        let change = self.sign_change(slot, claim);
+        let Some(change) = self.sign_change(slot, claim) else {
+            return false;
+        };
+        self.round.owes_change = false;
         let unsaved = UnsavedMessage::RoundChange(change, lock.clone());
         let id = self.persist(SignedRecord::RoundChange(change), Some(unsaved));
         self.round.own_change = Some(SentRoundChange {
@@ -116,6 +126,7 @@ impl Pbft {
             after: Some(id),
         });
         self.send_round_change();
+        true
     }
 
     /// Broadcasts this node's round change. If it claims a prepared block, also sends that block and its certificate to

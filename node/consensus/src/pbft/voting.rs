@@ -66,42 +66,39 @@ impl Pbft {
             return false;
         }
         if !self.round.has_signed(Phase::Prepare, view) {
-            self.cast_prepare(view, block);
-            return true;
+            return self.cast_prepare(view, block);
         }
         // Two quorums share an honest sealer, which prepares once per view, so at most one block is prepared in a view.
         let prepared = self.round.prepares.count(view, block) >= self.quorum();
-        if prepared && !self.round.has_signed(Phase::Commit, view) {
-            self.cast_commit(view, block);
-            return true;
-        }
-        false
+        prepared && !self.round.has_signed(Phase::Commit, view) && self.cast_commit(view, block)
     }
 
-    fn vote(&self, phase: Phase, view: u64, block: B256) -> Vote {
+    fn vote(&mut self, phase: Phase, view: u64, block: B256) -> Option<Vote> {
         let slot = Slot {
             height: self.round.slot.height,
             view,
         };
-        Vote {
-            slot,
-            phase,
-            block,
-            by: self.sign(slot, phase, block),
-        }
+        let by = self.sign(slot, phase, block)?;
+        Some(Vote { slot, phase, block, by })
     }
 
-    /// Signs a PREPARE vote, writes it to the vote log, and broadcasts it once it is durable.
-    fn cast_prepare(&mut self, view: u64, block: B256) {
-        let vote = self.vote(Phase::Prepare, view, block);
+    /// Signs a PREPARE vote, writes it to the vote log, and broadcasts it once it is durable. Returns false if the key
+    /// fails.
+    fn cast_prepare(&mut self, view: u64, block: B256) -> bool {
+        let Some(vote) = self.vote(Phase::Prepare, view, block) else {
+            return false;
+        };
         let id = self.persist(SignedRecord::Prepare(vote), Some(UnsavedMessage::Vote(vote)));
         self.send_own(Phase::Prepare, view, Message::Vote(vote), id);
+        true
     }
 
     /// Signs a COMMIT vote and locks this node on the block. The vote, the block and its prepared certificate are
-    /// durable before the vote is broadcast.
-    fn cast_commit(&mut self, view: u64, block: B256) {
-        let vote = self.vote(Phase::Commit, view, block);
+    /// durable before the vote is broadcast. Returns false if the key fails.
+    fn cast_commit(&mut self, view: u64, block: B256) -> bool {
+        let Some(vote) = self.vote(Phase::Commit, view, block) else {
+            return false;
+        };
         let slot = Slot {
             height: self.round.slot.height,
             view,
@@ -121,5 +118,6 @@ impl Pbft {
             self.round.logged.push(block);
         }
         self.send_own(Phase::Commit, view, Message::Vote(vote), id);
+        true
     }
 }

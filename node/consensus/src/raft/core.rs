@@ -6,7 +6,7 @@ use std::mem::{discriminant, take};
 use std::sync::Arc;
 
 use alloy_primitives::B256;
-use althing_crypto::{HashFn, NodeKey};
+use althing_crypto::{HashFn, SigningKey};
 use althing_types::{NodeId, SealerSet};
 
 use super::record::{Acknowledged, Stored, Term};
@@ -72,8 +72,9 @@ pub(super) struct Height {
     pub(super) candidates: Candidates,
     /// The proposal of the highest term, and the monotonic time in milliseconds at which it was made or received.
     pub(super) proposal: Option<(Entry, u64)>,
-    /// The last proposal that this node acknowledged at this height, and its signature.
-    pub(super) own: Option<(Entry, [u8; 64])>,
+    /// The last proposal that this node acknowledged at this height, and its signature. The vote log has no signatures,
+    /// so after a start there is none until the key has signed again.
+    pub(super) own: Option<(Entry, Option<[u8; 64]>)>,
     /// The pending vote log write of this node's acknowledgement; `None` once it is durable.
     pub(super) unsaved: Option<PersistId>,
     /// The last proposal that each sealer acknowledged at this height, with the signature.
@@ -90,7 +91,7 @@ pub(super) struct Height {
 /// The Raft state machine of one group on one node.
 #[derive(Debug)]
 pub(super) struct Raft {
-    pub(super) key: Arc<dyn NodeKey>,
+    pub(super) key: Arc<dyn SigningKey>,
     pub(super) me: NodeId,
     pub(super) hash: HashFn,
     pub(super) domains: Domains,
@@ -126,7 +127,7 @@ pub(super) struct Raft {
 }
 
 impl Raft {
-    pub(super) fn new(key: Arc<dyn NodeKey>, hash: HashFn, domains: Domains, settings: Settings) -> Self {
+    pub(super) fn new(key: Arc<dyn SigningKey>, hash: HashFn, domains: Domains, settings: Settings) -> Self {
         Self {
             me: NodeId::new(key.public_key()),
             key,
@@ -387,9 +388,12 @@ impl Consensus for Raft {
         self.on_input(input);
         while self.started
             && !self.halted
-            && (self.rule_decide() || self.rule_propose() || self.rule_acknowledge() || self.rule_await_turn())
-        {
-        }
+            && (self.rule_sign_restored()
+                || self.rule_decide()
+                || self.rule_propose()
+                || self.rule_acknowledge()
+                || self.rule_await_turn())
+        {}
         take(&mut self.out)
     }
 

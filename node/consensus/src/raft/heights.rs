@@ -184,10 +184,21 @@ impl Raft {
             term,
             block: candidate.hash,
         };
-        let signature = self.sign(entry);
         self.hold(&candidate, term);
-        self.height.own = Some((entry, signature));
+        self.height.own = Some((entry, None));
+    }
+
+    /// Signs and counts the acknowledgement that was restored from the vote log. Returns whether it did.
+    pub(super) fn rule_sign_restored(&mut self) -> bool {
+        let Some((entry, None)) = self.height.own else {
+            return false;
+        };
+        let Some(signature) = self.sign(entry) else {
+            return false;
+        };
+        self.height.own = Some((entry, Some(signature)));
         self.count_ack(self.me, entry, signature);
+        true
     }
 }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use alloy_primitives::B256;
-use althing_crypto::{HashFn, NodeKey, Suite};
+use althing_crypto::{HashFn, SigningKey, Suite};
 use althing_types::genesis::ConsensusKind;
 use althing_types::{CommitCertificate, DecodeError, SealerSet};
 
@@ -23,7 +23,7 @@ impl Protocol for RaftProtocol {
         ConsensusKind::Raft
     }
 
-    fn create(&self, key: Arc<dyn NodeKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus> {
+    fn create(&self, key: Arc<dyn SigningKey>, hash: HashFn, genesis: B256, settings: Settings) -> Box<dyn Consensus> {
         Box::new(Raft::new(key, hash, genesis.into(), settings))
     }
 

@@ -189,25 +189,30 @@ impl Raft {
         let Some(candidate) = self.height.candidates.get(&block).cloned() else {
             return false;
         };
+        let Some(signature) = self.sign(entry) else {
+            return false;
+        };
         // Cast no further vote in this term: it has a leader, which may continue at the next height without an
         // election.
         self.term.spent = self.term.spent.max(term);
         self.save_term();
         let record = Stored::Acknowledged(Acknowledged { term, candidate });
         self.height.unsaved = Some(self.persist(record.height(), record.encode()));
-        let signature = self.sign(entry);
-        self.height.own = Some((entry, signature));
+        self.height.own = Some((entry, Some(signature)));
         self.send(To::All, Body::Ack { block, signature });
         true
     }
 
-    pub(super) fn sign(&self, Entry { term, block }: Entry) -> [u8; 64] {
-        self.key
-            .sign(&ack_digest(self.domains, self.hash, self.slot(term), block))
+    /// Signs an acknowledgement. If the key fails, returns `None` and asks for a later step in which to try again.
+    pub(super) fn sign(&mut self, Entry { term, block }: Entry) -> Option<[u8; 64]> {
+        let digest = ack_digest(self.domains, self.hash, self.slot(term), block);
+        let signature = self.key.try_sign(digest.as_slice()).ok();
+        self.out.extend(signature.is_none().then_some(Output::RETRY_SIGNING));
+        signature
     }
 
     pub(super) fn repeat_ack(&mut self, peer: NodeId) {
-        if let Some((Entry { term, block }, signature)) = self.height.own
+        if let Some((Entry { term, block }, Some(signature))) = self.height.own
             && term == self.term.current
         {
             self.send(To::One(peer), Body::Ack { block, signature });
@@ -217,7 +222,7 @@ impl Raft {
     /// Counts this node's own acknowledgement if its record is among those up to `id`, which have just become durable.
     pub(super) fn on_persisted(&mut self, id: PersistId) {
         if self.height.unsaved.take_if(|unsaved| *unsaved <= id).is_some()
-            && let Some((entry, signature)) = self.height.own
+            && let Some((entry, Some(signature))) = self.height.own
         {
             self.count_ack(self.me, entry, signature);
         }

@@ -1,6 +1,6 @@
 //! SM2 keys that sign digests, for accounts and nodes alike.
 
-use alloy_primitives::{B256, U256};
+use alloy_primitives::U256;
 use sm2::dsa::signature::Signer;
 use sm2::dsa::{Signature, SigningKey};
 use sm2::elliptic_curve::sec1::ToSec1Point;
@@ -22,14 +22,14 @@ impl Sm2Key {
         SigningKey::from_slice(IDENTITY, secret).ok().map(Self)
     }
 
-    pub(super) fn public_key(&self) -> [u8; 64] {
+    pub(super) fn point(&self) -> [u8; 64] {
         let point = self.0.verifying_key().to_sec1_point(false);
         coordinates(point.as_bytes()).unwrap_or([0; 64])
     }
 
     /// Signs a digest and returns `r` followed by `s`. The nonce is deterministic, from RFC 6979 with SM3.
-    pub(super) fn sign(&self, digest: &B256) -> [u8; 64] {
-        let signature: Option<Signature> = self.0.try_sign(digest.as_slice()).ok();
+    pub(super) fn signature(&self, message: &[u8]) -> [u8; 64] {
+        let signature: Option<Signature> = self.0.try_sign(message).ok();
         // Signing fails if the nonce yields no signature, about once in 2²⁵⁶ digests. Zeros are valid for no key, and
         // reveal nothing.
         signature.map_or([0; 64], |signature| signature.to_bytes().into())

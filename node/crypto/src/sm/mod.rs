@@ -16,7 +16,8 @@ use crate::batch::all_hold;
 use crate::curve::{CurveParameters, SM2_NAME, SM2_ORDER, SM2_PRIME, uncompressed};
 use crate::signature::PUBLIC_KEY;
 use crate::{
-    AccountKey, AccountSignature, HashFn, HintedSignature, KeyError, NodeKey, SignatureError, Signer, Suite, key_file,
+    AccountKey, AccountSignature, HashFn, HintedSignature, KeyError, NodeKey, SignError, SignatureError, Signer,
+    SigningKey, Suite, key_file,
 };
 
 /// The default signer identifier that SM2 hashes into every signature (GM/T 0009), as FISCO uses it.
@@ -102,9 +103,17 @@ impl Suite for SmSuite {
         key_file::parse_secret(pem, &SM2)
     }
 
+    fn sign_account(&self, key: &dyn SigningKey, digest: &B256) -> Result<AccountSignature, SignError> {
+        let signature = key.try_sign(digest.as_slice())?;
+        Ok(AccountSignature::from_compact(
+            &signature,
+            Signer::PublicKey(key.public_key()),
+        ))
+    }
+
     fn account_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn AccountKey>, KeyError> {
         let key = Sm2Key::new(secret).ok_or_else(|| SM2.out_of_range())?;
-        Ok(Arc::new(SmAccountKey(key)))
+        Ok(Arc::new(key))
     }
 
     fn verify_node(&self, public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError> {
@@ -117,34 +126,32 @@ impl Suite for SmSuite {
 
     fn node_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn NodeKey>, KeyError> {
         let key = Sm2Key::new(secret).ok_or_else(|| SM2.out_of_range())?;
-        Ok(Arc::new(SmNodeKey(key)))
+        Ok(Arc::new(key))
     }
 }
 
-/// A node's SM2 private key.
-#[derive(Debug)]
-struct SmNodeKey(Sm2Key);
-
-impl NodeKey for SmNodeKey {
+impl SigningKey for Sm2Key {
     fn public_key(&self) -> [u8; 64] {
-        self.0.public_key()
+        self.point()
     }
 
-    fn sign(&self, digest: &B256) -> [u8; 64] {
-        self.0.sign(digest)
+    fn try_sign(&self, message: &[u8]) -> Result<[u8; 64], SignError> {
+        Ok(self.signature(message))
     }
 }
 
-/// An account's SM2 private key.
-#[derive(Debug)]
-struct SmAccountKey(Sm2Key);
+impl NodeKey for Sm2Key {
+    fn sign(&self, digest: &B256) -> [u8; 64] {
+        self.signature(digest.as_slice())
+    }
+}
 
-impl AccountKey for SmAccountKey {
+impl AccountKey for Sm2Key {
     fn address(&self) -> Address {
-        address(&self.0.public_key())
+        address(&self.point())
     }
 
     fn sign(&self, digest: &B256) -> AccountSignature {
-        AccountSignature::from_compact(&self.0.sign(digest), Signer::PublicKey(self.0.public_key()))
+        AccountSignature::from_compact(&self.signature(digest.as_slice()), Signer::PublicKey(self.point()))
     }
 }

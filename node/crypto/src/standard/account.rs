@@ -9,7 +9,7 @@ use crate::arithmetic::{Curve256, Field256, Secp256k1};
 use crate::batch::{Equation, all_hold};
 use crate::curve::{CurveParameters, SECP256K1_NAME, SECP256K1_ORDER, SECP256K1_PRIME, coordinates, uncompressed};
 use crate::signature::PARITY;
-use crate::{AccountKey, AccountSignature, HintedSignature, SignatureError, Signer};
+use crate::{AccountKey, AccountSignature, HintedSignature, SignError, SignatureError, Signer, SigningKey};
 
 /// The parameters of secp256k1, the curve of account keys in the standard cryptographic edition.
 pub(crate) const SECP256K1: CurveParameters = CurveParameters {
@@ -112,6 +112,20 @@ fn address(key: &PublicKey) -> Address {
     Address::from_raw_public_key(&coordinates(&point).unwrap_or([0; 64]))
 }
 
+/// Adds the parity and the low `s` to an ECDSA signature, or returns `None` if it is not `public_key`'s over `digest`.
+pub(super) fn recoverable(public_key: &[u8; 64], digest: &B256, compact: &[u8; 64]) -> Option<AccountSignature> {
+    let mut signature = AccountSignature::from_compact(compact, Signer::OddY(false));
+    if signature.s > HALF_ORDER {
+        signature.s = SECP256K1.order.checked_sub(signature.s)?;
+    }
+    let account = Address::from_raw_public_key(public_key);
+    let candidates = [false, true].map(|is_odd| AccountSignature {
+        signer: Signer::OddY(is_odd),
+        ..signature
+    });
+    candidates.into_iter().find(|it| recover(digest, it) == Ok(account))
+}
+
 /// A secp256k1 private key.
 pub(super) struct StandardAccountKey {
     secret: SecretKey,
@@ -125,9 +139,17 @@ impl StandardAccountKey {
         let public = PublicKey::from_secret_key(&secret);
         Some(Self { secret, public })
     }
+}
 
+impl SigningKey for StandardAccountKey {
     fn public_key(&self) -> [u8; 64] {
         coordinates(&self.public.serialize_uncompressed()).unwrap_or([0; 64])
+    }
+
+    fn try_sign(&self, message: &[u8]) -> Result<[u8; 64], SignError> {
+        let digest = B256::try_from(message);
+        let digest = digest.map_err(|_| SignError("a secp256k1 key signs only digests of 32 bytes".to_owned()))?;
+        Ok(self.sign(&digest).compact())
     }
 }
 

@@ -10,7 +10,8 @@ use zeroize::Zeroizing;
 
 use crate::aead::{Aead, Aes256Gcm};
 use crate::{
-    AccountKey, AccountSignature, HashFn, HintedSignature, KeyError, NodeKey, SignatureError, Suite, key_file,
+    AccountKey, AccountSignature, HashFn, HintedSignature, KeyError, NodeKey, SignError, SignatureError, SigningKey,
+    Suite, key_file,
 };
 
 use account::SECP256K1;
@@ -23,6 +24,16 @@ pub struct StandardSuite;
 
 fn keccak(bytes: &[u8]) -> B256 {
     keccak256(bytes)
+}
+
+impl StandardSuite {
+    /// Converts an ECDSA signature on secp256k1, `r` followed by `s`, into an account's signature. That adds what an HSM
+    /// does not provide: the low `s` of EIP-2, and the parity from which the public key is recovered.
+    ///
+    /// Returns `None` if it is not a signature of `public_key` over `digest`.
+    pub fn recoverable(public_key: &[u8; 64], digest: &B256, signature: &[u8; 64]) -> Option<AccountSignature> {
+        account::recoverable(public_key, digest, signature)
+    }
 }
 
 impl Suite for StandardSuite {
@@ -56,6 +67,11 @@ impl Suite for StandardSuite {
 
     fn account_secret(&self, pem: &str) -> Result<Zeroizing<[u8; 32]>, KeyError> {
         key_file::parse_secret(pem, &SECP256K1)
+    }
+
+    fn sign_account(&self, key: &dyn SigningKey, digest: &B256) -> Result<AccountSignature, SignError> {
+        let signature = Self::recoverable(&key.public_key(), digest, &key.try_sign(digest.as_slice())?);
+        signature.ok_or_else(|| SignError("the key has made no valid signature on secp256k1".to_owned()))
     }
 
     fn account_key_of(&self, secret: &[u8; 32]) -> Result<Arc<dyn AccountKey>, KeyError> {

@@ -2,11 +2,11 @@
 
 use alloy_primitives::B256;
 use p256::ecdsa::signature::Signer;
-use p256::ecdsa::{Signature, SigningKey};
+use p256::ecdsa::{self, Signature};
 use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 
 use crate::curve::{CurveParameters, P256_NAME, P256_ORDER, P256_PRIME, coordinates, uncompressed};
-use crate::{NodeKey, SignatureError};
+use crate::{NodeKey, SignError, SignatureError, SigningKey};
 
 /// The parameters of P-256, the curve of node keys in the standard cryptographic edition.
 pub(crate) const P256: CurveParameters = CurveParameters {
@@ -25,12 +25,17 @@ pub(super) fn verify(public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> 
 }
 
 /// A P-256 private key.
-pub(super) struct StandardNodeKey(SigningKey);
+pub(super) struct StandardNodeKey(ecdsa::SigningKey);
 
 impl StandardNodeKey {
     /// Creates a key from a big-endian scalar, or returns `None` if that is zero or too large for the curve.
     pub(super) fn new(secret: &[u8; 32]) -> Option<Self> {
-        SigningKey::from_slice(secret).ok().map(Self)
+        ecdsa::SigningKey::from_slice(secret).ok().map(Self)
+    }
+
+    fn signature(&self, message: &[u8]) -> [u8; 64] {
+        let signature: Signature = self.0.sign(message);
+        signature.to_bytes().into()
     }
 }
 
@@ -40,14 +45,19 @@ impl std::fmt::Debug for StandardNodeKey {
     }
 }
 
-impl NodeKey for StandardNodeKey {
+impl SigningKey for StandardNodeKey {
     fn public_key(&self) -> [u8; 64] {
         let point = self.0.verifying_key().to_sec1_point(false);
         coordinates(point.as_bytes()).unwrap_or([0; 64])
     }
 
+    fn try_sign(&self, message: &[u8]) -> Result<[u8; 64], SignError> {
+        Ok(self.signature(message))
+    }
+}
+
+impl NodeKey for StandardNodeKey {
     fn sign(&self, digest: &B256) -> [u8; 64] {
-        let signature: Signature = self.0.sign(digest.as_slice());
-        signature.to_bytes().into()
+        self.signature(digest.as_slice())
     }
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 
 use alloy_consensus::{SignableTransaction, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
-use alloy_primitives::{Signature, TxKind};
+use alloy_primitives::{B256, Signature, TxKind};
 use alloy_sol_types::{SolCall, sol};
 use althing_consensus::BlockDecoder;
 use althing_crypto::Suite;
@@ -329,7 +329,7 @@ fn recovered_block_begins_with_the_signed_recovery() {
     };
     let signature = seat.sign(&recovery.digest(suite().hash_fn())).to_bytes();
     recovery.add_signatures([AccountSignatureBytes::try_from(&signature[..]).unwrap()]);
-    let account = OwnAccount::new(&*Edition::current().node_key(), &*suite(), fixture.ledger.genesis()).unwrap();
+    let account = OwnAccount::new(&B256::repeat_byte(7), &*suite(), fixture.ledger.genesis()).unwrap();
     let first = recording(&recovery, &account, suite().hash_fn()).unwrap();
     // It expires after this block, so no pool can keep it for another.
     let limit = first.transaction.fisco().unwrap().request.block_limit;

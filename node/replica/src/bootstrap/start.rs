@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use althing_consensus::{ConsensusStatus, Head, Record};
-use althing_crypto::NodeKey;
+use althing_crypto::SigningKey;
 use althing_ledger::Ledger;
 use althing_ledger::storage::Engine;
 use althing_replication::gossip::{Carried, GossipEvent};
@@ -56,8 +56,13 @@ impl OpenReplica {
     /// # Errors
     ///
     /// Fails if the data folder cannot be read or written, or the host cannot start a task.
-    pub fn start(self, key: Arc<dyn NodeKey>, network: Arc<dyn Network>, host: Arc<dyn Host>) -> io::Result<Replica> {
-        let (context, queues) = connect(&self, &*key, network, host)?;
+    pub fn start(
+        self,
+        key: Arc<dyn SigningKey>,
+        network: Arc<dyn Network>,
+        host: Arc<dyn Host>,
+    ) -> io::Result<Replica> {
+        let (context, queues) = connect(&self, key, network, host)?;
         let Self {
             spec,
             env,
@@ -71,17 +76,9 @@ impl OpenReplica {
         let (executor, writer) = Executor::new(shared(), queues.jobs, spec.installed.clone(), adopted.clone());
         context.spawn(TaskKind::Writer, || writer)?;
         context.spawn(TaskKind::Executor, || executor)?;
-        let driver = Driver::new(
-            shared(),
-            queues.driver,
-            Arc::clone(&key),
-            &spec,
-            vote_log,
-            records,
-            adopted,
-        );
+        let driver = Driver::new(shared(), queues.driver, &spec, vote_log, records, adopted);
         context.spawn(TaskKind::Consensus, || driver)?;
-        let sync = SyncTask::new(shared(), queues.sync, Liveness::new(shared(), key));
+        let sync = SyncTask::new(shared(), queues.sync, Liveness::new(shared()));
         context.spawn(TaskKind::Sync, || sync)?;
         let gossip = GossipTask::new(shared(), queues.gossip, env.verifiers);
         context.spawn(TaskKind::Gossip, || gossip)?;
@@ -102,7 +99,7 @@ impl OpenReplica {
 
 fn connect(
     open: &OpenReplica,
-    key: &dyn NodeKey,
+    key: Arc<dyn SigningKey>,
     network: Arc<dyn Network>,
     host: Arc<dyn Host>,
 ) -> io::Result<(Arc<Context>, Queues)> {
@@ -122,7 +119,7 @@ fn connect(
     let id = open.id();
     let members = Members::of(ledger, spec.own, spec.config.sync.allow_free_node)
         .map_err(|error| io::Error::other(format!("the members of group {id}: {error}")))?;
-    let account = OwnAccount::new(key, &**suite, ledger.genesis())
+    let account = OwnAccount::new(&host.random()?, &**suite, ledger.genesis())
         .map_err(|error| io::Error::other(format!("the node's account: {error}")))?;
     let (driver, driver_rx) = Queue::bounded(&host, TaskKind::Consensus);
     let (jobs, jobs_rx) = Queue::unbounded(&host, TaskKind::Executor);
@@ -136,6 +133,7 @@ fn connect(
         ledger.head().height == 0 && spec.config.ledger_source(Available::default()) == Ok(LedgerSource::Snapshot);
     let context = Context {
         own: spec.own,
+        key,
         account,
         protocol: open.protocol,
         suite: Arc::clone(suite),

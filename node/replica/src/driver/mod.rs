@@ -22,7 +22,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, Settings, Start, WorkReason};
-use althing_crypto::NodeKey;
 use althing_ledger::store::Votes;
 use althing_replication::compact::{Offers, Rebuilds};
 use althing_replication::rollback_check::{RollbackCheck, Signer};
@@ -121,7 +120,6 @@ impl Driver {
     pub(crate) fn new(
         context: Arc<Context>,
         events: Events<DriverEvent>,
-        key: Arc<dyn NodeKey>,
         spec: &GroupSpec,
         vote_log: Votes,
         records: Vec<Record>,
@@ -133,6 +131,7 @@ impl Driver {
             ..Settings::with_timeout_ms(context.active_config.config().timeout_ms)
         };
         let suite = Arc::clone(&context.suite);
+        let key = Arc::clone(&context.key);
         let genesis = context.ledger.genesis_hash();
         let consensus = context
             .protocol

@@ -25,6 +25,7 @@ impl SyncHost for Context {
         Local {
             available: self.available(),
             is_below_checkpoint: self.awaited_checkpoint().is_some(),
+            can_sign: self.key.fault().is_none(),
             ..Local::new(head, stored.next_sealers.clone(), voted, &self.consensus.load(), halted)
         }
     }

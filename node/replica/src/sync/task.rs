@@ -122,7 +122,8 @@ impl SyncTask {
     fn expire(&self, now_ms: u64) {
         let height = self.context.ledger.head().height;
         let consensus = self.context.consensus.load();
-        let votes = consensus.abstaining_through.is_none_or(|through| through <= height);
+        let votes =
+            consensus.abstaining_through.is_none_or(|through| through <= height) && self.context.key.fault().is_none();
         let live = live(
             self.context.own,
             votes,

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use althing_consensus::{Consensus, Output, PersistId, Record, To, VoteSequence};
-use althing_crypto::{NodeKey, Suite};
+use althing_crypto::{SigningKey, Suite};
 use althing_types::{B256, NodeId};
 
 use self::wire::digest;
@@ -32,7 +32,7 @@ const ASK_MS: u64 = 500;
 /// after a quorum has answered. A quorum alone may consist of liars and of sealers that missed its last vote.
 const GRACE_MS: u64 = 2_000;
 /// The limit on the consensus outputs that are held back while a restarted node asks its peers whether its database has
-/// lost votes. Above it, all messages, and the records of decided heights, are dropped. The bound is needed because a
+/// lost votes, or while its key cannot sign. Above it, all messages, and the records of decided heights, are dropped. The bound is needed because a
 /// node may follow a group for a long time without reaching a quorum of its sealers.
 const HELD_MAX: usize = 64;
 
@@ -40,7 +40,7 @@ const HELD_MAX: usize = 64;
 /// count) in one group.
 #[derive(Clone, Debug)]
 pub struct Signer {
-    pub key: Arc<dyn NodeKey>,
+    pub key: Arc<dyn SigningKey>,
     pub suite: Arc<dyn Suite>,
     pub genesis: B256,
 }
@@ -59,8 +59,6 @@ pub enum Reaction {
 
 #[derive(Debug)]
 struct Comparison {
-    /// The vote log writes, and the messages that depend on them, that are held back until the rollback check ends.
-    held: Vec<Output>,
     ask_ms: u64,
     /// The time at which the check for lost votes stops waiting for the remaining sealers. It is set once a quorum has
     /// answered.
@@ -88,6 +86,9 @@ pub struct RollbackCheck {
     is_announced: bool,
     abstains_through: u64,
     comparison: Option<Comparison>,
+    /// The vote log writes, and the messages that depend on them, that are held back until the comparison has ended and
+    /// the key can sign their vote sequence.
+    held: Vec<Output>,
     /// The peers that have answered the vote log rollback check since the process started. It is `None` if no answers
     /// are needed, because the node has already suspended voting or has no external database.
     answered: Option<BTreeSet<NodeId>>,
@@ -111,11 +112,11 @@ impl RollbackCheck {
             sequence_id: None,
             is_announced: true,
             abstains_through: Record::abstention(log).unwrap_or(u64::MAX),
-            comparison: compares.then(|| Comparison {
-                held: Vec::new(),
+            comparison: compares.then_some(Comparison {
                 ask_ms: 0,
                 end_ms: None,
             }),
+            held: Vec::new(),
             answered: compares.then(BTreeSet::new),
             seen: BTreeMap::new(),
         }
@@ -140,32 +141,51 @@ impl RollbackCheck {
     pub fn restart(&mut self, abstain_through: Option<u64>) {
         self.abstains_through = abstain_through.unwrap_or(self.abstains_through);
         self.sequence_id = None;
+        self.held.clear();
         if abstain_through == Some(u64::MAX) {
             self.comparison = None;
             self.answered = None;
-        } else if let Some(comparison) = &mut self.comparison {
-            comparison.held.clear();
         }
     }
 
     /// Filters the outputs of a step of `core`, and returns those that the host must carry out now. Votes are held back
     /// while the start-up check for lost votes runs. Afterwards, a node with an external database logs and announces
     /// its vote sequence (running vote count) before each vote.
-    pub fn pass(&mut self, mut outputs: Vec<Output>, core: &dyn Consensus) -> Vec<Output> {
-        if let Some(Comparison { held, .. }) = &mut self.comparison {
-            // A record must wait too. After a restart its vote would be repeated at once, and before that it would count in a certificate.
-            let is_vote = |it: &mut Output| matches!(it, Output::Persist { .. } | Output::Send { after: Some(_), .. });
-            let votes: Vec<Output> = outputs.extract_if(.., is_vote).collect();
-            if held.len() > HELD_MAX {
-                let current = core.status().height;
-                held.retain(|it| matches!(it, Output::Persist { height, .. } if *height >= current));
-            }
-            held.extend(votes);
-            return outputs;
+    pub fn pass(&mut self, outputs: Vec<Output>, core: &dyn Consensus) -> Vec<Output> {
+        if self.is_comparing() {
+            return self.hold_votes(outputs, core);
         }
         if !self.has_store {
             return outputs;
         }
+        let before = (self.sequence, self.sequence_id, self.is_announced);
+        let all = self.held.iter().chain(&outputs).cloned().collect();
+        if let Some(sequenced) = self.add_sequences(all, core) {
+            self.held.clear();
+            return sequenced;
+        }
+        (self.sequence, self.sequence_id, self.is_announced) = before;
+        let mut others = self.hold_votes(outputs, core);
+        others.push(Output::RETRY_SIGNING);
+        others
+    }
+
+    /// Moves the votes among `outputs` to the held ones, and returns the other outputs.
+    fn hold_votes(&mut self, mut outputs: Vec<Output>, core: &dyn Consensus) -> Vec<Output> {
+        if self.held.len() > HELD_MAX {
+            let current = core.status().height;
+            self.held
+                .retain(|it| matches!(it, Output::Persist { height, .. } if *height >= current));
+        }
+        // A record must wait too. After a restart its vote would be repeated at once, and before that it would count in a certificate.
+        let is_vote = |it: &mut Output| matches!(it, Output::Persist { .. } | Output::Send { after: Some(_), .. });
+        self.held.extend(outputs.extract_if(.., is_vote));
+        outputs
+    }
+
+    /// Inserts a raised vote sequence before each record, and its announcement before each vote. Returns `None` if the
+    /// key fails to sign an announcement.
+    fn add_sequences(&mut self, outputs: Vec<Output>, core: &dyn Consensus) -> Option<Vec<Output>> {
         let mut sequenced = Vec::with_capacity(outputs.len());
         for output in outputs {
             match output {
@@ -177,13 +197,13 @@ impl RollbackCheck {
                 }
                 Output::Send { after: Some(_), .. } if !self.is_announced => {
                     self.is_announced = true;
-                    sequenced.push(self.announcement(To::All));
+                    sequenced.push(self.announcement(To::All)?);
                 }
                 _ => {}
             }
             sequenced.push(output);
         }
-        sequenced
+        Some(sequenced)
     }
 
     fn raise(&mut self, id: PersistId, height: u64) -> Output {
@@ -200,21 +220,19 @@ impl RollbackCheck {
         }
     }
 
-    fn announcement(&self, to: To) -> Output {
+    /// Returns the message with the signed vote sequence, or `None` if the key fails.
+    fn announcement(&self, to: To) -> Option<Output> {
+        let digest = digest(&self.signer, self.recovery, self.sequence);
         let signed = SignedVoteSequence {
             sequence: self.sequence,
             recovery: self.recovery,
-            signature: self
-                .signer
-                .key
-                .sign(&digest(&self.signer, self.recovery, self.sequence))
-                .into(),
+            signature: self.signer.key.try_sign(digest.as_slice()).ok()?.into(),
         };
-        Output::Send {
+        Some(Output::Send {
             to,
             message: Message::VoteSequence(signed).encode(),
             after: self.sequence_id,
-        }
+        })
     }
 
     /// Returns the messages for a peer that has just connected: a request for the vote sequence (running vote count)
@@ -227,7 +245,7 @@ impl RollbackCheck {
         let tells = self.has_store && !self.is_comparing() && self.sequence != VoteSequence::default();
         let ask = asks.then(|| send(peer, &Message::Ask));
         ask.into_iter()
-            .chain(tells.then(|| self.announcement(To::One(peer))))
+            .chain(tells.then(|| self.announcement(To::One(peer))).flatten())
             .collect()
     }
 
@@ -297,9 +315,8 @@ impl RollbackCheck {
             comparison.end_ms.get_or_insert(now_ms + GRACE_MS);
         }
         if silent.is_empty() || comparison.end_ms.is_some_and(|end_ms| end_ms <= now_ms) {
-            let held = std::mem::take(&mut comparison.held);
             self.comparison = None;
-            return self.pass(held, core);
+            return self.pass(Vec::new(), core);
         }
         if now_ms < comparison.ask_ms {
             return Vec::new();

@@ -27,6 +27,8 @@ pub struct Local {
     /// blocks without sync.
     pub hears_quorum: bool,
     pub halted: bool,
+    /// Whether the node's key can sign at present. [`Local::new`] assumes that it can.
+    pub can_sign: bool,
     /// Whether the ledger ends below the node's trusted checkpoint, so that its sealers may be former ones.
     /// [`Local::new`] assumes that it does not.
     pub is_below_checkpoint: bool,
@@ -46,6 +48,7 @@ impl Local {
             abstaining_through: consensus.abstaining_through,
             hears_quorum: consensus.quorum_connected() && !halted,
             halted,
+            can_sign: true,
             is_below_checkpoint: false,
             available: AvailableRange::default(),
         }

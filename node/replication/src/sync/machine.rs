@@ -232,6 +232,7 @@ impl BlockSync {
             } else {
                 local.abstaining_through.unwrap_or(0)
             },
+            can_sign: local.can_sign,
             available: local.available,
             distance: distance.filter(|_| !is_behind && !local.halted),
         }

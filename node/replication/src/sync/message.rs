@@ -28,6 +28,8 @@ pub struct Status {
     /// loss of its vote log. It is `u64::MAX` while that height is undetermined, or while the sender's ledger is below
     /// its trusted checkpoint.
     pub abstains_through: u64,
+    /// Whether the sender's key can sign, as far as the sender knows. A sealer that cannot sign counts as down.
+    pub can_sign: bool,
     pub available: AvailableRange,
     /// The number of hops from the sender to a quorum of sealers: 1 if it is connected to one, and otherwise, for an
     /// observer, one more than that of the member that relays its transactions. It is `None` if the sender is cut off,
@@ -152,6 +154,7 @@ mod tests {
             begun: true,
             unix_ms: 5,
             abstains_through: 9,
+            can_sign: true,
             available: AvailableRange::default(),
             distance: Some(1),
         }));

@@ -140,6 +140,7 @@ mod tests {
                 sealers,
                 voted: false,
                 abstaining_through: Some(u64::MAX),
+                can_sign: true,
                 hears_quorum: true,
                 halted: false,
                 available: Default::default(),
@@ -160,6 +161,7 @@ mod tests {
                 begun,
                 unix_ms: 0,
                 abstains_through,
+                can_sign: true,
                 available: Default::default(),
                 distance: None,
             };

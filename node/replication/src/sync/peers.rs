@@ -262,6 +262,7 @@ mod tests {
             begun,
             unix_ms: 0,
             abstains_through: 0,
+            can_sign: true,
             available: Default::default(),
             distance: None,
         }

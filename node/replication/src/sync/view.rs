@@ -62,7 +62,9 @@ pub fn live(
         let recent_status = sync.recent_status(sealer, now_ms, STATUS_AGE_MS_MAX);
         consensus.connected.contains(sealer)
             && recent_status.is_some_and(|status| {
-                status.height.saturating_add(LAG_BLOCKS_MAX) >= own_height && status.abstains_through <= own_height
+                status.height.saturating_add(LAG_BLOCKS_MAX) >= own_height
+                    && status.abstains_through <= own_height
+                    && status.can_sign
             })
     };
     consensus.sealers.as_slice().iter().filter(is_live).copied().collect()

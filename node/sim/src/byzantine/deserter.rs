@@ -30,6 +30,7 @@ impl Liar for Deserter {
         (is_helped || !self.ignores_others).then_some(Status {
             begun: !is_helped,
             abstains_through: 0,
+            can_sign: true,
             ..status
         })
     }

@@ -8,6 +8,7 @@ use althing_replica::task::TaskKind;
 use super::event::Event;
 use super::{Cluster, Phase};
 use crate::byzantine::falsifier::{Falsifier, Target};
+use crate::env::hsm::Trouble;
 use crate::env::lines::Line;
 use crate::env::network::LinkQuality;
 use crate::swarm::Fault;
@@ -51,7 +52,7 @@ impl Cluster {
                 | Fault::WrongClock
                 | Fault::CorruptLedger
                 | Fault::CorruptVoteLog => (1, duration_ms),
-                Fault::CrashInWrite | Fault::PowerFailure | Fault::Partition => (8, duration_ms),
+                Fault::CrashInWrite | Fault::PowerFailure | Fault::Partition | Fault::FailingSigner => (8, duration_ms),
                 _ => (4, duration_ms),
             };
             for _ in 0..self.random.between(1, most) {
@@ -172,6 +173,20 @@ impl Cluster {
                 if let Some(process) = &self.nodes[n].process {
                     process.host.state.lock().times_out = true;
                 }
+            }
+            Fault::FailingSigner => {
+                let flaky = Trouble::Flaky(self.random.between(2, 4));
+                let slow = Trouble::Slow(self.random.between(10, 2_000));
+                let trouble = [Trouble::Down, flaky, slow][self.random.index(3)];
+                let nodes = if self.random.per_mille(250) {
+                    0..self.nodes.len()
+                } else {
+                    n..n + 1
+                };
+                self.say(format_args!(
+                    "the HSM of nodes {nodes:?} is {trouble:?} for {duration_ms} ms"
+                ));
+                nodes.for_each(|node| self.nodes[node].hsm.impair(trouble, duration_ms));
             }
             Fault::Liar => return self.make_liar(n),
             Fault::LyingFounder => {

@@ -56,7 +56,7 @@ impl Cluster {
             liar: Some(Box::new(Twin)),
             database: Arc::new(self.nodes[n].database.copy()),
             checkpoint_file: self.nodes[n].checkpoint_file.clone(),
-            ..Node::new(n, self.nodes[n].disk.copy())
+            ..Node::new(n, self.nodes[n].disk.copy(), Arc::clone(&self.nodes[n].hsm))
         });
         self.start(twin);
         twin

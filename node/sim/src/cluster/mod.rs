@@ -29,6 +29,7 @@ use self::node::Node;
 use crate::counts::Counts;
 use crate::env::clock::Clock;
 use crate::env::disk::Disk;
+use crate::env::hsm::Hsm;
 use crate::env::lines::{Line, Lines};
 use crate::env::network::{LinkQuality, Network};
 use crate::invariants::history::History;
@@ -93,13 +94,20 @@ impl Cluster {
         keep_parallel_work_on_this_thread();
         // Each identity may get a twin.
         let machines = 2 * plan.ids.len();
+        let clock = Clock::default();
         Self {
-            clock: Clock::default(),
             network: Network::new(machines, LinkQuality::reliable(), random.fork()),
             lines: Arc::new(Mutex::new(Lines::new(vec![Line::FAST; machines]))),
             nodes: (0..plan.ids.len())
-                .map(|identity| Node::new(identity, Disk::new(random.fork())))
+                .map(|identity| {
+                    Node::new(
+                        identity,
+                        Disk::new(random.fork()),
+                        Arc::new(Hsm::new(&plan.crypto, identity, clock.time.clone())),
+                    )
+                })
                 .collect(),
+            clock,
             plan,
             random,
             phase: Phase::Setup,

@@ -16,6 +16,7 @@ use crate::byzantine::falsifier::Falsifier;
 use crate::env::database::Database;
 use crate::env::disk::Disk;
 use crate::env::host::SimulatedHost;
+use crate::env::hsm::Hsm;
 use crate::invariants::history::Decided;
 
 /// A machine with one node key. Its number is that of its identity, except for the second of two twins.
@@ -23,6 +24,8 @@ pub(crate) struct Node {
     pub(crate) identity: usize,
     pub(crate) disk: Disk,
     /// `None` while the node is down.
+    /// The node's key.
+    pub(crate) hsm: Arc<Hsm>,
     pub(crate) process: Option<Process>,
     pub(crate) starts: u32,
     /// How far its wall clock is ahead, apart from a jump of all clocks.
@@ -103,10 +106,11 @@ pub(crate) struct TaskSlot {
 }
 
 impl Node {
-    pub(crate) fn new(identity: usize, disk: Disk) -> Self {
+    pub(crate) fn new(identity: usize, disk: Disk, hsm: Arc<Hsm>) -> Self {
         Self {
             identity,
             disk,
+            hsm,
             process: None,
             starts: 0,
             clock_offset_ms: 0,

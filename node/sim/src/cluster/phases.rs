@@ -166,6 +166,7 @@ impl Cluster {
         let keeps_wrong_clock = self.plan.selected.faults.len() == 1;
         for n in 0..self.nodes.len() {
             let node = &mut self.nodes[n];
+            node.hsm.repair();
             if node.clock_offset_ms.unsigned_abs() > CLOCK_SKEW_MS && !keeps_wrong_clock {
                 node.clock_offset_ms = 0;
             }

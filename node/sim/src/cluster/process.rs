@@ -155,11 +155,7 @@ impl Cluster {
             Err(error) => return Err(HaltReason::system_or(error.cause(), error)),
         };
         let maintenance = open.take_maintenance();
-        let started = open.start(
-            Arc::clone(&self.plan.crypto.keys[node.identity]),
-            host.clone(),
-            host.clone(),
-        );
+        let started = open.start(node.hsm.clone(), host.clone(), host.clone());
         let replica = started.map_err(|error| HaltReason::system_or(HaltCause::Storage, error))?;
         Ok(Process {
             maintenance,
@@ -276,6 +272,10 @@ impl Cluster {
             NextPoll::At(at_ms) => self.schedule(n, kind, at_ms.saturating_sub(now_ms)),
             NextPoll::WhenWoken => {}
             NextPoll::Never => slot.task = None,
+        }
+        let blocked_ms = self.nodes[n].hsm.take_blocked_ms();
+        if blocked_ms > 0 {
+            self.stall(n, kind, blocked_ms);
         }
         if matches!(kind, TaskKind::Prune | TaskKind::Join) {
             self.check_oldest(n);

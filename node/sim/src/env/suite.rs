@@ -4,8 +4,8 @@ use std::hash::{DefaultHasher, Hasher};
 use std::sync::Arc;
 
 use althing_crypto::{
-    AccountKey, AccountSignature, Aead, HashFn, HintedSignature, KeyError, NodeKey, SignatureError, Signer, SmSuite,
-    StandardSuite, Suite,
+    AccountKey, AccountSignature, Aead, HashFn, HintedSignature, KeyError, NodeKey, SignError, SignatureError, Signer,
+    SigningKey, SmSuite, StandardSuite, Suite,
 };
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, B256, Bytes, U256};
@@ -20,6 +20,7 @@ pub struct Crypto {
     pub suite: Arc<dyn Suite>,
     /// The node keys, ascending by public key.
     pub keys: Vec<Arc<dyn NodeKey>>,
+    pub has_real_signatures: bool,
 }
 
 impl Default for Crypto {
@@ -45,7 +46,11 @@ impl Crypto {
         };
         let mut keys: Vec<_> = (1..=IDENTITIES_MAX as u8).map(key).collect();
         keys.sort_by_key(|key| key.public_key());
-        Self { suite, keys }
+        Self {
+            suite,
+            keys,
+            has_real_signatures,
+        }
     }
 
     /// The key of the account with this number.
@@ -64,6 +69,10 @@ struct FastSuite(Arc<dyn Suite>);
 
 #[derive(Debug)]
 struct FastKey([u8; 32]);
+
+/// The offset from which the bytes of a substitute for a node's signature are not verified, so that one message has many
+/// signatures.
+pub(crate) const FREE_FROM: usize = 56;
 
 fn checksum(signer: &[u8], digest: &B256) -> u64 {
     let mut hasher = DefaultHasher::new();
@@ -86,11 +95,17 @@ fn account_signature(account: Address, digest: &B256) -> AccountSignature {
     }
 }
 
-impl NodeKey for FastKey {
+impl SigningKey for FastKey {
     fn public_key(&self) -> [u8; 64] {
         std::array::from_fn(|index| self.0[index % 32])
     }
 
+    fn try_sign(&self, digest: &[u8]) -> Result<[u8; 64], SignError> {
+        Ok(node_signature(&self.public_key(), &B256::from_slice(digest)))
+    }
+}
+
+impl NodeKey for FastKey {
     fn sign(&self, digest: &B256) -> [u8; 64] {
         node_signature(&self.public_key(), digest)
     }
@@ -156,8 +171,12 @@ impl Suite for FastSuite {
         Ok(Arc::new(FastKey(*secret)))
     }
 
+    fn sign_account(&self, key: &dyn SigningKey, digest: &B256) -> Result<AccountSignature, SignError> {
+        Ok(account_signature(Address::from_slice(&key.public_key()[..20]), digest))
+    }
+
     fn verify_node(&self, public_key: &[u8; 64], digest: &B256, signature: &[u8]) -> Result<(), SignatureError> {
-        let is_valid = node_signature(public_key, digest) == signature;
+        let is_valid = signature.len() == 64 && signature.starts_with(&node_signature(public_key, digest)[..FREE_FROM]);
         is_valid.then_some(()).ok_or(SignatureError::Mismatch)
     }
 

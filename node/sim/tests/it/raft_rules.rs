@@ -66,7 +66,7 @@ impl Node {
     }
 
     fn start_at(head: Head, node: usize, log: Vec<Record>) -> Self {
-        let Crypto { suite, keys } = Crypto::default();
+        let Crypto { suite, keys, .. } = Crypto::default();
         let mut started = Self {
             core: RaftProtocol.create(keys[node].clone(), suite.hash_fn(), B256::ZERO, Settings::default()),
             start_log: StartLog::new(log.clone()),

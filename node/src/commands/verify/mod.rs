@@ -42,7 +42,7 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
     let config = files.config()?;
     let suite = crate::app::suite_of(config.chain.cryptography);
     let node = Node {
-        own: NodeId::new(files.key(&config, &*suite)?.public_key()),
+        own: files.own_id(&config, &*suite)?,
         files,
         config,
         suite,

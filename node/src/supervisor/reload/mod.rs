@@ -172,7 +172,10 @@ impl Watcher {
             self.static_config = static_config;
         }
         // A listener may present the node's own certificate, which the network has to accept first.
-        let settings = self.files.network_settings(&config).map_err(anyhow::Error::new);
+        let settings = self
+            .files
+            .network_settings(&config, &to.supervisor.key)
+            .map_err(anyhow::Error::new);
         let network = settings.and_then(|settings| Ok(to.network.reload(settings)?));
         let listeners = to.rpc_tls.iter().chain(&to.channel_tls);
         let faults = listeners.flat_map(|tls| tls.reload(&self.files, &config, network.is_ok()));

@@ -177,7 +177,7 @@ pub(crate) fn forger(
     };
     let settings = Settings {
         certificate: text("node.crt"),
-        key: text("node.key"),
+        key: text("node.key").into(),
         node_id: None,
         roots: vec![text("ca.crt")],
         lists: Lists::default(),

@@ -35,6 +35,7 @@ struct Status {
     begun: bool,
     unix_ms: u64,
     abstains_through: u64,
+    can_sign: bool,
     available: althing_types::AvailableRange,
 }
 
@@ -59,7 +60,7 @@ impl Outsider {
         let text = |name: &str| fs::read_to_string(own.file(&identity(name))).unwrap();
         let settings = Settings {
             certificate: PemText::new("node.crt", text("node.crt")),
-            key: PemText::new("node.key", text("node.key")),
+            key: PemText::new("node.key", text("node.key")).into(),
             node_id: None,
             roots: vec![PemText::new("ca.crt", text("ca.crt"))],
             lists: Lists::default(),
@@ -138,6 +139,7 @@ fn false_status(_: &Running) -> Vec<u8> {
         begun: true,
         unix_ms: 1,
         abstains_through: 0,
+        can_sign: true,
         available: Default::default(),
     };
     [vec![0], alloy_rlp::encode(status)].concat()

@@ -77,6 +77,13 @@ pub enum WriteError {
         /// The missing prerequisite.
         why: String,
     },
+    /// A step of the plan needs a key in an HSM that cannot be used.
+    #[error("{what}: {why}")]
+    Signer {
+        /// The attempted step.
+        what: String,
+        why: String,
+    },
 }
 
 impl WriteError {
@@ -92,6 +99,7 @@ impl WriteError {
             Self::NameTaken { .. } => "NameTaken",
             Self::OverBudget(_) => "OverBudget",
             Self::Missing { .. } => "Missing",
+            Self::Signer { .. } => "SignerUnavailable",
         }
     }
 

@@ -21,6 +21,7 @@ mod writer;
 
 pub use error::WriteError;
 pub(crate) use rate_limit::CONCURRENCY;
+pub(crate) use signer::Signer;
 pub(crate) use steps::adopt_key;
 pub use steps::{StepExecutor, StepFailure, object_of};
 pub use writer::{CreateOutcome, Target, Writer};

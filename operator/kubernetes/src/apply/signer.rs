@@ -1,20 +1,33 @@
-//! Generates private keys, and signs certificates, certificate signing requests and attestations (statements of public
-//! data for other agencies) with the keys of one namespace.
+//! Generates private keys, and signs certificates, certificate signing requests, attestations (statements of public data
+//! for other agencies) and governance calls with the keys of one namespace.
 //!
-//! Invariant: a signing key stays in memory only while one plan is applied, and is stored nowhere but in its Secret.
+//! Invariants:
+//!
+//! - A signing key stays in memory only while one plan is applied, and is stored nowhere but in its Secret.
+//! - A key in an HSM is used through a pod of its own signer. The address in its reference is ignored, because a tenant
+//!   can write any there.
 
 use std::collections::BTreeMap;
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use althing_operator::edge::entropy::with_entropy;
+use althing_operator::governance::{Act, sign_acts};
+use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::SignerName;
 use althing_operator::pki::{IssuerMaterial, PrivateKey, issue, request};
+use althing_operator::plan::signer::ObservedSigner;
 use althing_operator::plan::{
-    AttestationOrder, CertificateOrder, Identity, KeyOrder, Observed, PublicKey, RequestOrder,
+    AttestationOrder, CertificateOrder, HsmKeyOrder, Identity, KeyOrder, Observed, PublicKey, RequestOrder,
 };
+use althing_operator::transaction::SignedTransaction;
+use althing_signer_client::RemoteKey;
+use althing_signer_types::{KeyReference, PORT, SignerKey};
 use tokio::sync::Mutex;
 use zeroize::Zeroizing;
 
 use super::{WriteError, Writer};
+use crate::names;
 use crate::secrets::{self, KeyLocation};
 
 /// Why there is no public key to certify.
@@ -29,24 +42,24 @@ enum SubjectError {
 /// Signs with the private keys of one namespace. It reads them from their Secrets on demand, and lives only while one
 /// plan is applied.
 #[derive(Debug)]
-pub(super) struct Signer<'a> {
+pub(crate) struct Signer<'a> {
     writer: &'a Writer,
-    namespace: &'a str,
+    manifests: &'a NamespaceManifests,
     observed: &'a Observed,
     locations: &'a BTreeMap<Identity, KeyLocation>,
     keys: Mutex<BTreeMap<Identity, Arc<PrivateKey>>>,
 }
 
 impl<'a> Signer<'a> {
-    pub(super) fn new(
+    pub(crate) fn new(
         writer: &'a Writer,
-        namespace: &'a str,
+        manifests: &'a NamespaceManifests,
         observed: &'a Observed,
         locations: &'a BTreeMap<Identity, KeyLocation>,
     ) -> Self {
         Self {
             writer,
-            namespace,
+            manifests,
             observed,
             locations,
             keys: Mutex::default(),
@@ -68,12 +81,65 @@ impl<'a> Signer<'a> {
         let name = &location
             .ok_or_else(|| missing(format!("the key of {identity} is not this namespace's")))?
             .secret;
-        let secret = self.writer.secret(self.namespace, name).await?;
+        let secret = self.writer.secret(self.manifests.namespace.as_str(), name).await?;
         let secret = secret.ok_or_else(|| missing(format!("Secret {name} is gone")))?;
         let key = secrets::private_key(identity, &secret).map_err(|why| missing(format!("Secret {name}: {why}")))?;
+        let key = if key.reference().is_some() {
+            let signer = self.manifests.signer_of(identity);
+            let signer = signer.ok_or_else(|| missing(format!("the key of {identity} cannot be in an HSM")))?;
+            let signer_address = self.address(what, &signer)?;
+            key.connect(|reference| {
+                Arc::new(RemoteKey::new(KeyReference {
+                    signer_address,
+                    ..reference
+                }))
+            })
+        } else {
+            key
+        };
         let key = Arc::new(key);
         keys.insert(identity.clone(), Arc::clone(&key));
         Ok(key)
+    }
+
+    /// Returns the address of a running pod of `signer`.
+    fn address(&self, what: &str, signer: &SignerName) -> Result<String, WriteError> {
+        match self.observed.signers.get(signer) {
+            Some(ObservedSigner::Running { address, .. }) => Ok(SocketAddr::new(*address, PORT).to_string()),
+            _ => Err(WriteError::Signer {
+                what: what.to_owned(),
+                why: format!("no pod of the signer {} runs", names::signer(signer)),
+            }),
+        }
+    }
+
+    /// Finds or generates a key in an HSM, and returns it after it has signed.
+    pub(super) async fn obtain(&self, order: &KeyOrder, hsm: &HsmKeyOrder) -> Result<PrivateKey, WriteError> {
+        let what = format!("obtain the key of {} from the HSM", order.identity);
+        let signer = self.key(&what, &Identity::Signer(hsm.signer.clone())).await?;
+        let address = self.address(&what, &hsm.signer)?;
+        let (kind, hsm) = (order.kind, hsm.clone());
+        let find = move || -> anyhow::Result<PrivateKey> {
+            let signer = SignerKey::read(signer.to_pem().as_bytes())?;
+            let curve = kind.hsm_curve().ok_or_else(|| anyhow::anyhow!("no HSM keeps {kind}"))?;
+            let found = RemoteKey::find(&address, &signer, &hsm.uri, curve, hsm.may_generate)?;
+            let key = PrivateKey::in_hsm(KeyReference {
+                signer_address: format!("{}:{PORT}", names::signer(&hsm.signer)),
+                ..found.reference().clone()
+            });
+            hsm.check(&key.public()).map_err(anyhow::Error::msg)?;
+            Ok(key)
+        };
+        let found = blocking(find).await;
+        found.map_err(|why| WriteError::Signer { what, why })
+    }
+
+    /// Signs the governance calls of one account.
+    pub(crate) async fn acts(&self, identity: &Identity, acts: &[Act]) -> Result<Vec<SignedTransaction>, WriteError> {
+        let what = format!("sign for {identity}");
+        let key = self.key(&what, identity).await?;
+        let (acts, used) = (acts.to_vec(), Arc::clone(&key));
+        sign_with(what, &[&key], move || Ok(sign_acts(&acts, &used)?)).await
     }
 
     /// Issues the ordered certificate and returns it in PEM format.
@@ -95,13 +161,15 @@ impl<'a> Signer<'a> {
                 .and_then(|found| found.certificate.clone());
             Some(found.ok_or_else(|| failed(format!("there is no certificate of {}", order.issuer)))?)
         };
-        let issuer = IssuerMaterial {
-            key: &key,
-            certificate: above.as_deref(),
+        let (order, used) = (order.clone(), Arc::clone(&key));
+        let work = move || {
+            let issuer = IssuerMaterial {
+                key: &used,
+                certificate: above.as_deref(),
+            };
+            Ok(with_entropy(|entropy| issue(&order, &subject, &issuer, entropy))??)
         };
-        let issued = with_entropy(|entropy| issue(order, &subject, &issuer, entropy));
-        let issued = issued.map_err(|error| failed(error.to_string()))?;
-        issued.map_err(|error| failed(error.to_string()))
+        sign_with(what, &[&key], work).await
     }
 
     /// Returns the public key to certify. It comes from the order's certificate signing request if there is one, and
@@ -129,24 +197,48 @@ impl<'a> Signer<'a> {
             Some(identity) => Some(self.key(&what, &identity).await?),
             None => None,
         };
-        let record = order
-            .sign(&key, governance.as_deref())
-            .map_err(|error| WriteError::Missing {
-                what,
-                why: error.to_string(),
-            })?;
-        Ok(record.to_text())
+        let keys: Vec<_> = std::iter::once(&key).chain(&governance).collect();
+        let (order, used, of_account) = (order.clone(), Arc::clone(&key), governance.clone());
+        sign_with(what, &keys, move || {
+            Ok(order.sign(&used, of_account.as_deref())?.to_text())
+        })
+        .await
     }
 
     /// Creates a certificate signing request for the order's identity, signed with that identity's key.
     pub(super) async fn request(&self, order: &RequestOrder) -> Result<String, WriteError> {
         let what = format!("make the certificate request of {}", order.identity);
         let key = self.key(&what, &order.identity).await?;
-        request::make(order, &key).map_err(|error| WriteError::Missing {
-            what,
-            why: error.to_string(),
-        })
+        let (order, used) = (order.clone(), Arc::clone(&key));
+        sign_with(what, &[&key], move || Ok(request::make(&order, &used)?)).await
     }
+}
+
+/// Runs `work`, which signs with `keys`, and blames their HSM for a failure if it has had one.
+///
+/// A key that has already failed for this plan is not tried again, so a signer that hangs costs the plan one timeout.
+async fn sign_with<T: Send + 'static>(
+    what: String,
+    keys: &[&Arc<PrivateKey>],
+    work: impl FnOnce() -> anyhow::Result<T> + Send + 'static,
+) -> Result<T, WriteError> {
+    let fault = || keys.iter().find_map(|key| key.fault()).map(|fault| fault.to_string());
+    let result = match fault() {
+        Some(fault) => Err(fault),
+        None => blocking(work).await,
+    };
+    result.map_err(|why| match fault() {
+        Some(why) => WriteError::Signer { what, why },
+        None => WriteError::Missing { what, why },
+    })
+}
+
+/// Runs `work` on a thread that may wait for a signer, and returns its error as text.
+async fn blocking<T: Send + 'static>(work: impl FnOnce() -> anyhow::Result<T> + Send + 'static) -> Result<T, String> {
+    let result = tokio::task::spawn_blocking(work).await;
+    result
+        .map_err(|error| error.to_string())?
+        .map_err(|error| error.to_string())
 }
 
 /// Generates the ordered private key, in PEM.

@@ -5,10 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use althing_key_files::PASSPHRASE;
 use althing_operator::name::GroupName;
+use althing_operator::pki::PrivateKey;
 use althing_operator::plan::{
-    AttestationOrder, CertificateOrder, GenesisRecord, Identity, KeyOrder, Observed, ObservedIdentity, RequestOrder,
-    Step,
+    AttestationOrder, CertificateOrder, GenesisRecord, Identity, Observed, ObservedIdentity, RequestOrder, Step,
 };
 use althing_operator::status::ObjectRef;
 use base64::Engine as _;
@@ -23,7 +24,7 @@ use crate::child::{ChildBuilder, ChildKind, Retention};
 use crate::diff::LiveChildren;
 use crate::lower::LoweringContext;
 use crate::names;
-use crate::secrets::KeyLocation;
+use crate::secrets::{self, KeyLocation};
 
 /// A step of the plan that failed, with its error.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,7 +59,7 @@ impl StepExecutor<'_> {
     ///
     /// Returns the number of successful steps, and the failures.
     pub async fn execute_all(&self, steps: &[Step]) -> (usize, Vec<StepFailure>) {
-        let signer = Signer::new(self.writer, self.namespace, self.observed, self.locations);
+        let signer = Signer::new(self.writer, self.lowering.manifests, self.observed, self.locations);
         let mut done = 0;
         let mut failures = vec![];
         for batch in steps.chunk_by(|one, other| std::mem::discriminant(one) == std::mem::discriminant(other)) {
@@ -75,8 +76,9 @@ impl StepExecutor<'_> {
                     }),
                 }
             }
-            // Later steps depend on the failed ones.
-            if !failures.is_empty() {
+            // Later steps may depend on a failed write. None needs what a signer has failed to make, and one agency's
+            // HSM must not hold up the others.
+            if failures.iter().any(|it| !matches!(it.error, WriteError::Signer { .. })) {
                 break;
             }
         }
@@ -94,7 +96,16 @@ impl StepExecutor<'_> {
 
     async fn execute(&self, signer: &Signer<'_>, step: &Step) -> Result<(), WriteError> {
         match step {
-            Step::CreateKey(order) => self.make_key(order).await,
+            Step::CreateKey(order) => match &order.hsm {
+                Some(hsm) => {
+                    self.store_reference(&order.identity, &signer.obtain(order, hsm).await?)
+                        .await
+                }
+                None => {
+                    self.create_key_secret(&order.identity, &new_key(order)?, is_immutable(&order.identity))
+                        .await
+                }
+            },
             Step::CreateRequest(order) => self.make_request(signer, order).await,
             Step::IssueCertificate(order) => self.issue(signer, order).await,
             Step::StoreCertificate { subject, certificate } => self.store_certificate(subject, certificate).await,
@@ -111,28 +122,62 @@ impl StepExecutor<'_> {
         })
     }
 
-    /// Generates a private key and creates its Secret. An existing Secret is never overwritten: the next reconciliation
-    /// reads it instead (spec/safety.md 1).
-    async fn make_key(&self, order: &KeyOrder) -> Result<(), WriteError> {
-        let name = names::key_secret(&order.identity);
-        let pem = new_key(order)?;
-        let builder = self.builder(&names::owner_of(&order.identity))?;
+    /// Stores the reference of a key in an HSM. It replaces only a private key or a reference with the same public key.
+    async fn store_reference(&self, identity: &Identity, key: &PrivateKey) -> Result<(), WriteError> {
+        let name = names::key_secret(identity);
+        let target = Target::of(Kind::Secret);
+        let text = key.to_pem();
+        if let Some(secret) = self.writer.secret(self.namespace, &name).await? {
+            // An ordered replacement has been planned from a Secret that the manifest may use.
+            let is_ordered = self.found(identity).and_then(|it| it.key.public()) == Some(&key.public());
+            if !is_ordered || !secrets::private_key(identity, &secret).is_ok_and(|it| it.public() == key.public()) {
+                return Err(WriteError::Conflict {
+                    what: format!("store the reference to the key of {identity}"),
+                    why: format!("Secret {name} has another key"),
+                });
+            }
+            let uid = secret.metadata.uid.unwrap_or_default();
+            let mut patch = json!({"metadata": {"uid": uid, "resourceVersion": secret.metadata.resource_version}});
+            if secret.immutable != Some(true) {
+                patch["data"] = json!({names::KEY_FILE: STANDARD.encode(text.as_bytes()), PASSPHRASE: null});
+                return self.writer.merge(self.namespace, &target, &name, &patch).await;
+            }
+            // If the operator stops after the deletion, the next plan finds the key in the token again.
+            patch["metadata"]["annotations"] = json!({names::annotation::ALLOW_DELETE: "true"});
+            let stored = self
+                .writer
+                .merge_as_stored(self.namespace, &target, &name, &patch)
+                .await?;
+            let version = stored["metadata"]["resourceVersion"].as_str().unwrap_or_default();
+            self.writer
+                .delete(self.namespace, &target, &name, &uid, version)
+                .await?;
+        }
+        // A reference changes with the signer's key, and running nodes must receive that change.
+        self.create_key_secret(identity, &text, false).await
+    }
+
+    /// Creates the Secret with the key file `text`. An existing Secret is never overwritten: the next reconciliation reads
+    /// it instead (spec/safety.md 1).
+    async fn create_key_secret(&self, identity: &Identity, text: &str, is_immutable: bool) -> Result<(), WriteError> {
+        let name = names::key_secret(identity);
+        let builder = self.builder(&names::owner_of(identity))?;
         let content = Map::from_iter([
             ("type".to_owned(), json!("Opaque")),
-            ("immutable".to_owned(), json!(is_immutable(&order.identity))),
+            ("immutable".to_owned(), json!(is_immutable)),
             (
                 "data".to_owned(),
-                json!({ names::key_file(&order.identity): STANDARD.encode(pem.as_bytes()) }),
+                json!({ names::key_file(identity): STANDARD.encode(text.as_bytes()) }),
             ),
         ]);
-        let retention = if order.identity.kind().is_replaceable() {
+        let retention = if identity.kind().is_replaceable() {
             Retention::Unowned
         } else {
             Retention::Protected
         };
         // The Secret has no UID yet. Its manifest's UID identifies a copy that is taken before `history` records that.
         let mut annotations = BTreeMap::new();
-        if names::shows_copies(&order.identity) {
+        if names::shows_copies(identity) {
             annotations.insert(names::annotation::UID.to_owned(), builder.owner.uid.clone());
         }
         let key = builder.annotated(ChildKind::Secret, name, retention, &annotations, content);
@@ -225,9 +270,10 @@ impl StepExecutor<'_> {
 /// A key that can be replaced must be mutable: the kubelet never rereads an immutable Secret, so a running pod would
 /// combine the old key with the new certificate. This includes an RPC listener's key, which is regenerated if both it
 /// and its certificate are deleted. The Secret with the key of an agency's applications is mutable too, because the
-/// operator adds their SDK's configuration and certificates to it (ADR 0072).
+/// operator adds their SDK's configuration and certificates to it (ADR 0072). A signer's key is replaced by hand
+/// to lock out the holders of old references.
 const fn is_immutable(identity: &Identity) -> bool {
-    !identity.kind().is_replaceable() && !matches!(identity, Identity::Listener(_))
+    !identity.kind().is_replaceable() && !matches!(identity, Identity::Listener(_) | Identity::Signer(_))
 }
 
 /// Returns the manifest that a step belongs to, or `None` for the file and process steps, which `StepExecutor` does not

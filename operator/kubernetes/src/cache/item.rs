@@ -19,7 +19,7 @@ use super::warning::{WarningEvent, WarningKind};
 
 use crate::backup_pod::ObservedBackupPod;
 use crate::child::ChildKind;
-use crate::lower::{AGENT_CONTAINER, CONSOLE_CONTAINER, CONTAINER, DATA_VOLUME};
+use crate::lower::{AGENT_CONTAINER, CONSOLE_CONTAINER, CONTAINER, DATA_VOLUME, SIGNER_CONTAINER};
 use crate::names;
 
 /// The label in which the StatefulSet controller names the revision of a pod's template.
@@ -332,8 +332,9 @@ impl ObservedPod {
         };
         // Find the container by name, because sidecars may have been injected.
         let mut containers = status.container_statuses.iter().flatten();
-        let container: Option<&ContainerStatus> =
-            containers.find(|container| [CONTAINER, AGENT_CONTAINER, CONSOLE_CONTAINER].contains(&&*container.name));
+        let container: Option<&ContainerStatus> = containers.find(|container| {
+            [CONTAINER, AGENT_CONTAINER, CONSOLE_CONTAINER, SIGNER_CONTAINER].contains(&&*container.name)
+        });
         let state = container.and_then(|container| container.state.as_ref());
         let annotations = pod.metadata.annotations.as_ref();
         let labels = pod.metadata.labels.as_ref();

@@ -31,7 +31,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, AgentName};
+use althing_operator::name::{AgencyName, AgentName, SignerName};
 use althing_operator::plan::agent::Agents;
 use althing_operator::plan::console;
 use althing_operator::status::ObjectRef;
@@ -272,10 +272,18 @@ impl Writes {
         let complete = children.iter().filter(is_complete);
         let owners: BTreeSet<&str> = complete.map(|child| child.owner.uid.as_str()).collect();
         let unwanted = live.values().filter(|child| {
-            // The only StatefulSet of a Consortium is that of the shared web console.
-            let is_console =
-                child.kind == ChildKind::StatefulSet && matches!(child.owner(), Some(ObjectRef::Consortium(_)));
-            (may_be_pruned(child.kind) || is_console && child.name == console::NAME)
+            // The StatefulSet of the shared web console or of a signer goes with its Service. A signer that cannot be
+            // planned at present has the Service only, and keeps running.
+            let is_stateless = child.kind == ChildKind::StatefulSet
+                && match child.owner() {
+                    Some(ObjectRef::Consortium(name)) => {
+                        child.name == console::NAME || child.name == names::signer(&SignerName::of_consortium(&name))
+                    }
+                    Some(ObjectRef::Agency(name)) => child.name == names::signer(&SignerName::of_agency(&name)),
+                    _ => false,
+                };
+            (may_be_pruned(child.kind)
+                || is_stateless && !wanted.contains_key(&(ChildKind::Service, child.name.as_str())))
                 && !wanted.contains_key(&(child.kind, child.name.as_str()))
                 && !child.is_terminating()
                 && child.label(label::MANAGED_BY) == Some(label::ALTHING)

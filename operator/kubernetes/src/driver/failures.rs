@@ -102,6 +102,7 @@ pub(super) fn failure_status(object: &ObjectRef, error: &WriteError) -> Option<(
     let progress = match error {
         _ if !error.is_user_visible() => return None,
         WriteError::NameTaken { .. } => Progress::Stalled(Obstacle::new(Reason::NameTaken, error.to_string())),
+        WriteError::Signer { .. } => Progress::Reconciling(Obstacle::new(Reason::SignerUnavailable, error.to_string())),
         _ => Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, error.to_string())),
     };
     Some((object.clone(), progress))

@@ -47,7 +47,7 @@ pub(super) async fn secret_faults(
     Ok(faults)
 }
 
-/// Lists the user-provided Secrets that the StatefulSet of a node or bridge agent (relayer) should mount and does not,
+/// Lists the user-provided Secrets that the StatefulSet of a node, bridge agent or signer should mount and does not,
 /// each with the manifest that uses it. Those of a Consortium's `spec.backup` are also listed for the Consortium, until any
 /// node mounts them.
 fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTreeSet<(ObjectRef, GivenSecret)> {
@@ -76,6 +76,9 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
     {
         let user = ObjectRef::Consortium(name.clone());
         add(user, plan::console::NAME.to_owned(), GivenSecret::client_secret(secret));
+    }
+    for (name, hsm) in manifests.signers() {
+        add((&name).into(), names::signer(&name), GivenSecret::hsm(&hsm.secret_name));
     }
     // The operator generates this key only after it has read the target. Until then, `lacking` holds back restarts.
     let generated = backup::generated_key();

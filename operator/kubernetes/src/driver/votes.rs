@@ -1,7 +1,7 @@
 //! Signs the planned governance calls (*acts*, such as votes) with the keys of this namespace's agencies, and submits
 //! them to one of its nodes in the group.
 
-use althing_operator::governance::{Act, best_source, by_account, sign_acts};
+use althing_operator::governance::{Act, best_source, by_account};
 use althing_operator::name::AgencyName;
 use althing_operator::plan::Identity;
 use tracing::{info, warn};
@@ -10,8 +10,8 @@ use super::backoff_key::BackoffKey;
 use super::polling::{NodeClient, NodeEndpoints, node_endpoints};
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
+use crate::apply::Signer;
 use crate::metrics::Failure;
-use crate::names;
 use crate::node_client::{RequestError, send};
 
 /// Signs and submits the plan's governance calls, such as votes and requests for a restart lease (permission to take a
@@ -56,15 +56,6 @@ async fn submit(
     let Some(group) = acts.first().map(|act| act.chain.group) else {
         return Ok(());
     };
-    let identity = Identity::Governance(agency.clone());
-    let name = names::key_secret(&identity);
-    let secret = reconciliation
-        .context
-        .writer
-        .secret(reconciliation.namespace.as_str(), &name)
-        .await?;
-    let secret = secret.ok_or_else(|| refused(&format!("Secret {name} is missing; put it back from a backup")))?;
-    let key = crate::secrets::private_key(&identity, &secret).map_err(|error| refused(&error))?;
     let node =
         best_source(&snapshot.state.observed.reports, group).ok_or_else(|| refused(&"no local node is in sync"))?;
     let client = NodeClient {
@@ -74,6 +65,9 @@ async fn submit(
         node_endpoints,
     };
     let (tls, address) = client.resolve(node).await?;
-    let signed = sign_acts(acts, &key).map_err(|error| refused(&format!("Secret {name}: {error}")))?;
+    let state = &snapshot.state;
+    let writer = &reconciliation.context.writer;
+    let signer = Signer::new(writer, &snapshot.cached.manifests, &state.observed, &state.locations);
+    let signed = signer.acts(&Identity::Governance(agency.clone()), acts).await?;
     send(tls, address, group, &signed).await
 }

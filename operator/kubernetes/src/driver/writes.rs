@@ -75,13 +75,14 @@ impl Reconciliation<'_> {
             .chain(acts)
             .collect();
         self.backoff.retain(|key| key.is_child() || pending.contains(key));
-        // A step depends on several manifests, so a change to any manifest ends its back-off.
+        // A step depends on several manifests, so a change to any manifest ends its back-off. So does one of a signer.
         let manifests = snapshot
             .plan
             .statuses
             .iter()
             .filter_map(|status| snapshot.cached.manifests.metadata(&status.object));
-        let generations = format!("{:?}", manifests.map(|it| it.generation).collect::<Vec<_>>());
+        let generations: Vec<_> = manifests.map(|it| it.generation).collect();
+        let generations = format!("{generations:?} {:?}", snapshot.state.observed.signers);
         let is_due = |step: &&Step| {
             BackoffKey::of_step(step).is_none_or(|key| self.backoff.is_due(&key, &generations, snapshot.now))
         };

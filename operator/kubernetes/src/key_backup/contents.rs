@@ -65,11 +65,11 @@ pub(crate) fn fingerprints(locations: &Locations, observed: &Observed) -> BTreeM
     let fingerprint = |text: &str| format!("{:.16}", alloy_primitives::hex::encode(keccak256(text)));
     let irreplaceable = locations.iter().filter(|(it, _)| it.kind().needs_backup());
     let keys = irreplaceable.filter_map(|(identity, location)| {
-        let key = observed.identities.get(identity)?.key.public()?;
-        Some((
-            Kind::Secret.title(&location.secret),
-            fingerprint(&json!(key).to_string()),
-        ))
+        let found = observed.identities.get(identity)?;
+        let mut text = json!(found.key.public()?).to_string();
+        // The newest backup must not keep a private key that has moved into an HSM.
+        text.extend(found.reference.as_ref().map(|it| it.uri.to_string()));
+        Some((Kind::Secret.title(&location.secret), fingerprint(&text)))
     });
     let genesis = observed.genesis.iter();
     let genesis = genesis.map(|(group, document)| (genesis_title(group), fingerprint(document)));

@@ -26,6 +26,8 @@ use crate::names::{self, label};
 /// The name of the container that runs a bridge agent.
 pub const AGENT_CONTAINER: &str = althing_bridge_types::PROGRAM;
 const FOLDER: &str = "/etc/althing";
+/// The label of an agent's pod whose key is in an HSM.
+const KEY_PLACE_LABEL: &str = "althing.dev/key";
 
 impl LoweringContext<'_> {
     /// Builds the objects of all planned bridge agents. An agent that cannot be planned at present is skipped, and
@@ -123,9 +125,15 @@ impl AgentContext<'_> {
     /// itself: an agent needs no coordinated restart, because transfers merely wait while it is down.
     fn stateful_set(&self) -> Value {
         let listen = SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), PORT);
+        let mut labels = self.selector();
+        // The kubelet never rereads the immutable Secret of a private key that has since moved into an HSM.
+        let key = self.lowering.identities.get(&Identity::Agent(self.name.clone()));
+        if key.is_some_and(|it| it.reference.is_some()) {
+            labels.insert(KEY_PLACE_LABEL.to_owned(), "hsm".to_owned());
+        }
         let workload = Stateless {
             name: names::agent(self.name),
-            labels: self.selector(),
+            labels,
             selector: self.selector(),
             has_api_token: false,
             container: json!({

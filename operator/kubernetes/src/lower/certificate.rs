@@ -163,7 +163,7 @@ impl LoweringContext<'_> {
     fn issuer(&self, identity: &Identity) -> Option<&str> {
         let agency = self.agency(identity)?;
         let is_under_agency = match identity {
-            Identity::Sdk(_) | Identity::Admin(_) | Identity::Channel(_) => {
+            Identity::Sdk(_) | Identity::Admin(_) | Identity::Listener(_) | Identity::Channel(_) => {
                 self.manifests.client_authority(agency).is_none()
             }
             Identity::Node(_) => true,

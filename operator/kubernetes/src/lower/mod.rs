@@ -39,6 +39,7 @@ mod pod;
 mod process;
 mod security;
 mod service;
+mod signer;
 mod stateful_set;
 mod stateless;
 mod store;
@@ -65,6 +66,7 @@ pub(crate) use node::disk_size;
 pub(crate) use pod::{CONFIG_FOLDER, DATA_FOLDER, base_container, base_pod, mount};
 pub use pod::{CONTAINER, DATA_VOLUME, default_resources};
 pub use process::PodProcess;
+pub(crate) use signer::SIGNER_CONTAINER;
 pub(crate) use store::with_ephemeral_storage;
 
 use crate::cache::{BudgetExceeded, MemoryBudget, NamespaceObjects};
@@ -114,6 +116,7 @@ pub fn lower(
         .chain(groups)
         .chain(nodes.flat_map(|node| node_children(&node)))
         .chain(lowering.agents())
+        .chain(signer::children(lowering))
         .chain(console::children(lowering))
         .chain(backup_pods::of_consortium(lowering).into_iter().flatten())
         .chain(held);

@@ -45,7 +45,7 @@ pub(crate) const DATA_FOLDER: &str = "/var/lib/althing";
 const GRACE_SECONDS: i64 = 60;
 
 /// The topology key that spreads pods across machines.
-const HOSTNAME: &str = "kubernetes.io/hostname";
+pub(super) const HOSTNAME: &str = "kubernetes.io/hostname";
 const ZONE: &str = "topology.kubernetes.io/zone";
 /// The maximum number of groups for which a pod gets anti-affinity rules. Each group costs the scheduler a pass over
 /// all pods.

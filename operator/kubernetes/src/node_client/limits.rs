@@ -56,6 +56,9 @@ pub(super) fn limit_report(
             total += 2 * text.len();
         }
     }
+    report.signer_problem = report.signer_problem.as_deref().map(truncate);
+    // It is kept in the report, in the observation and in two conditions.
+    total += 4 * report.signer_problem.as_ref().map_or(0, String::len);
     for backup in report.backups.values_mut() {
         backup.error = backup.error.as_deref().map(truncate);
         total += 2 * (size_of_val(backup) + backup.error.as_ref().map_or(0, String::len));

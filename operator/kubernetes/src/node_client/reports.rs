@@ -158,6 +158,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         backups,
         encryption,
         disk,
+        signer_problem,
     } = new;
     let stable = |group: &GroupStatus| GroupStatus {
         // Only the change from height 0 matters: the first block is recorded, so that the group never starts without
@@ -184,6 +185,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         && old.stores == *stores
         && old.backups == *backups
         && old.encryption == *encryption
+        && old.signer_problem == *signer_problem
         // The free space changes with every write, and on some file systems so does the size.
         && old.disk.map(is_short) == disk.map(is_short)
         && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))

@@ -8,6 +8,7 @@ mod input;
 mod live;
 mod manifests;
 mod pods;
+mod signers;
 mod stateless;
 #[cfg(test)]
 mod tests;
@@ -36,7 +37,7 @@ use crate::lower::leaf;
 use crate::names;
 
 /// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `account_faults`, `cluster_issuer`,
-/// `agents`, `canary_period` and `genesis_budget`.
+/// `agents`, `allowed_images`, `canary_period` and `genesis_budget`.
 pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let genesis = genesis(input.objects);
     let groups = group_names(input.manifests, &genesis);
@@ -62,6 +63,15 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         cluster_issuer: None,
         // The driver fills this in from the agents' responses.
         agents: BTreeMap::new(),
+        signers: signers::signers(input),
+        // The driver fills this in from the operator's settings.
+        allowed_images: vec![],
+        signer_problems: input
+            .poll
+            .reports
+            .iter()
+            .filter_map(|(node, report)| Some((node.clone(), report.signer_problem.clone()?)))
+            .collect(),
         console_problem: stateless::problem(input.objects, althing_operator::plan::console::NAME),
         processes: pods.processes(),
         runs: pods.runs(),
@@ -119,6 +129,7 @@ fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdenti
     for (identity, key) in &input.contents.keys {
         let entry = found.entry(identity.clone()).or_default();
         entry.key = key.clone();
+        entry.reference = input.contents.references.get(identity).cloned();
         entry.is_tls_pair = input.contents.tls_pairs.contains(identity);
     }
     let own = crate::secrets::key_locations(input.manifests).into_keys();

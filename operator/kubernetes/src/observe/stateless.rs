@@ -1,4 +1,4 @@
-//! Finds the pod of a bridge agent or of the shared web console, and the reason why it does not run.
+//! Finds the pod of a bridge agent, a signer or the shared web console, and the reason why it does not run.
 
 use althing_operator::plan::{PodProblem, PodProblemKind};
 
@@ -6,7 +6,7 @@ use super::pods::container_failure;
 use crate::cache::{Item, Kind, NamespaceObjects, ObservedPod, WarningKind};
 use crate::child::ChildKind;
 
-/// Returns the only pod of the StatefulSet `set`.
+/// Returns the first pod of the StatefulSet `set`.
 pub(super) fn pod<'a>(objects: &'a NamespaceObjects, set: &str) -> Option<&'a ObservedPod> {
     match &objects.get(&(Kind::Pod, format!("{set}-0")))?.item {
         Item::Pod(pod) => Some(pod),

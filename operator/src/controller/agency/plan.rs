@@ -351,15 +351,16 @@ fn certificate_from_elsewhere(
     let key = keys.agency.clone()?;
     let made = ctx.identity(&identity).and_then(|observed| observed.request.as_deref());
     let fits = |request: &Request| request.public_key == key && request.governance_account == keys.governance_account;
-    if !made
-        .and_then(|pem| request::verify(pem).ok())
-        .is_some_and(|request| fits(&request))
-    {
+    let is_fitting = |pem: &&str| request::verify(pem).is_ok_and(|request| fits(&request));
+    if made.filter(is_fitting).is_none() {
+        let status = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
+        let published = status.and_then(|it| it.certificate_signing_request.as_deref());
         orders.requests.push(RequestOrder {
             identity: identity.clone(),
             common_name: agency.name.to_string(),
             organization: agency.consortium.to_string(),
             governance_account: keys.governance_account,
+            published: published.filter(is_fitting).map(str::to_owned),
         });
     }
     let Some(answer) = answer else {

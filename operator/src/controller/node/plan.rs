@@ -38,6 +38,8 @@ pub struct OwnNode {
     pub listener: Option<Listener>,
     /// The TLS certificate for FISCO SDKs that support only secp256k1.
     pub channel: Certificate,
+    /// Whether the node's main key is in an HSM.
+    pub is_key_in_hsm: bool,
     pub endpoint: Endpoint,
     pub spec: OwnNodeSpec,
     /// How far the node's ledgers have moved into or out of its external database, or `None` if it has no such
@@ -47,13 +49,14 @@ pub struct OwnNode {
     pub secrets: Vec<GivenSecret>,
 }
 
-/// The TLS certificates of a node's RPC port in the SM (Chinese cryptography) edition, where clients cannot use the
-/// certificate that peers see.
+/// The TLS certificates of a node's RPC port that does not use the certificate that peers see
+/// ([`crate::clients`]).
 #[derive(Clone, Debug, PartialEq)]
 pub struct Listener {
     pub certificate: Certificate,
-    /// The certificate of the authority that issues the listener's certificate and those of the agency's clients.
-    pub authority: Certificate,
+    /// The certificate of the separate authority that issues the listener's certificate and those of the agency's
+    /// clients, or `None` if the agency's own key does.
+    pub authority: Option<Certificate>,
 }
 
 /// Returns a node's nodeID, and plans the generation of the key of a new local node. Fails with a `Hold` while the key
@@ -165,23 +168,21 @@ pub fn plan(
         let key = key::identity(ctx, &subject, edition, &KeyEvidence::default(), &mut orders.keys)?;
         leaf(ctx, agency, &endpoint, (subject, key), issuer, orders)
     };
-    let listener = by_authority.as_ref().map(|issuer| {
-        for_clients(Identity::Listener(node.name.clone()), issuer).map(|certificate| Listener {
+    let issuer = by_authority.as_ref().unwrap_or(&by_agency);
+    let listener = ctx.manifests.listener(&node.name).map(|subject| {
+        for_clients(subject, issuer).map(|certificate| Listener {
             certificate,
-            authority: issuer.certificate.clone(),
+            authority: agency.client_authority.clone(),
         })
     });
-    let channel = for_clients(
-        Identity::Channel(node.name.clone()),
-        by_authority.as_ref().unwrap_or(&by_agency),
-    );
+    let channel = for_clients(Identity::Channel(node.name.clone()), issuer);
     // The image is checked after the certificates are ordered, so that they are renewed even if it is no longer
     // allowed.
     let mut spec = spec.clone();
     spec.container.image = inherited::image(ctx.manifests, &node.name).cloned();
     let usual = endpoint.container.as_ref().and_then(|usual| usual.image.as_ref());
     if let Some(image) = spec.container.image.as_ref().or(usual) {
-        inherited::check_allowed(image, &endpoint.allowed_images)?;
+        inherited::check_allowed("spec.image", image, &endpoint.allowed_images)?;
     }
     if endpoint.container.is_some() {
         backup::check_in_pod(ctx.manifests, &node.name)?;
@@ -207,6 +208,9 @@ pub fn plan(
         agency_certificate: agency.certificate.clone(),
         listener,
         channel: channel?,
+        is_key_in_hsm: ctx
+            .identity(&Identity::Node(node.name.clone()))
+            .is_some_and(|it| it.reference.is_some()),
         endpoint,
         store,
         secrets,
@@ -256,19 +260,24 @@ fn leaf(
     let name = subject.owner().to_owned();
     let others = endpoint.dns_names.iter().filter(|other| **other != name);
     let dns_names = iter::once(&name).chain(others).cloned().collect();
+    // Under the agency's key, the role of a node would let a reader of the listener's Secret connect to peers.
+    let role = match (&subject, &issuer.identity) {
+        (Identity::Listener(_), Identity::AgencyCa(_)) => Role::Listener,
+        _ => Role::Node,
+    };
     let desired = DesiredCertificate {
         subject,
         public_key,
         issuer: issuer.identity.clone(),
         issuer_certificate: Some(issuer.certificate),
         profile: Profile {
-            role: Role::Node,
+            role,
             organization: agency.consortium.to_string(),
             governance_account: None,
         },
         common_name: name,
         dns_names,
-        validity: Role::Node.validity(),
+        validity: role.validity(),
         request: None,
     };
     certificate::ensure(ctx, &desired, &mut orders.certificates)

@@ -27,6 +27,7 @@ impl From<&ConsortiumStatus> for StatusFacts {
             unknown_agencies: status.unknown_agencies.clone(),
             completed_restore: status.completed_restore.clone(),
             key_backup: status.key_backup.clone(),
+            keys: status.keys.clone(),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
             ..Self::default()
         }
@@ -39,6 +40,7 @@ impl From<&AgencyStatus> for StatusFacts {
             governance_account: parsed(status.governance_account.as_ref()),
             certificate: status.certificate.clone(),
             node_sequences: status.node_sequences.clone(),
+            keys: status.keys.clone(),
             client_authority: status.client_authority.clone(),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
             certificate_signing_request: status.certificate_signing_request.clone(),

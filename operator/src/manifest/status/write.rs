@@ -48,6 +48,7 @@ impl From<&StatusFacts> for ConsortiumStatus {
             unknown_agencies: facts.unknown_agencies.clone(),
             completed_restore: facts.completed_restore.clone(),
             key_backup: facts.key_backup.clone(),
+            keys: facts.keys.clone(),
             trusted: facts
                 .trusted
                 .iter()
@@ -67,6 +68,7 @@ impl From<&StatusFacts> for AgencyStatus {
             csr_fingerprint: facts.csr_fingerprint.clone(),
             certificate: pem(facts.certificate.as_ref()),
             node_sequences: facts.node_sequences.clone(),
+            keys: facts.keys.clone(),
             client_authority: pem(facts.client_authority.as_ref()),
             governance_account: facts.governance_account.map(|account| account.to_string()),
             certificate_not_after: not_after(facts),

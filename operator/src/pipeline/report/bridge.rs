@@ -236,6 +236,7 @@ impl From<Cause> for Reason {
             Cause::EndpointsDisagree | Cause::Unreachable | Cause::EndpointFaulty => Self::EndpointsFail,
             Cause::CatchingUp => Self::Progressing,
             Cause::NotASigner => Self::NotASigner,
+            Cause::SignerUnavailable => Self::SignerUnavailable,
             Cause::NoGas => Self::NoGas,
             Cause::TransactionsStuck | Cause::Undeliverable => Self::TransfersStuck,
             Cause::FalseSignature => Self::FalseSignature,

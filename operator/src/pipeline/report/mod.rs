@@ -7,6 +7,7 @@ mod bridge;
 pub(super) mod bundle_gossip;
 mod group;
 mod node;
+mod signer;
 mod store;
 mod suspension;
 mod voted_out;
@@ -19,9 +20,10 @@ use jiff::Timestamp;
 use crate::controller::agency::AgencyFacts;
 use crate::controller::certificate::Certificate;
 use crate::controller::consortium::{ChainFacts, RevocationList};
+use crate::controller::signer::key_places;
 use crate::controller::{Context, Hold, Outcome, console, progress, restore};
 use crate::governance::VotePlan;
-use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName, SignerName};
 use crate::pipeline::accepted::Refusals;
 use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::outcomes::Outcomes;
@@ -166,8 +168,11 @@ impl StatusContext<'_> {
         let object = ObjectRef::Consortium(name.clone());
         let held = chain.as_ref().ok();
         let held = held.and_then(|chain| chain.held.clone().or_else(|| console::fault(self.ctx, name)));
-        let mut found = progress_conditions(&held.map_or_else(|| progress(chain), Hold::progress)).to_vec();
+        let signer = SignerName::of_consortium(name);
+        let progress = self.with_signer(&signer, held.map_or_else(|| progress(chain), Hold::progress));
+        let mut found = progress_conditions(&progress).to_vec();
         let mut facts = self.last_facts(&object);
+        facts.keys = key_places(self.ctx, &signer);
         match chain {
             Ok(chain) => {
                 let (valid, end) = self.certificates(&[&chain.issuing]);
@@ -241,9 +246,11 @@ impl StatusContext<'_> {
     fn agency(&self, name: &AgencyName, agency: &Outcome<AgencyFacts>) -> ObjectStatus {
         let object = ObjectRef::Agency(name.clone());
         let held = agency.as_ref().ok().and_then(|agency| agency.held.clone());
-        let progress = held.map_or_else(|| progress(agency), Hold::progress);
+        let signer = SignerName::of_agency(name);
+        let progress = self.with_signer(&signer, held.map_or_else(|| progress(agency), Hold::progress));
         let mut found = progress_conditions(&progress).to_vec();
         let mut facts = self.last_facts(&object);
+        facts.keys = key_places(self.ctx, &signer);
         if let Some(account) = self.outcomes.accounts.get(name) {
             facts.governance_account = Some(*account);
         }

@@ -147,6 +147,9 @@ impl StatusContext<'_> {
         if let Some(problem) = self.ctx.observed.problems.get(name) {
             return problem_progress(problem);
         }
+        if let Some(obstacle) = self.signer_obstacle(name) {
+            return Progress::Reconciling(obstacle);
+        }
         if let Some(obstacle) = self.store_obstacle(name).or_else(|| self.restore_obstacle(name)) {
             return Progress::Reconciling(obstacle);
         }
@@ -218,6 +221,17 @@ impl StatusContext<'_> {
         groups.filter(move |(id, _)| !ended.contains_key(id))
     }
 
+    /// Returns the reason why a running node's key, which is in an HSM, cannot sign.
+    fn signer_obstacle(&self, name: &NodeName) -> Option<Obstacle> {
+        let runs = self
+            .snapshot
+            .nodes
+            .get(name)
+            .is_some_and(|it| it.state != ProcessState::Stopped);
+        let problem = self.ctx.observed.signer_problems.get(name).filter(|_| runs)?;
+        Some(Obstacle::new(Reason::SignerUnavailable, problem.clone()))
+    }
+
     fn halted(&self, name: &NodeName) -> Option<(&GroupId, &str)> {
         self.groups_reported(name)
             .find_map(|(id, group)| Some((id, group.halted.as_deref()?)))
@@ -243,7 +257,7 @@ impl StatusContext<'_> {
             let text = format!("group {group} has forked: two blocks are certified at height {height}");
             return in_sync(ConditionStatus::False, Reason::Forked, &text);
         }
-        if let Some(obstacle) = self.store_obstacle(name) {
+        if let Some(obstacle) = self.signer_obstacle(name).or_else(|| self.store_obstacle(name)) {
             return in_sync(ConditionStatus::False, obstacle.reason, &obstacle.message);
         }
         if let Some((group, why)) = self.halted(name) {

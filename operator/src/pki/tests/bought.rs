@@ -22,15 +22,15 @@ const KEY: &str = include_str!("../../../../node/crypto/tests/testdata/sm-author
 const SM2: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.156.10197.1.301");
 
 /// Signs as an authority does that writes NULL parameters.
-struct WithNull(CertificateSigner);
+struct WithNull<'a>(CertificateSigner<'a>);
 
-impl Signer<DerSignature> for WithNull {
+impl Signer<DerSignature> for WithNull<'_> {
     fn try_sign(&self, message: &[u8]) -> Result<DerSignature, p256::ecdsa::signature::Error> {
         self.0.try_sign(message)
     }
 }
 
-impl Keypair for WithNull {
+impl Keypair for WithNull<'_> {
     type VerifyingKey = VerifyingKey;
 
     fn verifying_key(&self) -> VerifyingKey {
@@ -38,7 +38,7 @@ impl Keypair for WithNull {
     }
 }
 
-impl DynSignatureAlgorithmIdentifier for WithNull {
+impl DynSignatureAlgorithmIdentifier for WithNull<'_> {
     fn signature_algorithm_identifier(&self) -> spki::Result<AlgorithmIdentifierOwned> {
         let mut algorithm = self.0.signature_algorithm_identifier()?;
         algorithm.parameters = Some(Any::null());

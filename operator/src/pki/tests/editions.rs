@@ -82,6 +82,7 @@ fn an_account_neither_signs_nor_is_certified() {
         assert!(matches!(
             request::make(
                 &RequestOrder {
+                    published: None,
                     identity: Identity::AgencyCa(AgencyName::new("agency-d").unwrap()),
                     common_name: "agency-d".into(),
                     organization: "trade".into(),

@@ -279,6 +279,7 @@ fn request_carries_governance_account_and_self_signature() {
         let key = key(edition, 110);
         let account = "0x9d8A62f656a8d1615C1294fd71e9CFb3E4855A4F".parse().unwrap();
         let order = RequestOrder {
+            published: None,
             identity: Identity::AgencyCa(AgencyName::new("agency-d").unwrap()),
             common_name: "agency-d".into(),
             organization: "trade".into(),

@@ -48,6 +48,7 @@ fn certificates_are_what_they_were() {
 #[test]
 fn a_request_says_what_it_said() {
     let order = RequestOrder {
+        published: None,
         identity: Identity::AgencyCa(AgencyName::new("agency-d").unwrap()),
         common_name: "agency-d".into(),
         organization: "trade".into(),

@@ -27,7 +27,9 @@ pub(crate) fn add_reported_obstruction(node: &mut NodeSnapshot, observed: &Obser
     let Some(found) = observed.processes.get(&wanted.node) else {
         return;
     };
-    let fault = key_fault(observed, found, wanted);
+    // Without its key, a restarted node could not connect to any peer, and would no longer even follow its groups.
+    let of_signer = observed.signer_problems.get(&wanted.node).cloned();
+    let fault = of_signer.or_else(|| key_fault(observed, found, wanted));
     if let Some(fault) = fault.or_else(|| store_fault(observed, &found.process, wanted, node.is_outdated())) {
         node.obstruction = Some(Obstruction {
             kind: ObstructionKind::ReportedByNode,

@@ -188,7 +188,7 @@ impl Fixture {
         let certificate = self.certify_e(number);
         let kind = self.edge.keys[&Identity::Governance(AgencyName::new("agency-a").unwrap())].kind();
         let governance = PrivateKey::generate(kind, &mut |bytes| bytes.fill(7)).unwrap();
-        let proof = governance_proof::sign(&governance, &inspect::first(&certificate).unwrap().key().unwrap());
+        let proof = governance_proof::sign(&governance, &inspect::first(&certificate).unwrap().key().unwrap()).unwrap();
         let agency = json!({
             "apiVersion": "althing.dev/v1alpha1", "kind": "Agency", "metadata": {"name": "agency-e", "namespace": "trade"},
             "spec": {"consortium": "trade", "external": {"certificate": certificate, "governanceAccount": governance.public().account(), "governanceProof": proof}},

@@ -336,7 +336,7 @@ spec:
             summary: "Bridge {{ $labels.namespace }}/{{ $labels.bridge }} has less locked than it owes"
             description: "Its agents have stopped signing. Call the other agencies. `kubectl althing why -n {{ $labels.namespace }} bridge/{{ $labels.bridge }}` has the sums. See docs/operations/alerts.md#althingbridgedeficit"
         - alert: AlthingBridgeAgentStopped
-          expr: max by (namespace, bridge, agency, cause) (althing_bridge_problem{cause=~"Unreconciled|UnsafeGroup|WrongContracts|BadConfig|WrongChain|EndpointsDisagree|Unreachable"}) == 1
+          expr: max by (namespace, bridge, agency, cause) (althing_bridge_problem{cause=~"Unreconciled|UnsafeGroup|WrongContracts|BadConfig|WrongChain|EndpointsDisagree|Unreachable|SignerUnavailable"}) == 1
           for: 5m
           labels:
             severity: critical

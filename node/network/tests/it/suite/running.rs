@@ -155,7 +155,7 @@ pub(crate) fn config() -> Config {
 pub(crate) fn settings(files: &NodeFiles, root: &Authority, peers: &[&Running]) -> Settings {
     Settings {
         certificate: PemText::new("node.crt", files.certificate.clone()),
-        key: PemText::new("node.key", files.key.clone()),
+        key: PemText::new("node.key", files.key.clone()).into(),
         node_id: Some(files.node_id),
         roots: vec![root.root()],
         lists: Lists::default(),

@@ -81,7 +81,7 @@ async fn a_port_is_free_again_after_shutdown() {
 async fn a_key_that_is_not_the_certificates_names_both_files() {
     let (root, agency) = parties();
     let mut wanted = settings(&agency.node("node-0"), &root, &[]);
-    wanted.key = PemText::new("conf/node.key", agency.node("node-1").key);
+    wanted.key = PemText::new("conf/node.key", agency.node("node-1").key).into();
     let error = fails(wanted).await;
     assert!(error.contains("conf/node.key") && error.contains("node.crt"), "{error}");
 }
@@ -95,7 +95,7 @@ async fn an_unreadable_key_is_named_and_never_shown() {
         "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n",
     ] {
         let mut wanted = settings(&agency.node("node-0"), &root, &[]);
-        wanted.key = PemText::new("conf/node.key", text);
+        wanted.key = PemText::new("conf/node.key", text).into();
         let error = fails(wanted).await;
         assert!(
             error.contains("conf/node.key") && error.contains(edition().curve().as_str()),

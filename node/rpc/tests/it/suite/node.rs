@@ -98,6 +98,7 @@ impl NodeBackend for MemoryNode {
             protocol_version: 1,
             node_id: Some(node_id(1)),
             started_at: 1_767_225_600,
+            signer_problem: None,
             tls: TlsStatus {
                 certificates: Some(CertificateStatus::default()),
                 peers: BTreeMap::from([(node_id(2), CertificateStatus::default())]),

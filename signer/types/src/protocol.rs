@@ -1,0 +1,54 @@
+//! The protocol between a caller and the signer.
+//!
+//! It runs over TLS 1.3, in which the signer presents its raw public key. Each message is one line of JSON, and each
+//! answer is a [`Reply`]. A connection serves one key:
+//!
+//! ```text
+//! caller                        signer
+//! Open ───────────────────────▶
+//!      ◀─────────────────────── the public key, as X followed by Y
+//! a digest of 32 bytes ───────▶                      (any number of times)
+//!      ◀─────────────────────── the ECDSA signature, as r followed by s
+//! ```
+
+use alloy_primitives::B512;
+use serde::{Deserialize, Serialize};
+
+use crate::{Credential, Curve, KeyUri};
+
+/// The name and version of the protocol, which TLS negotiates (ALPN).
+pub const NAME: &[u8] = b"althing-signer/1";
+/// The maximum length of a line, in bytes.
+pub const LINE_BYTES_MAX: u64 = 4096;
+
+/// The first message of a connection, which selects a key and proves the right to use it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Open {
+    pub uri: KeyUri,
+    /// The curve that the key must have.
+    pub curve: Curve,
+    /// Whether the signer generates the key if the token has none with this URI.
+    pub may_generate: bool,
+    pub credential: Credential,
+}
+
+/// The signer's answer to any message. It closes the connection after a failure.
+pub type Reply = Result<B512, Failure>;
+
+/// The reason why the signer has not done what was asked.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[serde(rename_all = "camelCase")]
+pub enum Failure {
+    /// This signer cannot use its token at present. Another replica may be able to.
+    #[error("{0}")]
+    Unavailable(String),
+    /// The request is wrong, for example because the token has no such key.
+    #[error("{0}")]
+    Refused(String),
+}
+
+/// Encodes a message as a line.
+pub fn line(message: &impl Serialize) -> String {
+    format!("{}\n", serde_json::json!(message))
+}
