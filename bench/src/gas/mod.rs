@@ -87,17 +87,20 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
         // Building the ledger frees some 400 MiB. The allocator would return them later, within the time of whichever case runs then.
         mimalloc::collect(true);
         for (number, case) in cases.iter().enumerate() {
-            let took = fixture
-                .fills_a_block(number, case)
-                .with_context(|| case.name.clone())?;
+            let took = fixture.fills_a_block(number, case).with_context(|| case.name.clone())?;
             let is_over = took.total() > BUDGET;
             over += usize::from(is_over);
             let sign = if is_over { "  OVER" } else { "" };
-            let BlockTiming { execution, root } = took;
+            let BlockTiming {
+                execution,
+                root,
+                waited,
+            } = took;
+            let waited = report::milliseconds(waited);
             let execution = report::milliseconds(execution);
             let root = report::milliseconds(root);
             report::line(&format!(
-                "gas         {state:<8}{:<28}{execution:>11}{root:>11}{sign}",
+                "gas         {state:<8}{:<28}{execution:>11}{root:>11}{waited:>11} waiting{sign}",
                 case.name
             ))?;
         }
@@ -110,9 +113,9 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
     report::command("gas", "")
 }
 
-/// CPU time of this thread, which is independent of other load on the machine.
-fn processor_time() -> Duration {
-    let time = clock_gettime(ClockId::ThreadCPUTime);
+/// CPU time of this thread or process, which is independent of other load on the machine.
+fn processor_time(clock: ClockId) -> Duration {
+    let time = clock_gettime(clock);
     Duration::new(
         time.tv_sec.unsigned_abs(),
         u32::try_from(time.tv_nsec).unwrap_or_default(),
@@ -127,6 +130,9 @@ struct Fixture {
 struct BlockTiming {
     execution: Duration,
     root: Duration,
+    /// The time in which the computation of the root did not run, mostly because it waited for the disk. Like the same
+    /// time during execution, it depends on the machine's free memory and does not count against the budget.
+    waited: Duration,
 }
 
 impl BlockTiming {
@@ -296,7 +302,7 @@ impl Fixture {
         )?;
         let work = block.limits.transaction_work_max() / 10 * 9;
         let recovered = with_gas(left + work * trial.gas_used / trial.work.iter().sum::<u64>())?;
-        let began = processor_time();
+        let began = processor_time(ClockId::ThreadCPUTime);
         let executed = std::thread::scope(|scope| {
             let (done, ended) = std::sync::mpsc::channel::<()>();
             let cancel = &cancel;
@@ -309,12 +315,13 @@ impl Fixture {
             drop(done);
             executed
         });
-        let execution = processor_time().saturating_sub(began);
+        let execution = processor_time(ClockId::ThreadCPUTime).saturating_sub(began);
         let executed = match executed {
             Err(ExecutionError::Cancelled) => {
                 return Ok(BlockTiming {
                     execution,
                     root: Duration::ZERO,
+                    waited: Duration::ZERO,
                 });
             }
             other => other?,
@@ -326,7 +333,7 @@ impl Fixture {
             .iter()
             .all(|receipt| expected.contains(&receipt.status));
         ensure!(is_valid, "it failed: {:?}", executed.receipts);
-        let began = Instant::now();
+        let (began, began_running) = (Instant::now(), processor_time(ClockId::ProcessCPUTime));
         let receipts: Vec<_> = executed
             .receipts
             .iter()
@@ -334,11 +341,13 @@ impl Fixture {
             .collect();
         let _: B256 = self.ledger.suite().ordered_root(&receipts);
         self.ledger.tip().prepare(PROTOCOL_VERSION_MAX, &executed.changes)?;
+        let root = processor_time(ClockId::ProcessCPUTime).saturating_sub(began_running);
         // One transaction uses a part of a block.
         let whole = block.limits.block_work_max() as f64 / executed.work.iter().sum::<u64>() as f64;
         Ok(BlockTiming {
             execution: execution.mul_f64(whole),
-            root: began.elapsed().mul_f64(whole),
+            root: root.mul_f64(whole),
+            waited: began.elapsed().saturating_sub(root).mul_f64(whole),
         })
     }
 }

@@ -14,6 +14,7 @@ use althing_governance::fisco_abi::{DAG_TRANSFER, DagTransfer};
 use althing_ledger::{Ledger, RocksDb};
 use althing_types::{Account, ChangeSet, Genesis, RecoveredTransaction};
 use anyhow::{Context, ensure};
+use rustix::time::ClockId;
 
 use super::{SENDER, address, context, genesis, processor_time, sealer, transaction};
 use crate::report;
@@ -48,7 +49,8 @@ fn of_heavy(_from: usize, to: usize) -> (Address, Vec<u8>) {
 /// Runs the part.
 pub(crate) fn run(runs: usize) -> anyhow::Result<()> {
     let cores = std::thread::available_parallelism()?.get();
-    let workers = Workers::new(cores, processor_time).context("this part needs at least two cores")?;
+    let workers =
+        Workers::new(cores, || processor_time(ClockId::ThreadCPUTime)).context("this part needs at least two cores")?;
     let genesis = genesis("storage")?;
     let suite = Arc::new(StandardSuite);
     let folder = tempfile::tempdir()?;
@@ -84,12 +86,14 @@ pub(crate) fn run(runs: usize) -> anyhow::Result<()> {
             let mut cpu = [vec![], vec![]];
             for _ in 0..runs * if is_heavy { REPEATS / 4 } else { REPEATS } {
                 for (side, workers) in [None, Some(&workers)].into_iter().enumerate() {
-                    let began = (Instant::now(), processor_time());
+                    let began = (Instant::now(), processor_time(rustix::time::ClockId::ThreadCPUTime));
                     let (executed, report) =
                         execute_block_on(workers, &rules, &state, &used, &block, &transactions, &cancel)?;
                     let micros = |time: Duration| time.as_secs_f64() * 1e6 / TRANSFERS as f64;
                     times[side].push(micros(began.0.elapsed()));
-                    cpu[side].push(micros(processor_time() - began.1 + report.elsewhere));
+                    cpu[side].push(micros(
+                        processor_time(rustix::time::ClockId::ThreadCPUTime) - began.1 + report.elsewhere,
+                    ));
                     ensure!(executed == expected, "serial and parallel execution differ");
                 }
             }
