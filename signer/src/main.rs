@@ -89,7 +89,8 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     // The signer has nothing to save, and callers repeat an interrupted request.
     tokio::select! {
         never = Arc::new(server).serve(callers) => match never {},
-        never = health::watch(token, probes) => match never {},
+        never = health::watch(Arc::clone(&token), probes) => match never {},
+        () = token.hang.notified() => anyhow::bail!("a call into the vendor's library hangs; the signer ends so that it can be restarted"),
         _ = terminate.recv() => Ok(()),
         _ = interrupt.recv() => Ok(()),
     }

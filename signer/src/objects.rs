@@ -1,6 +1,6 @@
 //! Finds and generates key pairs in a session with the token.
 
-use alloy_primitives::{B512, hex};
+use alloy_primitives::{B256, B512, hex};
 use althing_signer_types::protocol::Failure;
 use althing_signer_types::{Curve, KeyUri};
 use cryptoki::mechanism::Mechanism;
@@ -16,6 +16,8 @@ pub(crate) struct KeyPair {
     pub private: ObjectHandle,
     /// The public key, as X followed by Y.
     pub public_key: B512,
+    /// The pair's ID, if that has the length of those that the signer gives.
+    pub id: Option<B256>,
 }
 
 /// Returns the curve's object identifier in DER, the form of `CKA_EC_PARAMS`.
@@ -57,33 +59,36 @@ pub(crate) fn find(session: &Session, uri: &KeyUri, curve: Curve) -> Result<Opti
         }
         (None, Some(_)) => return refused("the token has only the public key; restore the private key in the HSM"),
     };
-    let found = session.get_attributes(public, &[AttributeType::EcParams, AttributeType::EcPoint]);
-    match &found.map_err(|error| failed(&error))?[..] {
-        // The standard wraps the uncompressed point in an OCTET STRING, and some vendors do not.
-        [Attribute::EcParams(found), Attribute::EcPoint(point)] if found == parameters(curve) => match point[..] {
-            [4, 65, 4, ref coordinates @ ..] | [4, ref coordinates @ ..] if coordinates.len() == 64 => {
-                Ok(Some(KeyPair {
-                    private,
-                    public_key: B512::from_slice(coordinates),
-                }))
-            }
-            _ => refused("the token's public key is not an uncompressed point"),
-        },
-        _ => refused(&format!(
-            "the token's key with this name is not on the curve {}",
-            curve.name()
-        )),
+    let found = session.get_attributes(
+        public,
+        &[AttributeType::EcParams, AttributeType::EcPoint, AttributeType::Id],
+    );
+    let (point, id) = match found.map_err(|error| failed(&error))?.as_slice() {
+        [Attribute::EcParams(found), Attribute::EcPoint(point), Attribute::Id(id)] if found == parameters(curve) => {
+            (point.clone(), B256::try_from(id.as_slice()).ok())
+        }
+        _ => {
+            return refused(&format!(
+                "the token's key with this name is not on the curve {}",
+                curve.name()
+            ));
+        }
+    };
+    // The standard wraps the uncompressed point in an OCTET STRING, and some vendors do not.
+    match point[..] {
+        [4, 65, 4, ref coordinates @ ..] | [4, ref coordinates @ ..] if coordinates.len() == 64 => Ok(Some(KeyPair {
+            private,
+            public_key: B512::from_slice(coordinates),
+            id,
+        })),
+        _ => refused("the token's public key is not an uncompressed point"),
     }
 }
 
 /// Generates a key pair whose private key can only sign, and can never leave the token.
-pub(crate) fn generate(session: &Session, uri: &KeyUri, curve: Curve) -> Result<(), Failure> {
+pub(crate) fn generate(session: &Session, uri: &KeyUri, curve: Curve, id: B256) -> Result<(), Failure> {
     let mut shared = names(uri);
-    shared.push(Attribute::Token(true));
-    // Many tools pair the two halves by their ID.
-    if let (None, Some(label)) = (uri.id(), uri.label()) {
-        shared.push(Attribute::Id(label.to_vec()));
-    }
+    shared.extend([Attribute::Token(true), Attribute::Id(id.to_vec())]);
     let public = [Attribute::EcParams(parameters(curve).to_vec()), Attribute::Verify(true)];
     let private = [
         Attribute::Private(true),

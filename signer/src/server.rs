@@ -104,7 +104,7 @@ impl Server {
         tcp.set_nodelay(true)?;
         let mut stream = BufReader::new(self.acceptor.accept(tcp).await?);
         let open: Open = read(&mut stream).await?;
-        if !self.key.accepts(&open.credential, &open.uri, open.may_generate) {
+        if !self.key.accepts(&open.credential, &open.uri, open.new_id.is_some()) {
             let refusal = Failure::Refused("the signer does not accept this caller for this key".to_owned());
             reply(&mut stream, Err(refusal)).await?;
         }

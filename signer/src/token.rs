@@ -10,7 +10,7 @@ use althing_signer_types::protocol::{Failure, Open};
 use cryptoki::mechanism::Mechanism;
 use cryptoki::session::Session;
 use parking_lot::{Mutex, RwLock, RwLockWriteGuard};
-use tokio::sync::Semaphore;
+use tokio::sync::{Notify, Semaphore};
 use tracing::{error, info};
 
 use crate::login::{Login, Settings, failed};
@@ -20,6 +20,11 @@ use crate::objects::{self, KeyPair};
 const CALLS_MAX: usize = 16;
 /// The minimum interval between two logins, so that callers cannot flood an HSM that has trouble.
 const LOGIN_INTERVAL: Duration = Duration::from_millis(500);
+/// The time after which a call into the vendor's library is taken to hang. Only the end of the process ends such a call.
+const HANG: Duration = Duration::from_secs(30);
+/// Reusing a key without its records could let the same sealers certify a second chain.
+const EARLIER_KEY: &str = "a new key is needed, but the token has one with this label from an earlier or another installation. \
+    If its namespace was lost, restore the key backup. Otherwise use another token or name, or delete that key in the HSM";
 
 /// One PKCS#11 token.
 #[derive(Debug)]
@@ -30,6 +35,8 @@ pub(crate) struct Token {
     calls: Arc<Semaphore>,
     /// Held while a key is looked up and generated, so that two requests cannot both generate it.
     generation: Mutex<()>,
+    /// Notified when a call hangs.
+    pub hang: Notify,
 }
 
 #[derive(Debug)]
@@ -54,6 +61,7 @@ impl Token {
             }),
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
             generation: Mutex::default(),
+            hang: Notify::new(),
         }
     }
 
@@ -76,7 +84,7 @@ impl Token {
     /// Signs `digest` with the key that `open` names, and returns `r` followed by `s`. It never generates a key.
     pub(crate) async fn sign(self: &Arc<Self>, open: &Open, digest: B256) -> Result<B512, Failure> {
         let open = Open {
-            may_generate: false,
+            new_id: None,
             ..open.clone()
         };
         let sign = move |token: &Self, state: &State, login: &Login| {
@@ -93,7 +101,7 @@ impl Token {
 
     fn key_pair(&self, state: &State, login: &Login, session: &Session, open: &Open) -> Result<KeyPair, Failure> {
         let Open { uri, curve, .. } = open;
-        if let Some(known) = state.keys.lock().get(&uri.to_string()) {
+        if let (None, Some(known)) = (open.new_id, state.keys.lock().get(&uri.to_string())) {
             return Ok(*known);
         }
         if !uri.may_be_in(&login.attributes) {
@@ -102,10 +110,10 @@ impl Token {
                 self.settings.uri
             )));
         }
-        let _generation = open.may_generate.then(|| self.generation.lock());
+        let _generation = open.new_id.map(|_| self.generation.lock());
         let mut found = objects::find(session, uri, *curve)?;
-        if found.is_none() && open.may_generate {
-            objects::generate(session, uri, *curve)?;
+        if let (None, Some(id)) = (found, open.new_id) {
+            objects::generate(session, uri, *curve, id)?;
             info!("generated the key {uri}");
             found = objects::find(session, uri, *curve)?;
         }
@@ -117,6 +125,9 @@ impl Token {
                 session_ended()
             });
         };
+        if open.new_id.is_some_and(|id| key.id != Some(id)) {
+            return Err(Failure::Refused(EARLIER_KEY.to_owned()));
+        }
         state.keys.lock().insert(uri.to_string(), key);
         Ok(key)
     }
@@ -132,9 +143,11 @@ impl Token {
             let _permit = permit;
             token.with_login(work)
         });
-        called
-            .await
-            .unwrap_or_else(|error| Err(Failure::Unavailable(error.to_string())))
+        let Ok(returned) = tokio::time::timeout(HANG, called).await else {
+            self.hang.notify_one();
+            return Err(Failure::Unavailable("the vendor's library hangs".to_owned()));
+        };
+        returned.unwrap_or_else(|error| Err(Failure::Unavailable(error.to_string())))
     }
 
     /// Runs `work`. If there is no login, or `work` fails because it was lost, logs in and runs `work` once more.

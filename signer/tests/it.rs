@@ -16,7 +16,7 @@ use althing_signer_client::{MonitoredKey, RemoteKey, probe};
 use althing_signer_types::{Curve, KEY_FILE, KeyReference, KeyUri, PIN_FILE, SECRET_FOLDER, SignerKey};
 use tempfile::TempDir;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_secs(120);
 
 /// A running signer with its token.
 struct Signer {
@@ -56,7 +56,8 @@ impl Signer {
 
     fn kill(&mut self) {
         if let Some(mut process) = self.process.take() {
-            process.kill().unwrap();
+            // It may have ended by itself.
+            let _ = process.kill();
             process.wait().unwrap();
         }
     }
@@ -80,7 +81,13 @@ impl Signer {
 
     fn find(&self, label: &str, curve: Curve, may_generate: bool) -> Result<RemoteKey, SignError> {
         let own = SignerKey::read(key_file(1).as_bytes()).unwrap();
-        RemoteKey::find(&self.address, &own, &KeyUri::of_label(label), curve, may_generate)
+        RemoteKey::find(
+            &self.address,
+            &own,
+            &KeyUri::of_label(label),
+            curve,
+            may_generate.then_some("owner"),
+        )
     }
 }
 
@@ -119,6 +126,32 @@ fn a_key_is_generated_once_and_only_on_request() {
     assert_eq!(first.public_key(), second.public_key());
     assert_fails(signer.find("a", Curve::Secp256k1, true), "not on the curve secp256k1");
     assert_eq!(signer.hsm.objects().unwrap(), 2);
+
+    let own = SignerKey::read(key_file(1).as_bytes()).unwrap();
+    let for_successor = RemoteKey::find(
+        &signer.address,
+        &own,
+        &KeyUri::of_label("a"),
+        Curve::P256,
+        Some("another"),
+    );
+    assert_fails(for_successor, "from an earlier or another installation");
+}
+
+#[test]
+fn the_signer_ends_if_a_call_never_returns() {
+    let mut signer = Signer::start(SoftHsm::PIN);
+    let key = signer.find("a", Curve::P256, true).unwrap();
+    signer.hsm.begin(HsmFault::Hang).unwrap();
+    assert_fails(probe(&key), "does not answer in time");
+    let process = signer.process.as_mut().unwrap();
+    let status = eventually(|| {
+        process
+            .try_wait()
+            .unwrap()
+            .ok_or_else(|| SignError("it runs".to_owned()))
+    });
+    assert!(!status.success());
 }
 
 #[test]

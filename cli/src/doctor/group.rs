@@ -149,6 +149,7 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
                 Platform::Machine => "is stopped: althing up starts it",
                 Platform::Cluster => "is stopped: see the finding about its pod",
             },
+            _ if node.cannot_sign => "cannot sign with its key in the HSM: see the finding about it",
             _ if member.is_below_checkpoint() && !member.halted => "is below its checkpoint, and does not vote until a peer supplies the missing blocks or a recovery gives them up (docs/operations/checkpoints.md)",
             _ if member.abstains && !awaited.is_empty() => return None,
             _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a restore of its database, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits",

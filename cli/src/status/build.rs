@@ -252,6 +252,7 @@ impl Observation {
             },
             unreachable: answer.and_then(|answer| answer.report.as_ref().err().cloned()),
             not_ready: own.and_then(|own| Some(self.with_names(own.not_ready.as_ref()?))),
+            cannot_sign: report.is_some_and(|report| report.signer_problem.is_some()),
             version: report.map(|report| report.version.clone()),
             image: facts.and_then(|facts| facts.image.clone()),
             pid: own.and_then(|own| own.pid),

@@ -101,6 +101,9 @@ pub struct NodeState {
     /// The reason that the node's `/readyz` endpoint gives, if the node is running but not ready.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub not_ready: Option<String>,
+    /// Whether the node reports that its key, which is in an HSM, cannot sign.
+    #[serde(skip)]
+    pub cannot_sign: bool,
     /// The software version that the node reports, or `None` if it gave no report.
     pub version: Option<String>,
     /// The container image that the node runs or last ran. For a process on this machine, this is the digest of its

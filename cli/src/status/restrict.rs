@@ -89,6 +89,7 @@ impl Visible<'_> {
             groups: kept(&node.groups, |member| self.ids.contains(&member.group)),
             peers: (node.peers.as_ref()).map(|peers| peers.iter().filter(is_visible).copied().collect()),
             not_ready: None,
+            cannot_sign: node.cannot_sign,
             // A disk grows with the ledgers of all groups.
             disk: None,
             namespace: node.namespace.clone(),

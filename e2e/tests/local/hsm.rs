@@ -18,7 +18,7 @@ async fn says(consortium: &Consortium, arguments: &[&str]) -> String {
 }
 
 #[tokio::test]
-async fn the_sample_runs_as_the_page_says() {
+async fn the_sample_runs_as_the_page_says_and_mistakes_make_no_key() {
     let _room = room::enter().await;
     let page = Page::read("operations/hsm.md").unwrap();
     let commands = page.section("## Try it on one machine").unwrap().commands().unwrap();
@@ -36,19 +36,52 @@ async fn the_sample_runs_as_the_page_says() {
         );
     }
 
-    // An empty token causes no new identity.
+    let run = async |commands: &str| {
+        let commands = format!("export SOFTHSM2_CONF=$PWD/softhsm2.conf\n{commands}");
+        shell.run_commands(&commands, COMMANDS).await.unwrap()
+    };
+    let refused = async |change: &str, says: &str| {
+        let up = "if althing up -f changed 2>&1; then exit 1; fi";
+        let output = run(&format!(
+            "rm -rf changed; cp -rL deploy/samples/hsm changed; {change}\n{up}"
+        ))
+        .await;
+        assert!(output.contains(says), "{change}: {output}");
+    };
+    let objects = "find tokens -name '*-*.object' | sort";
     let keys = "cat $ALTHING_STATE/trade/identities/*/*/key.pem | grep publicKey";
-    let before = shell.run_commands(keys, COMMANDS).await.unwrap();
-    let empty = "althing down; rm -r tokens/*; export SOFTHSM2_CONF=$PWD/softhsm2.conf
-        softhsm2-util --init-token --free --label bank --pin 1234 --so-pin 5678
-        althing up -f deploy/samples/hsm --timeout 5 2>&1 || true
-        althing doctor 2>&1 || true";
-    let output = shell.run_commands(empty, COMMANDS).await.unwrap();
-    assert!(output.contains("the token has no such key"), "{output}");
-    assert!(output.contains("no token matches pkcs11:token=carrier"), "{output}");
-    assert_eq!(shell.run_commands(keys, COMMANDS).await.unwrap(), before);
-    let objects = shell.run_commands("find tokens -name '*-*.object'", COMMANDS).await;
-    assert_eq!(objects.unwrap().trim(), "");
+    let before = run(&format!("{objects}; {keys}")).await;
+
+    refused("sed -i s/1234/9999/ changed/pins.yaml", "the token has refused the PIN").await;
+    let new_node = "sed 's/bank-0/bank-1/; /^---/,$d' changed/nodes.yaml >changed/new.yaml";
+    let other_token = format!("{new_node}; sed -i s/token=bank/token=carrier/ changed/agencies.yaml");
+    refused(
+        &other_token,
+        "no key is generated unless the token has the earlier ones",
+    )
+    .await;
+    let listed = "/secretName: bank-hsm/a\\    keys: {node/bank-1: pkcs11:object=trade.agency-ca.bank}";
+    refused(
+        &format!("{new_node}; sed -i '{listed}' changed/agencies.yaml"),
+        "is the key of agency-ca/bank",
+    )
+    .await;
+    run("althing up -f deploy/samples/hsm; althing doctor; althing down").await;
+
+    // The same sealers must not found the same chain again.
+    let elsewhere = "export ALTHING_STATE=$PWD/second; trap 'althing down' EXIT";
+    refused(elsewhere, "from an earlier or another installation").await;
+
+    // A forgotten variable is no lasting fault.
+    refused("unset SOFTHSM2_CONF", "no token matches").await;
+    run("althing up -f deploy/samples/hsm; althing down").await;
+    assert_eq!(run(&format!("{objects}; {keys}")).await, before);
+
+    // An empty token causes no new identity.
+    let empty = "rm -r tokens/*; softhsm2-util --init-token --free --label bank --pin 1234 --so-pin 5678";
+    refused(empty, "the token has no such key").await;
+    assert!(before.ends_with(&run(keys).await));
+    assert_eq!(run(objects).await.trim(), "");
 }
 
 #[tokio::test(flavor = "multi_thread")]

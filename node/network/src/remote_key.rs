@@ -10,10 +10,13 @@ use parking_lot::Mutex;
 use rustls::pki_types::SubjectPublicKeyInfoDer;
 use rustls::sign::Signer;
 use rustls::{Error, SignatureAlgorithm, SignatureScheme};
+use tokio::sync::Semaphore;
 
 const SCHEME: SignatureScheme = SignatureScheme::ECDSA_NISTP256_SHA256;
 /// How long a handshake waits for its turn to sign.
 const TURN_TIMEOUT: Duration = Duration::from_secs(2);
+/// The maximum number of handshakes that wait for their turn or sign. Each occupies a thread.
+const WAITING_MAX: usize = 32;
 
 /// A P-256 key that signs one handshake at a time.
 ///
@@ -22,6 +25,7 @@ const TURN_TIMEOUT: Duration = Duration::from_secs(2);
 pub(crate) struct HandshakeKey {
     key: Arc<dyn SigningKey>,
     turn: Arc<Mutex<()>>,
+    places: Arc<Semaphore>,
 }
 
 impl HandshakeKey {
@@ -29,6 +33,7 @@ impl HandshakeKey {
         Self {
             key: Arc::clone(key),
             turn: Arc::default(),
+            places: Arc::new(Semaphore::new(WAITING_MAX)),
         }
     }
 }
@@ -53,10 +58,11 @@ impl rustls::sign::SigningKey for HandshakeKey {
 
 impl Signer for HandshakeKey {
     fn sign(&self, message: &[u8]) -> Result<Vec<u8>, Error> {
+        let busy = || Error::General("too many handshakes wait for the HSM".to_owned());
+        let _place = self.places.try_acquire().map_err(|_| busy())?;
         // rustls calls this on a thread of the runtime, whose other connections must not wait for the HSM.
         let signature = tokio::task::block_in_place(|| {
-            let turn = self.turn.try_lock_for(TURN_TIMEOUT);
-            let _turn = turn.ok_or_else(|| Error::General("too many handshakes wait for the HSM".to_owned()))?;
+            let _turn = self.turn.try_lock_for(TURN_TIMEOUT).ok_or_else(busy)?;
             self.key
                 .try_sign(message)
                 .map_err(|error| Error::General(error.to_string()))

@@ -18,6 +18,17 @@ fn failed(what: &str, why: impl ToString) -> LocalError {
     }
 }
 
+/// Returns the error for a failure to sign with `keys`, which blames their HSM if that has had a fault.
+fn not_signed<'a>(what: &str, keys: impl IntoIterator<Item = &'a PrivateKey>, why: impl ToString) -> LocalError {
+    match keys.into_iter().find_map(PrivateKey::fault) {
+        Some(fault) => LocalError::Signer {
+            what: what.to_owned(),
+            why: fault.to_string(),
+        },
+        None => failed(what, why),
+    }
+}
+
 /// Reads the key of `identity`. If it is in an HSM, it signs through the signer that its reference names.
 pub(super) fn key(layout: &Layout, namespace: &Namespace, identity: &Identity) -> Result<PrivateKey, LocalError> {
     let pem = private_key(layout, namespace, identity)?;
@@ -32,7 +43,7 @@ pub(super) fn key(layout: &Layout, namespace: &Namespace, identity: &Identity) -
 pub(super) fn request(layout: &Layout, namespace: &Namespace, order: &RequestOrder) -> Result<String, LocalError> {
     let what = format!("make the certificate request of {}", order.identity);
     let key = key(layout, namespace, &order.identity)?;
-    pki_request::make(order, &key).map_err(|error| failed(&what, error))
+    pki_request::make(order, &key).map_err(|error| not_signed(&what, [&key], error))
 }
 
 /// Signs the public data in `order` for other agencies with the signer's stored key. Returns the record of all such
@@ -46,7 +57,7 @@ pub(super) fn attest(layout: &Layout, namespace: &Namespace, order: &Attestation
     let key = key(layout, namespace, &order.signer)?;
     let record = order
         .sign(&key, governance.as_ref())
-        .map_err(|error| failed(&what, error))?;
+        .map_err(|error| not_signed(&what, governance.iter().chain([&key]), error))?;
     Ok(record.to_text())
 }
 
@@ -70,7 +81,7 @@ pub(super) fn issue(layout: &Layout, namespace: &Namespace, order: &CertificateO
         certificate: issuer_certificate.as_deref(),
     };
     keys::with_entropy(&what, |entropy| issue_certificate(order, &subject, &issuer, entropy))?
-        .map_err(|error| failed(&what, error))
+        .map_err(|error| not_signed(&what, [&issuer_key], error))
 }
 
 enum SubjectError {

@@ -69,6 +69,13 @@ pub enum LocalError {
         /// The cause of the failure.
         why: String,
     },
+    /// A signer cannot be started, or a key in its HSM cannot be used.
+    #[error("{what}: {why}")]
+    Signer {
+        /// A description of the failed operation.
+        what: String,
+        why: String,
+    },
     /// A port that a node needs is in use by another process.
     #[error(
         "{node}: the {purpose} port {port} is taken by {holder}; stop that process, or give the node another port (spec.{purpose}.port of its manifest, or --port-offset for a new state directory)"

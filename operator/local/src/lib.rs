@@ -155,8 +155,7 @@ pub struct LocalEdge {
     program: Option<String>,
     /// The SHA-256 digest of the bridge agent's executable. It is computed once, when first needed.
     agent_program: Option<String>,
-    /// The same for the executable of the signers of HSMs.
-    signer_program: Option<String>,
+    signers: signers::Signers,
     children: Children,
     reap_timeout: Duration,
     reports: BTreeMap<Namespace, LocalReports>,
@@ -192,7 +191,7 @@ impl LocalEdge {
             canary_period: settings.canary_period,
             program: None,
             agent_program: None,
-            signer_program: None,
+            signers: signers::Signers::default(),
             children: Children::new(),
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
@@ -229,6 +228,18 @@ impl LocalEdge {
     pub fn trust_clock(&self, now: Timestamp) -> Result<(), LocalError> {
         let write = |reading| durable::write_json(&self.layout().clock(), &reading, Mode::Public);
         clock::ClockSnapshot::take(now).map_or(Ok(()), write)
+    }
+
+    /// Returns whether an HSM has prevented this step. Such a step is skipped from then on, and is no error of the round.
+    pub fn is_prevented(&self, step: &Step) -> bool {
+        // The times in the order of a certificate change with each plan.
+        let is_same = |failed: &Step| failed.to_string() == step.to_string();
+        self.signers.failed_steps.iter().any(is_same)
+    }
+
+    /// Returns a message for each signer that does not work, and for each step that an HSM has prevented.
+    pub fn signer_problems(&self) -> impl Iterator<Item = &str> {
+        self.signers.problems.iter().map(String::as_str)
     }
 
     /// Stops all bridge agents, then all nodes in parallel, and then the signers of HSMs. Keys, files and data are kept. Waits until the
@@ -361,7 +372,18 @@ impl PlaceNodes for LocalEdge {
 
 impl Apply for LocalEdge {
     fn apply(&mut self, namespace: &Namespace, step: &Step, _now: Timestamp) -> Result<(), LocalError> {
-        apply::apply(&self.supervisor, &mut self.children, namespace, step)
+        if self.is_prevented(step) {
+            return Ok(());
+        }
+        match apply::apply(&self.supervisor, &mut self.children, namespace, step) {
+            // No other step of the plan needs the result, and one agency's HSM must not hold up the others.
+            Err(error @ LocalError::Signer { .. }) => {
+                self.signers.problems.insert(error.to_string());
+                self.signers.failed_steps.push(step.clone());
+                Ok(())
+            }
+            result => result,
+        }
     }
 
     fn take_keys(
@@ -377,8 +399,12 @@ impl Apply for LocalEdge {
     }
 
     fn run_signers(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<bool, LocalError> {
-        let digest = &mut self.signer_program;
-        self.supervisor.run_signers(all, plan, digest, &mut self.children)
+        if self.signers.program.is_none() && !plan.desired.signers.is_empty() {
+            let binary = self.supervisor.binary.with_file_name(althing_signer_types::PROGRAM);
+            self.signers.program = program::sha256(&binary).ok();
+        }
+        self.supervisor
+            .run_signers(all, plan, &mut self.signers, &mut self.children)
     }
 
     fn run_agents(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {

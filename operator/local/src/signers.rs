@@ -1,23 +1,37 @@
 //! Runs the signers of HSMs as processes on this machine, and obtains keys from them.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 
-use althing_signer_client::RemoteKey;
+use althing_signer_client::{RemoteKey, probe};
 use althing_signer_types::{KEY_FILE, KeyReference, PROGRAM, SignerKey};
 
 use super::durable::{self, Mode};
 use super::process::ProcessId;
 use super::stateless::Stateless;
 use super::supervise::{Children, Supervisor};
-use super::{LocalError, apply, given, keys, program};
+use super::{LocalError, apply, given, keys};
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{Namespace, SignerName};
-use althing_operator::pki::PrivateKey;
+use althing_operator::pki::hsm;
 use althing_operator::plan::signer::Signer;
-use althing_operator::plan::{HsmKeyOrder, Identity, KeyOrder, NamespacePlan};
+use althing_operator::plan::{HsmKeyOrder, Identity, KeyOrder, NamespacePlan, Step};
 
 /// The file with the URI that the running signer was given. It serves only to notice a change.
 const TOKEN_FILE: &str = "token";
+
+/// What one run has found out about the signers.
+#[derive(Debug, Default)]
+pub(super) struct Signers {
+    /// The SHA-256 digest of the signer's executable. It is computed once, when first needed.
+    pub program: Option<String>,
+    /// The signers that have been started, or found to work.
+    seen: BTreeSet<(Namespace, SignerName)>,
+    /// A message for each signer that does not work, and for each step that an HSM has prevented.
+    pub problems: BTreeSet<String>,
+    /// The steps that an HSM has prevented. They are not tried again.
+    pub failed_steps: Vec<Step>,
+}
 
 impl Supervisor {
     fn signer_process(&self, namespace: &Namespace, name: &SignerName) -> Stateless {
@@ -52,14 +66,12 @@ impl Supervisor {
     }
 
     /// Starts, restarts and stops signers to match the plan, and writes each one's address into the references of its
-    /// keys. Returns whether a reference has changed.
-    ///
-    /// `digest` caches the SHA-256 digest of the signer's executable.
+    /// keys. Returns whether a reference has changed. A signer that does not work is noted in `signers`.
     pub(super) fn run_signers(
         &self,
         all: &Manifests,
         plan: &NamespacePlan,
-        digest: &mut Option<String>,
+        signers: &mut Signers,
         children: &mut Children,
     ) -> Result<bool, LocalError> {
         let namespace = &plan.namespace;
@@ -67,27 +79,48 @@ impl Supervisor {
         let mut has_changed = false;
         for (name, signer) in &plan.desired.signers {
             let Some(signer) = signer else { continue };
-            if digest.is_none() {
-                *digest = program::sha256(&self.binary.with_file_name(PROGRAM)).ok();
-            }
-            let have_files_changed = self.write_signer_files(all, namespace, name, signer)?;
+            let manifests = all.namespaces.get(namespace);
+            let is_own = |identity: &&Identity| manifests.and_then(|it| it.signer_of(identity)).as_ref() == Some(name);
+            let identities: Vec<_> = plan.desired.identities.iter().filter(is_own).collect();
+            let is_first_run = signers.seen.insert((namespace.clone(), name.clone()));
+            // A signer that is not known to work is restarted, because the user may have corrected its environment.
+            let is_doubtful = is_first_run && self.test_key(namespace, &identities) != Some(Ok(()));
+            let must_restart = self.write_signer_files(all, namespace, name, signer)? || is_doubtful;
             let arguments = |address| althing_signer_types::arguments(&signer.token, ".", ".", address);
             let process = self.signer_process(namespace, name);
-            process.run(self, have_files_changed, digest.as_deref(), arguments, children)?;
-            let address = self
-                .signer_address(namespace, name)
-                .map_err(|why| LocalError::Certificate {
-                    what: format!("start the signer of {name}"),
-                    why,
-                })?;
-            let manifests = all.namespaces.get(namespace);
-            for identity in &plan.desired.identities {
-                if manifests.and_then(|it| it.signer_of(identity)).as_ref() == Some(name) {
-                    has_changed |= self.update_address(namespace, identity, &address)?;
+            process.run(self, must_restart, signers.program.as_deref(), arguments, children)?;
+            let mut result = self.signer_address(namespace, name);
+            if let Ok(address) = &result {
+                for identity in &identities {
+                    has_changed |= self.update_address(namespace, identity, address)?;
                 }
+                // A new key of the signer makes the references out of date until this plan has replaced them.
+                let has_orders = plan
+                    .steps
+                    .iter()
+                    .any(|it| matches!(it, Step::CreateKey(order) if is_own(&&order.identity)));
+                if must_restart
+                    && !has_orders
+                    && let Some(Err(why)) = self.test_key(namespace, &identities)
+                {
+                    result = Err(why);
+                }
+            }
+            if let Err(why) = result {
+                signers
+                    .problems
+                    .insert(format!("the signer of {name} does not work: {why}"));
             }
         }
         Ok(has_changed)
+    }
+
+    /// Tests whether one of the keys of `identities` that are in an HSM can sign. Returns `None` if none is in one.
+    fn test_key(&self, namespace: &Namespace, identities: &[&Identity]) -> Option<Result<(), String>> {
+        let read =
+            |identity: &&Identity| KeyReference::read(&apply::private_key(&self.layout, namespace, identity).ok()?);
+        let key = RemoteKey::new(identities.iter().find_map(read)?);
+        Some(probe(&key).map_err(|error| error.to_string()))
     }
 
     /// Writes a signer's key and the files of its Secret. Returns whether any file has changed.
@@ -127,7 +160,7 @@ impl Supervisor {
         order: &KeyOrder,
         hsm: &HsmKeyOrder,
     ) -> Result<(), LocalError> {
-        let failed = |why: &dyn std::fmt::Display| LocalError::Certificate {
+        let failed = |why: &dyn std::fmt::Display| LocalError::Signer {
             what: format!("obtain the key of {} from the HSM", order.identity),
             why: why.to_string(),
         };
@@ -135,14 +168,12 @@ impl Supervisor {
         let signer = SignerKey::read(&signer).map_err(|error| failed(&error))?;
         let address = self.signer_address(namespace, &hsm.signer);
         let address = address.map_err(|why| failed(&format!("the signer does not run: {why}")))?;
-        let curve = order
-            .kind
-            .hsm_curve()
-            .ok_or_else(|| failed(&format!("no HSM keeps {}", order.kind)))?;
-        let found =
-            RemoteKey::find(&address, &signer, &hsm.uri, curve, hsm.may_generate).map_err(|error| failed(&error))?;
-        let key = PrivateKey::in_hsm(found.reference().clone());
-        hsm.check(&key.public()).map_err(|why| failed(&why))?;
+        let find = |uri: &_, curve, new_for: Option<&str>| {
+            Ok(RemoteKey::find(&address, &signer, uri, curve, new_for)?
+                .reference()
+                .clone())
+        };
+        let key = hsm::obtain(hsm, order.kind, find).map_err(|why| failed(&why))?;
         let path = self.layout.key(namespace, &order.identity);
         let stored = durable::read(&path)?.map(zeroize::Zeroizing::new);
         if stored.is_none_or(|file| keys::public_key(order.identity.purpose(), &file) == Ok(key.public())) {

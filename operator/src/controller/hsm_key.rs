@@ -2,8 +2,8 @@
 
 use althing_signer_types::KeyUri;
 
-use super::{Context, Hold, Outcome};
-use crate::name::SignerName;
+use super::{Context, Hold, Outcome, consortium};
+use crate::name::{ConsortiumName, SignerName};
 use crate::plan::signer::ObservedSigner;
 use crate::plan::{GivenSecret, HsmKeyOrder, Identity, KeyOrder, PublicKey};
 use crate::status::{ObjectRef, Reason};
@@ -24,32 +24,47 @@ impl Place {
         Some(Self { signer, listed })
     }
 
-    /// Returns the order for a key that has no reference. It is generated only if `is_new` says that it has never
-    /// existed, and the manifest does not name an existing one.
+    /// Returns whether `spec.hsm.keys` names an existing key in the token.
+    pub(super) const fn is_listed(&self) -> bool {
+        self.listed.is_some()
+    }
+
+    /// Returns the order for a key that has no reference. A listed key is looked up, and must be `expected` if that is
+    /// given. Any other key is generated, so the caller must know that it has never existed.
     ///
     /// # Errors
     ///
-    /// Fails with `Hold::Pending` while the signer cannot be asked.
+    /// Fails with `Hold::Pending` while the signer cannot be asked, or the key of the agency's CA is missing.
     pub(super) fn order(
         self,
         ctx: &Context<'_>,
         identity: &Identity,
-        is_new: bool,
         expected: Option<PublicKey>,
     ) -> Outcome<HsmKeyOrder> {
         let object = ObjectRef::from(&self.signer);
-        // The label has no namespace, so that the key is found again after a restore into another one.
-        let consortium = ctx.manifests.consortium_of(&object).filter(|_| self.can_be_asked(ctx));
-        let consortium = consortium.ok_or_else(|| {
-            let text = format!("the key of {identity} waits for the signer of {object}");
-            Hold::pending(Reason::SignerUnavailable, text)
-        })?;
-        let label = format!("{consortium}.{}.{}", identity.kind().as_str(), identity.owner());
+        // Nodes come after their agency's CA, so that none can be given its key.
+        let is_early = matches!((identity, &object), (Identity::Node(_), ObjectRef::Agency(agency))
+            if public_key(ctx, &Identity::AgencyCa(agency.clone())).is_none());
+        let consortium = ctx.manifests.consortium_of(&object);
+        let consortium = consortium
+            .filter(|_| self.can_be_asked(ctx) && !is_early)
+            .ok_or_else(|| {
+                let text = format!("the key of {identity} waits for the signer of {object}");
+                Hold::pending(Reason::SignerUnavailable, text)
+            })?;
+        if let Some(uri) = self.listed {
+            return Ok(lookup(ctx, self.signer, identity, uri, expected));
+        }
+        let uid = ctx.manifests.metadata(&identity.into()).and_then(|it| it.uid.clone());
+        let mut in_use = keys_in_use(ctx, &self.signer).into_iter();
+        let known_key = in_use.find_map(|(other, uri)| Some((uri?.clone(), *public_key(ctx, other)?)));
         Ok(HsmKeyOrder {
             signer: self.signer,
-            may_generate: is_new && self.listed.is_none(),
-            uri: self.listed.unwrap_or_else(|| KeyUri::of_label(&label)),
-            expected,
+            uri: generated_uri(&consortium, identity),
+            new_for: Some(uid.unwrap_or_default()),
+            expected: None,
+            known_key,
+            taken: vec![],
         })
     }
 
@@ -65,17 +80,12 @@ impl Place {
         (!is_current && self.can_be_asked(ctx)).then(|| KeyOrder {
             identity: identity.clone(),
             kind: key.kind(),
-            hsm: Some(HsmKeyOrder {
-                signer: self.signer,
-                uri,
-                may_generate: false,
-                expected: Some(*key),
-            }),
+            hsm: Some(lookup(ctx, self.signer, identity, uri, Some(*key))),
         })
     }
 
     fn signer_key<'a>(&self, ctx: &Context<'a>) -> Option<&'a PublicKey> {
-        ctx.identity(&Identity::Signer(self.signer.clone()))?.key.public()
+        public_key(ctx, &Identity::Signer(self.signer.clone()))
     }
 
     /// Returns whether the signer runs, or on a single machine, whether it can be started.
@@ -87,4 +97,63 @@ impl Place {
         let is_stopped = matches!(ctx.observed.signers.get(&self.signer), Some(ObservedSigner::Stopped(_)));
         self.signer_key(ctx).is_some() && !lacks_secret && !is_stopped
     }
+}
+
+fn public_key<'a>(ctx: &Context<'a>, identity: &Identity) -> Option<&'a PublicKey> {
+    ctx.identity(identity)?.key.public()
+}
+
+/// Returns the URI that the key of `identity` has if it was generated in an HSM.
+fn generated_uri(consortium: &ConsortiumName, identity: &Identity) -> KeyUri {
+    KeyUri::of_label(&format!(
+        "{consortium}.{}.{}",
+        identity.kind().as_str(),
+        identity.owner()
+    ))
+}
+
+/// Returns the order to look up the existing key `uri` for `identity`.
+fn lookup(
+    ctx: &Context<'_>,
+    signer: SignerName,
+    identity: &Identity,
+    uri: KeyUri,
+    expected: Option<PublicKey>,
+) -> HsmKeyOrder {
+    // A key that the identity has had already cannot be another's.
+    let others = ctx
+        .observed
+        .identities
+        .iter()
+        .filter(|(other, _)| expected.is_none() && *other != identity);
+    let taken = others.filter_map(|(other, found)| Some((other.clone(), *found.key.public()?)));
+    HsmKeyOrder {
+        signer,
+        uri,
+        new_for: None,
+        expected,
+        known_key: None,
+        taken: taken.collect(),
+    }
+}
+
+/// Lists the signer's keys that exist and are in use, each with its URI if it is in the HSM.
+pub(super) fn keys_in_use<'a>(ctx: &Context<'a>, signer: &SignerName) -> Vec<(&'a Identity, Option<&'a KeyUri>)> {
+    let manifests = ctx.manifests;
+    let is_declared = |identity: &Identity| match identity {
+        Identity::ChainCa(key) => manifests.consortiums.get(key.consortium()).is_some_and(|object| {
+            consortium::chain_keys(key.consortium(), object.spec.registrar.as_ref()).contains(identity)
+        }),
+        Identity::Agent(agent) => manifests.bridges.contains_key(agent.bridge()),
+        _ => true,
+    };
+    let present = ctx
+        .observed
+        .identities
+        .iter()
+        .filter(|(_, it)| it.key.public().is_some());
+    present
+        .filter(|(identity, _)| manifests.signer_of(identity).as_ref() == Some(signer) && is_declared(identity))
+        .map(|(identity, found)| (identity, found.reference.as_ref().map(|it| &it.uri)))
+        .collect()
 }

@@ -65,7 +65,7 @@ pub fn suspends_agency(manifests: &NamespaceManifests, agency: &AgencyName) -> b
 
 /// Fails unless `allowed` is empty or has a pattern that matches `image`. A trailing `*` matches any suffix. Images are
 /// restricted because they can read the node's key, which the manifest's author may have no right to read.
-pub fn check_allowed(field: &str, image: &str, allowed: &[String]) -> Outcome<()> {
+pub fn check_allowed(image: &str, allowed: &[String]) -> Outcome<()> {
     let matches = |pattern: &String| {
         pattern
             .strip_suffix('*')
@@ -78,7 +78,7 @@ pub fn check_allowed(field: &str, image: &str, allowed: &[String]) -> Outcome<()
         "{}. The operator's administrator adds others (chart value nodeImage.allowed, ALTHING_ALLOWED_IMAGES)",
         allowed.join(", ")
     );
-    Err(Hold::field(field, format!("{image:?}"), &accepted))
+    Err(Hold::field("spec.image", format!("{image:?}"), &accepted))
 }
 
 /// Fails if the `spec.image` of an Agency or Consortium was changed to an image that is not allowed. The operator then
@@ -96,5 +96,5 @@ pub fn check_new_image(ctx: &Context<'_>, object: &ObjectRef) -> Outcome<()> {
     if accepted.is_some_and(|spec| spec["image"] == **image) {
         return Ok(());
     }
-    check_allowed("spec.image", image, &endpoint.allowed_images)
+    check_allowed(image, &endpoint.allowed_images)
 }

@@ -1,8 +1,7 @@
 //! Decides when a private key is generated.
 //!
 //! A key is generated only once (spec/safety.md 1), on the curve that the consortium's edition requires. If a key is
-//! missing but there is evidence that it has existed, its object is stalled until the key is restored. With an
-//! HSM, such a key is looked up in the token instead, because only its reference may have been lost.
+//! missing but there is evidence that it has existed, its object is stalled until the key is restored.
 
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, NodeId};
@@ -137,38 +136,19 @@ fn ensure<R: Copy + PartialEq>(
                 (None, None, Some(_)) if !identity.kind().is_replaceable() => Some("its certificate is there"),
                 (None, None, _) => None,
             };
-            if let Some(place) = Place::of(ctx, identity) {
-                key_backup::check_new_key(ctx, identity)?;
-                let edition = edition?;
-                let certified = || Certificate::read(certificate?).ok()?.facts.key();
-                let expected = evidence.recorded.map(|it| whole(edition, it)).or_else(certified);
-                let is_new = found.is_none() && restore::open(ctx).is_none();
-                orders.push(KeyOrder {
-                    identity: identity.clone(),
-                    kind: identity.kind().key(edition),
-                    hsm: Some(place.order(ctx, identity, is_new, expected)?),
-                });
-                let text = format!("the key of {identity} is being obtained from the HSM");
-                return Err(Hold::pending(Reason::Progressing, text));
-            }
-            if let Some(found) = found {
-                let text = format!(
-                    "the key of {identity} is missing, but {found}: it is never made again; put it back from a backup"
-                );
-                return Err(Hold::stalled(Reason::KeyMissing, text));
-            }
-            if let Some(id) = restore::open(ctx).filter(|_| !identity.kind().is_replaceable()) {
-                let text = format!(
-                    "the key of {identity} is not in the restored backup. Restore a newer one, or accept a new key: {}",
-                    restore::how_to_complete(id)
-                );
-                return Err(Hold::stalled(Reason::KeyMissing, text));
+            let place = Place::of(ctx, identity);
+            // A listed key is only looked up, which cannot make a new identity.
+            if !place.as_ref().is_some_and(Place::is_listed) {
+                check_never_existed(ctx, identity, found, place.is_some())?;
             }
             key_backup::check_new_key(ctx, identity)?;
+            let edition = edition?;
+            let certified = || Certificate::read(certificate?).ok()?.facts.key();
+            let expected = || evidence.recorded.map(|it| whole(edition, it)).or_else(certified);
             orders.push(KeyOrder {
                 identity: identity.clone(),
-                kind: identity.kind().key(edition?),
-                hsm: None,
+                kind: identity.kind().key(edition),
+                hsm: place.map(|place| place.order(ctx, identity, expected())).transpose()?,
             });
             Err(Hold::pending(
                 Reason::Progressing,
@@ -176,4 +156,26 @@ fn ensure<R: Copy + PartialEq>(
             ))
         }
     }
+}
+
+/// Checks that a missing key may be made. `found` is the evidence that it has existed, if there is any.
+fn check_never_existed(ctx: &Context<'_>, identity: &Identity, found: Option<&str>, has_hsm: bool) -> Outcome<()> {
+    let text = if let Some(found) = found {
+        let or_list = if has_hsm {
+            ", or if it is in the HSM, list it in spec.hsm.keys"
+        } else {
+            ""
+        };
+        format!(
+            "the key of {identity} is missing, but {found}: it is never made again; put it back from a backup{or_list}"
+        )
+    } else if let Some(id) = restore::open(ctx).filter(|_| !identity.kind().is_replaceable()) {
+        format!(
+            "the key of {identity} is not in the restored backup. Restore a newer one, or accept a new key: {}",
+            restore::how_to_complete(id)
+        )
+    } else {
+        return Ok(());
+    };
+    Err(Hold::stalled(Reason::KeyMissing, text))
 }

@@ -9,8 +9,9 @@ use althing_crds::v1alpha1::{Hsm, KEY_IN_FILE};
 use althing_signer_types::{KeyUri, TokenUri};
 use althing_types::genesis::Cryptography;
 
+use super::hsm_key::keys_in_use;
 use super::key::{self, KeyEvidence};
-use super::{Context, Hold, Outcome, consortium, inherited};
+use super::{Context, Hold, Outcome};
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, SignerName, SignerOwner};
 use crate::plan::signer::{Signer, Signers};
@@ -70,27 +71,6 @@ impl NamespaceManifests {
             _ => return None,
         })
     }
-}
-
-/// Lists the signer's keys that exist and are in use, each with its URI if it is in the HSM.
-fn keys_in_use<'a>(ctx: &Context<'a>, signer: &SignerName) -> Vec<(&'a Identity, Option<&'a KeyUri>)> {
-    let manifests = ctx.manifests;
-    let is_declared = |identity: &Identity| match identity {
-        Identity::ChainCa(key) => manifests.consortiums.get(key.consortium()).is_some_and(|object| {
-            consortium::chain_keys(key.consortium(), object.spec.registrar.as_ref()).contains(identity)
-        }),
-        Identity::Agent(agent) => manifests.bridges.contains_key(agent.bridge()),
-        _ => true,
-    };
-    let present = ctx
-        .observed
-        .identities
-        .iter()
-        .filter(|(_, it)| it.key.public().is_some());
-    present
-        .filter(|(identity, _)| manifests.signer_of(identity).as_ref() == Some(signer) && is_declared(identity))
-        .map(|(identity, found)| (identity, found.reference.as_ref().map(|it| &it.uri)))
-        .collect()
 }
 
 /// Returns one of the keys that cannot be used without this signer.
@@ -209,11 +189,10 @@ fn plan_one(ctx: &Context<'_>, name: &SignerName, hsm: &Hsm, orders: &mut Vec<Ke
     };
     let identity = Identity::Signer(name.clone());
     let key = key::identity(ctx, &identity, Ok(Cryptography::Standard), &evidence, orders);
-    if ctx.observed.queries_nodes {
+    // The operator's list of allowed images does not apply, because only those who may create pods can set `spec.hsm`.
+    if ctx.observed.queries_nodes && hsm.image.is_none() {
         let accepted = "an image with althing-signer and the vendor's library (docs/operations/hsm.md)";
-        let image = hsm.image.as_ref();
-        let image = image.ok_or_else(|| Hold::field("spec.hsm.image", "nothing", accepted))?;
-        inherited::check_allowed("spec.hsm.image", image, &ctx.observed.allowed_images)?;
+        return Err(Hold::field("spec.hsm.image", "nothing", accepted));
     }
     let secret = GivenSecret::hsm(&hsm.secret_name);
     if let Some(fault) = ctx.observed.secret_faults.get(&(name.into(), secret.clone())) {

@@ -16,6 +16,7 @@
 
 pub mod crl;
 pub mod governance_proof;
+pub mod hsm;
 pub mod inspect;
 pub mod issue;
 pub mod issuers;

@@ -354,28 +354,16 @@ pub struct KeyOrder {
 pub struct HsmKeyOrder {
     pub signer: SignerName,
     pub uri: KeyUri,
-    /// Whether the key is generated if the token lacks it. It is false if the key is known to have existed.
-    pub may_generate: bool,
+    /// For a key that is to be generated, a text that tells its manifest from earlier ones with the same name. It is
+    /// `None` if the key must be in the token already.
+    pub new_for: Option<String>,
     /// The public key that the token's key must have, if that is known.
     pub expected: Option<PublicKey>,
-}
-
-impl HsmKeyOrder {
-    /// Checks the public key that was found in the token.
-    ///
-    /// # Errors
-    ///
-    /// Fails, with a message for the user, if another key is expected.
-    pub fn check(&self, found: &PublicKey) -> Result<(), String> {
-        match self.expected {
-            Some(expected) if expected != *found => Err(format!(
-                "the key {} in the token is another key than the one that this identity has had; \
-                 correct spec.hsm.keys, or restore the key in the HSM",
-                self.uri
-            )),
-            _ => Ok(()),
-        }
-    }
+    /// A key that the signer's token is known to have. No key is generated in a token without it.
+    pub known_key: Option<(KeyUri, PublicKey)>,
+    /// The keys of other identities, which an existing key must differ from.
+    #[serde(skip)]
+    pub taken: Vec<(Identity, PublicKey)>,
 }
 
 /// An instruction to create a certificate signing request, for an agency whose registrar (the consortium's root CA) is

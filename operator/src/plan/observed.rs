@@ -83,8 +83,6 @@ pub struct Observed {
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// The state of the pods of each signer. It is empty on a single machine, where signers are started before each step.
     pub signers: BTreeMap<SignerName, ObservedSigner>,
-    /// The patterns of the images that signers may run. An empty list allows all.
-    pub allowed_images: Vec<String>,
     /// For each running node whose key is in an HSM and cannot sign, the reason that it reports.
     pub signer_problems: BTreeMap<NodeName, String>,
     /// The reason why the pod of the shared web console does not run, if one is known.

@@ -50,7 +50,7 @@ impl fmt::Display for Step {
                 hsm: Some(hsm),
                 ..
             }) => {
-                let verb = if hsm.may_generate { "make" } else { "find" };
+                let verb = if hsm.new_for.is_some() { "make" } else { "find" };
                 write!(f, "{verb} key {identity} in the HSM, as {}", hsm.uri)
             }
             Self::CreateKey(order) => write!(f, "make key {}", order.identity),

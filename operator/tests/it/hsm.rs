@@ -58,7 +58,7 @@ fn a_new_key_is_generated_unless_it_is_listed() {
     }
     let found: Vec<_> = orders(&plan)
         .iter()
-        .map(|(_, it)| (it.uri.to_string(), it.may_generate))
+        .map(|(_, it)| (it.uri.to_string(), it.new_for.is_some()))
         .collect();
     for (label, may_generate) in [("ours", false), ("trade.governance.agency-a", true)] {
         assert!(
@@ -84,27 +84,36 @@ fn existing_keys_stay_in_their_files_unless_they_are_listed() {
     };
     let key = edge.keys[&Identity::Node(node("node-0"))].public();
     assert_eq!(
-        (name.as_str(), order.may_generate, order.expected),
+        (name.as_str(), order.new_for.is_some(), order.expected),
         ("node/node-0", false, Some(key))
     );
 }
 
 #[test]
-fn a_lost_reference_is_looked_up_and_never_generated() {
+fn a_lost_key_is_never_generated_and_is_looked_up_if_it_is_listed() {
     let (all, mut edge) = running();
-    let all = with_hsm(&all, &mut edge, &json!({}));
     let identity = Identity::Node(node("node-0"));
     edge.observed.identities.get_mut(&identity).unwrap().key = KeyState::default();
-    let plan = edge.plan(&all, "trade", now());
+    let unlisted = with_hsm(&all, &mut edge, &json!({}));
+    let plan = edge.plan(&unlisted, "trade", now());
     if is_refused_as_sm(&plan) {
         return;
     }
+    assert!(orders(&plan).is_empty());
+    let statuses = format!("{:?}", plan.statuses);
+    assert!(
+        statuses.contains("put it back from a backup, or if it is in the HSM"),
+        "{statuses}"
+    );
+
+    let listed = with_hsm(&all, &mut edge, &json!({"node/node-0": "pkcs11:object=a"}));
+    let plan = edge.plan(&listed, "trade", now());
     let [(_, order)] = &orders(&plan)[..] else {
         panic!("{:?}", plan.steps)
     };
     assert_eq!(
-        (order.may_generate, order.expected),
-        (false, Some(edge.keys[&identity].public()))
+        (&order.new_for, order.expected),
+        (&None, Some(edge.keys[&identity].public()))
     );
 }
 

@@ -1,7 +1,7 @@
 //! One connection to the signer, on which every operation has a deadline.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
-use std::net::{IpAddr, Ipv4Addr, TcpStream, ToSocketAddrs};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpStream, ToSocketAddrs};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -24,12 +24,12 @@ const MESSAGE_CHARACTERS_MAX: usize = 500;
 pub(crate) struct Connection(StreamOwned<ClientConnection, Socket>);
 
 impl Connection {
-    /// Connects to the signer at `address`. The first request fails unless the signer has the key `signer_key`.
-    pub(crate) fn open(address: &str, signer_key: &B512, deadline: Instant) -> Result<Self, Failure> {
+    /// Connects to the signer at one of its `addresses`. The first request fails unless the signer has the key `signer_key`.
+    pub(crate) fn open(addresses: &[SocketAddr], signer_key: &B512, deadline: Instant) -> Result<Self, Failure> {
         let connect = || {
             let mut result = Err(io::Error::other("its name has no address"));
-            for address in address.to_socket_addrs()? {
-                result = result.or_else(|_| TcpStream::connect_timeout(&address, time_left(deadline)?));
+            for address in addresses {
+                result = result.or_else(|_| TcpStream::connect_timeout(address, time_left(deadline)?));
             }
             let stream = result?;
             stream.set_nodelay(true)?;
@@ -56,6 +56,12 @@ impl Connection {
             Err(Failure::Refused(text)) => Err(Failure::Refused(clean(text))),
         }
     }
+}
+
+/// Looks up the addresses of a signer's `host:port`.
+pub(crate) fn resolve(address: &str) -> Result<Vec<SocketAddr>, Failure> {
+    let found = address.to_socket_addrs().map_err(|error| unavailable(&error))?;
+    Ok(found.collect())
 }
 
 fn unavailable(error: &io::Error) -> Failure {

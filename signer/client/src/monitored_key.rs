@@ -13,6 +13,8 @@ use tracing::{error, info};
 
 use crate::remote_key::{RemoteKey, probe};
 
+/// The time limit for one signature. A leader needs three within a round, whose default timeout is three seconds.
+const SIGN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The interval at which a key that cannot sign is tested.
 const PAUSE: Duration = Duration::from_millis(500);
 /// The number of those intervals between two tests of a key that can sign.
@@ -38,7 +40,7 @@ impl MonitoredKey {
     pub fn start(file: &Path, reference: KeyReference) -> io::Result<Arc<Self>> {
         let key = Arc::new(Self {
             file: file.to_owned(),
-            key: Mutex::new(Arc::new(RemoteKey::new(reference))),
+            key: Mutex::new(Arc::new(RemoteKey::with_timeout(reference, SIGN_TIMEOUT))),
             fault: Mutex::default(),
         });
         let monitored = Arc::downgrade(&key);
@@ -53,7 +55,7 @@ impl MonitoredKey {
         let mut key = self.key.lock();
         if let Some(reference) = found.filter(|it| it.public_key == key.reference().public_key && it != key.reference())
         {
-            *key = Arc::new(RemoteKey::new(reference));
+            *key = Arc::new(RemoteKey::with_timeout(reference, SIGN_TIMEOUT));
         }
         Arc::clone(&key)
     }

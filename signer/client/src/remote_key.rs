@@ -1,5 +1,6 @@
 //! A key in an HSM, which signs over a pool of connections to its signer.
 
+use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, B512};
@@ -10,9 +11,9 @@ use parking_lot::Mutex;
 use ring::digest::{SHA256, digest};
 use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 
-use crate::connection::Connection;
+use crate::connection::{Connection, resolve};
 
-/// The time limit for one signature, including new connections. It is below the default timeout of a consensus round.
+/// The default time limit for one signature, including new connections.
 const SIGN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The time limit for finding or generating a key.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
@@ -36,6 +37,9 @@ pub fn probe(key: &dyn SigningKey) -> Result<(), SignError> {
 #[derive(Debug)]
 pub struct RemoteKey {
     reference: KeyReference,
+    timeout: Duration,
+    /// The signer's addresses. They are looked up again only after a failure, because a lookup has no time limit.
+    addresses: Mutex<Vec<SocketAddr>>,
     idle: Mutex<Vec<Connection>>,
     /// The error of the last attempt to sign, if that has failed.
     fault: Mutex<Option<SignError>>,
@@ -44,15 +48,23 @@ pub struct RemoteKey {
 impl RemoteKey {
     /// Creates the key that `reference` describes.
     pub fn new(reference: KeyReference) -> Self {
+        Self::with_timeout(reference, SIGN_TIMEOUT)
+    }
+
+    /// The same with another time limit for each signature.
+    pub(crate) fn with_timeout(reference: KeyReference, timeout: Duration) -> Self {
         Self {
             reference,
+            timeout,
+            addresses: Mutex::default(),
             idle: Mutex::default(),
             fault: Mutex::default(),
         }
     }
 
     /// Finds the key `uri` through the signer at `address`, whose key is `signer`, and tests that it signs. With
-    /// `may_generate`, a missing key is generated in the token.
+    /// `new_for`, the key must be a new one, and is generated for the object that this text identifies. Repeating such a
+    /// call with the same arguments returns the same key.
     ///
     /// # Errors
     ///
@@ -62,17 +74,17 @@ impl RemoteKey {
         signer: &SignerKey,
         uri: &KeyUri,
         curve: Curve,
-        may_generate: bool,
+        new_for: Option<&str>,
     ) -> Result<Self, SignError> {
         let open = Open {
             uri: uri.clone(),
             curve,
-            may_generate,
-            credential: signer.credential(uri, may_generate),
+            new_id: new_for.map(|owner| signer.new_id(uri, owner)),
+            credential: signer.credential(uri, new_for.is_some()),
         };
         // There is only one attempt, so that two replicas never generate the key at the same time.
         let deadline = Instant::now() + LOOKUP_TIMEOUT;
-        let connection = Connection::open(address, &signer.public_key(), deadline);
+        let connection = resolve(address).and_then(|found| Connection::open(&found, &signer.public_key(), deadline));
         let public_key = connection.and_then(|mut connection| connection.ask(&open, deadline));
         let key = Self::new(KeyReference {
             public_key: public_key.map_err(|failure| explained(uri, &failure))?,
@@ -95,10 +107,15 @@ impl RemoteKey {
         let open = Open {
             uri: reference.pkcs11_uri.clone(),
             curve: reference.curve,
-            may_generate: false,
+            new_id: None,
             credential: reference.credential,
         };
-        let mut connection = Connection::open(&reference.signer_address, &reference.signer_key, deadline)?;
+        let mut addresses = self.addresses.lock().clone();
+        if addresses.is_empty() {
+            addresses = resolve(&reference.signer_address)?;
+            self.addresses.lock().clone_from(&addresses);
+        }
+        let mut connection = Connection::open(&addresses, &reference.signer_key, deadline)?;
         if connection.ask(&open, deadline)? != reference.public_key {
             let text = "the token has another key under this name; restore the original key in the HSM";
             return Err(Failure::Refused(text.to_owned()));
@@ -149,12 +166,15 @@ impl SigningKey for RemoteKey {
     }
 
     fn try_sign(&self, message: &[u8]) -> Result<[u8; 64], SignError> {
-        let deadline = Instant::now() + SIGN_TIMEOUT;
+        let deadline = Instant::now() + self.timeout;
         let mut result = self.attempt(message, deadline);
         for _ in 1..ATTEMPTS_MAX {
             if matches!(result, Err(Failure::Unavailable(_))) && Instant::now() < deadline {
                 result = self.attempt(message, deadline);
             }
+        }
+        if result.is_err() {
+            self.addresses.lock().clear();
         }
         let result = result.map_err(|failure| explained(&self.reference.pkcs11_uri, &failure));
         *self.fault.lock() = result.as_ref().err().cloned();

@@ -11,7 +11,7 @@
 //!      ◀─────────────────────── the ECDSA signature, as r followed by s
 //! ```
 
-use alloy_primitives::B512;
+use alloy_primitives::{B256, B512};
 use serde::{Deserialize, Serialize};
 
 use crate::{Credential, Curve, KeyUri};
@@ -28,8 +28,9 @@ pub struct Open {
     pub uri: KeyUri,
     /// The curve that the key must have.
     pub curve: Curve,
-    /// Whether the signer generates the key if the token has none with this URI.
-    pub may_generate: bool,
+    /// If present, the key must be a new one, and the signer generates it with this ID (`CKA_ID`). A key that the token
+    /// has already is accepted only if it has this ID, because it then comes from an earlier attempt of the same caller.
+    pub new_id: Option<B256>,
     pub credential: Credential,
 }
 

@@ -65,6 +65,12 @@ impl SignerKey {
         hmac::verify(&self.authentication, &statement, credential.0.as_slice()).is_ok()
     }
 
+    /// Returns the ID for generating the key `uri`. It differs for each signer's key, and for each `owner`, which is a text
+    /// that identifies the object that needs the key.
+    pub fn new_id(&self, uri: &KeyUri, owner: &str) -> B256 {
+        self.digest(format!("althing/signer/id {uri} {owner}").as_bytes())
+    }
+
     /// Returns a value by which the signer recognises a PIN, and which tells nobody without this key anything about it.
     pub fn pin_digest(&self, pin: &[u8]) -> B256 {
         self.digest(&[b"althing/signer/pin ", pin].concat())

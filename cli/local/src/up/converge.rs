@@ -17,7 +17,7 @@ use althing_operator::name::NodeName;
 use althing_operator::plan::disruption::Rule;
 use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use jiff::Timestamp;
 
 use super::bundle_gossip;
@@ -126,6 +126,10 @@ pub(super) async fn converge(
                 progress.step(&step.to_string());
                 crashing = count_start(&mut starts, step).or_else(|| crashing.take());
             });
+            let steps = round.iter().flat_map(|plan| &plan.steps);
+            steps
+                .filter(|step| edge.is_prevented(step))
+                .for_each(|step| routine.remove(step));
             if round.is_err() || crashing.is_some() {
                 routine.report(progress);
             }
@@ -156,7 +160,10 @@ pub(super) async fn converge(
         let is_stopped = waits_for(Rule::UpgradeStopped);
         let awaits_canary = waits_for(Rule::NewImageProvenFirst);
         let (blocked, needs_pause) = blocked(disruptions.map(|it| (&it.node, &it.verdict)));
-        if let Some(step) = plans.iter().find_map(|plan| plan.steps.last()) {
+        if let Some(step) = plans
+            .iter()
+            .find_map(|plan| plan.steps.iter().rfind(|it| !edge.is_prevented(it)))
+        {
             rounds_with_steps += 1;
             if rounds_with_steps > ROUNDS_MAX {
                 bail!("the plan does not converge; its last step is always: {step}");
@@ -170,6 +177,11 @@ pub(super) async fn converge(
             continue;
         }
         routine.report(progress);
+        let problems = edge.signer_problems().collect::<Vec<_>>().join("\n");
+        ensure!(
+            problems.is_empty(),
+            "{problems}\nRepair this (docs/operations/hsm.md), and run althing up again"
+        );
         let unsent = vote(&view, &plans, &mut voted, progress).await;
         let changes = in_progress(&plans);
         // A pending change on the chain may yet give the group enough sealers to restart one without a pause.
@@ -185,7 +197,11 @@ pub(super) async fn converge(
         }
         // A node also reports its database as unavailable until it first connects, and may then have to copy its
         // ledger.
-        let connecting = waiting_for(&plans, &[Reason::StoreUnavailable]);
+        let mut connecting = waiting_for(&plans, &[Reason::StoreUnavailable]);
+        // A node needs a moment to notice that its signer is back. A signer that cannot be planned stalls its manifest.
+        if remaining.stalled.is_empty() {
+            connecting.extend(waiting_for(&plans, &[Reason::SignerUnavailable]));
+        }
         let passing = [unsent, in_progress, connecting, copies.clone()].concat();
         if passing.is_empty() && blocked.is_empty() {
             // The other members may take days to confirm the genesis, so this timeout is not an error.

@@ -18,20 +18,22 @@ impl Routine {
     /// Adds a step that creates something or starts a node to the next summary. Any other step, such as restarting a
     /// running node, is printed immediately.
     pub(super) fn add(&mut self, step: &Step, progress: &mut Progress) {
-        let kind = match step {
-            Step::CreateKey(_) => (0, "key"),
-            Step::CreateRequest(_) => (1, "certificate request"),
-            Step::IssueCertificate(_) | Step::StoreCertificate { .. } => (2, "certificate"),
-            Step::Attest(_) => (3, "signature"),
-            Step::RecordGenesis(_) => (4, "group"),
-            Step::WriteFile(_) => (5, "file"),
-            Step::StartProcess(process) => return self.started.push(process.node.to_string()),
-            _ => {
+        match (kind(step), step) {
+            (Some(kind), _) => *self.made.entry(kind).or_default() += 1,
+            (None, Step::StartProcess(process)) => self.started.push(process.node.to_string()),
+            (None, _) => {
                 self.report(progress);
-                return progress.done(&step.to_string());
+                progress.done(&step.to_string());
             }
-        };
-        *self.made.entry(kind).or_default() += 1;
+        }
+    }
+
+    /// Takes a step that has failed out of the next summary.
+    pub(super) fn remove(&mut self, step: &Step) {
+        if let Some(count) = kind(step).and_then(|kind| self.made.get_mut(&kind)) {
+            *count -= 1;
+        }
+        self.made.retain(|_, count| *count > 0);
     }
 
     pub(super) fn report(&mut self, progress: &mut Progress) {
@@ -44,4 +46,17 @@ impl Routine {
             }
         }
     }
+}
+
+/// Returns the kind of item that `step` creates, if the summary counts those.
+const fn kind(step: &Step) -> Option<(u8, &'static str)> {
+    Some(match step {
+        Step::CreateKey(_) => (0, "key"),
+        Step::CreateRequest(_) => (1, "certificate request"),
+        Step::IssueCertificate(_) | Step::StoreCertificate { .. } => (2, "certificate"),
+        Step::Attest(_) => (3, "signature"),
+        Step::RecordGenesis(_) => (4, "group"),
+        Step::WriteFile(_) => (5, "file"),
+        _ => return None,
+    })
 }

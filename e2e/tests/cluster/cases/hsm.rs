@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use alloy_primitives::B512;
 use althing_e2e::cluster::Case;
-use althing_e2e::operator::{Ledger, NodeProcess, Object, Operator, Watchdog, in_namespace, sample};
+use althing_e2e::operator::{Ledger, NodeProcess, Object, Operator, Options, Watchdog, in_namespace, sample};
 use althing_e2e::{Page, repository};
 use anyhow::{Context, ensure};
 use base64::Engine;
@@ -27,7 +27,15 @@ const PAUSE: Duration = Duration::from_secs(20);
 
 /// Starts the sample with SoftHSM's tokens. Only the objects named in `with_hsm` keep their `spec.hsm`.
 async fn start(case: &Case, with_hsm: &[&str]) -> anyhow::Result<Operator> {
-    let operator = Operator::start(case).await?;
+    // As in a default installation, the signer's image is not among those that are allowed for nodes.
+    let options = Options {
+        environment: vec![(
+            "ALTHING_ALLOWED_IMAGES".to_owned(),
+            "localhost/althing/node:*".to_owned(),
+        )],
+        ..Options::default()
+    };
+    let operator = Operator::start_with(case, options).await?;
     let tokens = std::fs::read_to_string(repository().join("deploy/samples/hsm/softhsm/tokens.yaml"))?;
     let mut objects = vec![in_namespace(&tokens, case.namespace())?];
     for text in sample("hsm", case.namespace())?.split("\n---\n") {

@@ -10,12 +10,13 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use althing_operator::edge::entropy::with_entropy;
 use althing_operator::governance::{Act, sign_acts};
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::SignerName;
-use althing_operator::pki::{IssuerMaterial, PrivateKey, issue, request};
+use althing_operator::pki::{self, IssuerMaterial, PrivateKey, issue, request};
 use althing_operator::plan::signer::ObservedSigner;
 use althing_operator::plan::{
     AttestationOrder, CertificateOrder, HsmKeyOrder, Identity, KeyOrder, Observed, PublicKey, RequestOrder,
@@ -29,6 +30,9 @@ use zeroize::Zeroizing;
 use super::{WriteError, Writer};
 use crate::names;
 use crate::secrets::{self, KeyLocation};
+
+/// The time above which a failure to obtain a key counts as slow.
+const SLOW: Duration = Duration::from_secs(1);
 
 /// Why there is no public key to certify.
 #[derive(Debug, thiserror::Error)]
@@ -48,6 +52,8 @@ pub(crate) struct Signer<'a> {
     observed: &'a Observed,
     locations: &'a BTreeMap<Identity, KeyLocation>,
     keys: Mutex<BTreeMap<Identity, Arc<PrivateKey>>>,
+    /// The signers that have taken long to fail. They are not asked for further keys, so that other agencies do not wait.
+    slow_failures: Mutex<BTreeMap<SignerName, String>>,
 }
 
 impl<'a> Signer<'a> {
@@ -63,6 +69,7 @@ impl<'a> Signer<'a> {
             observed,
             locations,
             keys: Mutex::default(),
+            slow_failures: Mutex::default(),
         }
     }
 
@@ -118,19 +125,27 @@ impl<'a> Signer<'a> {
         let what = format!("obtain the key of {} from the HSM", order.identity);
         let signer = self.key(&what, &Identity::Signer(hsm.signer.clone())).await?;
         let address = self.address(&what, &hsm.signer)?;
-        let (kind, hsm) = (order.kind, hsm.clone());
-        let find = move || -> anyhow::Result<PrivateKey> {
+        if let Some(why) = self.slow_failures.lock().await.get(&hsm.signer).cloned() {
+            return Err(WriteError::Signer { what, why });
+        }
+        let (kind, order) = (order.kind, hsm.clone());
+        let find = move || {
             let signer = SignerKey::read(signer.to_pem().as_bytes())?;
-            let curve = kind.hsm_curve().ok_or_else(|| anyhow::anyhow!("no HSM keeps {kind}"))?;
-            let found = RemoteKey::find(&address, &signer, &hsm.uri, curve, hsm.may_generate)?;
-            let key = PrivateKey::in_hsm(KeyReference {
-                signer_address: format!("{}:{PORT}", names::signer(&hsm.signer)),
-                ..found.reference().clone()
+            let found = pki::hsm::obtain(&order, kind, |uri, curve, new_for| {
+                Ok(KeyReference {
+                    signer_address: format!("{}:{PORT}", names::signer(&order.signer)),
+                    ..RemoteKey::find(&address, &signer, uri, curve, new_for)?
+                        .reference()
+                        .clone()
+                })
             });
-            hsm.check(&key.public()).map_err(anyhow::Error::msg)?;
-            Ok(key)
+            found.map_err(anyhow::Error::msg)
         };
+        let started = Instant::now();
         let found = blocking(find).await;
+        if let (Err(why), true) = (&found, started.elapsed() > SLOW) {
+            self.slow_failures.lock().await.insert(hsm.signer.clone(), why.clone());
+        }
         found.map_err(|why| WriteError::Signer { what, why })
     }
 

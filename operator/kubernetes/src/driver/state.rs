@@ -139,7 +139,6 @@ impl Reconciliation<'_> {
             refused: &self.dry_runs.refusals(),
             now,
         });
-        observed.allowed_images.clone_from(&context.settings.allowed_images);
         observed.canary_period = context.settings.canary_period;
         observed.genesis_budget = Some(context.cache.budget.genesis_budget(objects));
         observed.secret_faults = super::given::secret_faults(&context.writer, objects, manifests).await?;

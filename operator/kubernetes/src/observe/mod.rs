@@ -37,7 +37,7 @@ use crate::lower::leaf;
 use crate::names;
 
 /// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `account_faults`, `cluster_issuer`,
-/// `agents`, `allowed_images`, `canary_period` and `genesis_budget`.
+/// `agents`, `canary_period` and `genesis_budget`.
 pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let genesis = genesis(input.objects);
     let groups = group_names(input.manifests, &genesis);
@@ -65,7 +65,6 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         agents: BTreeMap::new(),
         signers: signers::signers(input),
         // The driver fills this in from the operator's settings.
-        allowed_images: vec![],
         signer_problems: input
             .poll
             .reports

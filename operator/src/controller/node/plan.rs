@@ -182,7 +182,7 @@ pub fn plan(
     spec.container.image = inherited::image(ctx.manifests, &node.name).cloned();
     let usual = endpoint.container.as_ref().and_then(|usual| usual.image.as_ref());
     if let Some(image) = spec.container.image.as_ref().or(usual) {
-        inherited::check_allowed("spec.image", image, &endpoint.allowed_images)?;
+        inherited::check_allowed(image, &endpoint.allowed_images)?;
     }
     if endpoint.container.is_some() {
         backup::check_in_pod(ctx.manifests, &node.name)?;

@@ -2,6 +2,7 @@
 
 use super::StatusContext;
 use crate::name::SignerName;
+use crate::plan::PodProblemKind;
 use crate::plan::signer::ObservedSigner;
 use crate::status::{Obstacle, Progress, Reason};
 
@@ -19,6 +20,9 @@ impl StatusContext<'_> {
             _ if is_independent => own,
             (Some(Err(hold)), _) => hold.clone().progress(),
             (Some(Ok(_)), Some(ObservedSigner::Stopped(problem))) => unavailable(match problem {
+                Some(problem) if problem.kind == PodProblemKind::ImageCannotBePulled => {
+                    format!("spec.hsm.image cannot be pulled: {}", problem.message)
+                }
                 Some(problem) => format!("no pod of its signer runs: {}", problem.message),
                 None => "no pod of its signer runs yet".to_owned(),
             }),

@@ -13,6 +13,7 @@ mod harness;
 mod hostile;
 mod rounds;
 mod sealing;
+mod signing;
 mod timers;
 
 /// Returns the algorithms of the edition under test.

@@ -138,7 +138,7 @@ fn transfer_of<'a>(context: &'a Context, snapshot: &'a NamespaceSnapshot) -> Opt
         return None;
     }
     let image = manifests.consortiums.get(name)?.spec.image.as_ref();
-    let image = image.filter(|it| check_allowed("spec.image", it, &context.settings.allowed_images).is_ok());
+    let image = image.filter(|it| check_allowed(it, &context.settings.allowed_images).is_ok());
     Some(Transfer {
         context,
         snapshot,
