@@ -31,6 +31,7 @@ objects:
 
 around:
   Agency:
+    hsm: &hsm {uri: "pkcs11:token=bank?module-path=/lib/vendor.so", secretName: nothing, image: "localhost/signer:1"}
     "tokens.issuers[]": {url: "https://login.invalid", audience: althing, grants: [&grant {claim: groups, value: auditors, role: Read}]}
     "tokens.issuers[].grants[]": *grant
     "tokens.serviceAccounts[]": {namespace: shop, name: default, role: Read}
@@ -41,6 +42,7 @@ around:
     backup: {target: {s3: {bucket: ledgers}, credentialsSecretName: nothing}, recipients: [age1nobody]}
     backup.target.azure: {account: bank, container: ledgers}
     backup.target.gcs: {bucket: ledgers}
+    hsm: *hsm
     console: {url: "https://console.example", provider: {url: "https://login.invalid", clientId: althing}, grants: [&seen {claim: groups, value: auditors}]}
     "console.grants[]": *seen
     console.httpRoute: {gateway: public}
@@ -153,6 +155,12 @@ values:
     backup.target.s3.stsEndpoint: {wrong: "https://nowhere.example"}
     chainId: {usual: 30304, others: 20260}
     cryptography: {usual: SM}
+    hsm.uri: {wrong: "pkcs11:token=bank"}
+    hsm.secretName: {wrong: nothing, others: agency-a-key}
+    hsm.image: {wrong: "localhost/signer:1"}
+    hsm.replicas: {wrong: 3}
+    hsm.volumeClaimName: {wrong: nothing}
+    hsm.keys: {wrong: {authority: "pkcs11:object=ca"}}
     image: {usual: &image "localhost/althing/node:0.1.0"}
     # A suspension restarts pods when it is taken back, so it has a case of its own.
     suspend: {usual: false}
@@ -205,6 +213,12 @@ values:
     "tokens.serviceAccounts[].role": {usual: Send}
     "tokens.serviceAccounts[].groups": {usual: [group-1], wrong: [nothing]}
     tokens.revoked: {usual: [subject/explorer]}
+    hsm.uri: {wrong: "pkcs11:token=bank"}
+    hsm.secretName: {wrong: nothing, others: agency-a-key}
+    hsm.image: {wrong: "localhost/signer:1"}
+    hsm.replicas: {wrong: 3}
+    hsm.volumeClaimName: {wrong: nothing}
+    hsm.keys: {wrong: {authority: "pkcs11:object=ca"}}
     image: {usual: *image}
     suspend: {usual: false}
     certificate: {wrong: &nothing "-----BEGIN CERTIFICATE-----\nbm90aGluZyBvZiB0aGUga2luZCwgcmVhbGx5\n-----END CERTIFICATE-----\n", others: "$agency/agency-b/spec/external/certificate"}

@@ -16,9 +16,13 @@ const ASKING: [&str; 8] = [
 ];
 
 /// Where an edition is what a file is about, and why.
-const ABOUT_EDITIONS: [(&str, &str); 14] = [
+const ABOUT_EDITIONS: [(&str, &str); 15] = [
     ("sim/src/", "draws one for each run, and is in no node's path"),
     ("src/app.rs", "chooses"),
+    (
+        "src/files.rs",
+        "refuses a key in an HSM unless the edition is the standard one",
+    ),
     ("src/tls/rpc.rs", "TLS of clients is of the standard kind in both"),
     ("src/tls/channel.rs", "reads a key on secp256k1 in both"),
     ("src/fuzzing.rs", "gives the fuzzer one suite, and is in no node's path"),

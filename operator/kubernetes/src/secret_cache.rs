@@ -35,7 +35,7 @@ struct CachedSecret {
 enum CachedContent {
     /// The public information about a key Secret, as evaluated for this identity. Two manifests may want the same
     /// Secret, and it can be valid for one but not for the other.
-    Key(Identity, ObservedKey),
+    Key(Identity, Box<ObservedKey>),
     Public(Arc<PublicFiles>),
 }
 
@@ -74,7 +74,7 @@ impl SecretCache {
     /// identity.
     fn cached_key(&self, namespace: &str, entry: &Entry, identity: &Identity) -> Option<ObservedKey> {
         match self.cached(namespace, entry)? {
-            CachedContent::Key(of, found) if of == *identity => Some(found),
+            CachedContent::Key(of, found) if of == *identity => Some(*found),
             CachedContent::Key(..) | CachedContent::Public(_) => None,
         }
     }
@@ -205,7 +205,11 @@ impl SecretCache {
         if is_usable && !is_adopted {
             crate::apply::adopt_key(writer, namespace, identity, &entry).await?;
         }
-        self.insert(namespace, &entry, CachedContent::Key(identity.clone(), found.clone()));
+        self.insert(
+            namespace,
+            &entry,
+            CachedContent::Key(identity.clone(), Box::new(found.clone())),
+        );
         Ok(Some(found))
     }
 
@@ -276,7 +280,7 @@ mod tests {
             is_tls_pair: false,
         };
         let secrets = SecretCache::default();
-        secrets.insert("a", &entry, CachedContent::Key(agency.clone(), found));
+        secrets.insert("a", &entry, CachedContent::Key(agency.clone(), Box::new(found)));
         assert!(secrets.cached_key("a", &entry, &agency).is_some());
         assert!(secrets.cached_key("a", &entry, &node).is_none());
     }

@@ -67,7 +67,7 @@ pub struct PrivateKey {
 /// The content of a key's file.
 enum Stored {
     Secret(Zeroizing<[u8; 32]>),
-    Reference(KeyReference),
+    Reference(Box<KeyReference>),
 }
 
 impl std::fmt::Debug for PrivateKey {
@@ -126,7 +126,7 @@ impl PrivateKey {
         };
         Self {
             public,
-            stored: Stored::Reference(reference),
+            stored: Stored::Reference(Box::new(reference)),
             signing_key: None,
         }
     }
@@ -144,7 +144,7 @@ impl PrivateKey {
     #[must_use]
     pub fn connect(mut self, client_of: impl FnOnce(KeyReference) -> Arc<dyn SigningKey>) -> Self {
         if let Stored::Reference(reference) = &self.stored {
-            self.signing_key = Some(client_of(reference.clone()));
+            self.signing_key = Some(client_of(KeyReference::clone(reference)));
         }
         self
     }

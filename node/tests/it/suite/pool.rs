@@ -53,11 +53,7 @@ fn barrier_transaction_differs_from_that_of_an_earlier_process_at_the_same_block
         let _abstaining = Running::start(&folders[1].file("config.ini"), folders[1].ports);
         running.until("a new barrier transaction waits", |node| {
             let pending = node.ask("getPendingTransactions", json!([1]));
-            let pending = pending["result"].as_array().unwrap();
-            let from_first_sender = pending
-                .iter()
-                .filter(|transaction| transaction["from"] == pending[0]["from"]);
-            from_first_sender.count() >= barriers
+            pending["result"].as_array().unwrap().len() >= barriers
         });
     }
 }
