@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -103,50 +102,20 @@ func expressions(t *testing.T) map[string]string {
 	return found
 }
 
-// The names of metrics in the sources of node and operator: the first text of a registration.
-var registration = regexp.MustCompile(`register(?:_with_unit)?\(\s*"([a-z_]+)"`)
-
-func exported(t *testing.T) map[string]bool {
-	t.Helper()
-	names := map[string]bool{}
-	for _, folder := range []string{"node", "operator/kubernetes"} {
-		before := len(names)
-		err := filepath.WalkDir(inRoot(folder), func(path string, entry fs.DirEntry, err error) error {
-			isTest := strings.Contains(strings.TrimPrefix(path, inRoot(folder)), "test")
-			if err != nil || isTest || !strings.HasSuffix(entry.Name(), ".rs") {
-				return err
+func TestNothingIsAskedForThatNobodyExports(t *testing.T) {
+	series := map[string]bool{}
+	for _, program := range exporters(t) {
+		for _, one := range program.metrics {
+			series[one.name] = one.kind != "histogram"
+			for _, suffix := range []string{"_bucket", "_count", "_sum"} {
+				series[one.name+suffix] = series[one.name+suffix] || one.kind == "histogram"
 			}
-			text, err := os.ReadFile(path)
-			prefix := "althing_"
-			if strings.Contains(string(text), `sub_registry_with_prefix("althing_rpc")`) {
-				prefix = "althing_rpc_"
-			}
-			for _, found := range registration.FindAllStringSubmatch(string(text), -1) {
-				names[prefix+strings.TrimPrefix(found[1], "althing_")] = true
-			}
-			return err
-		})
-		if err != nil || len(names) < before+7 {
-			t.Fatalf("%d names found in the source of %s (%v)", len(names)-before, folder, err)
 		}
 	}
-	// The agent's names are constants.
-	for _, name := range regexp.MustCompile(`althing_bridge_[a-z_]+`).FindAll(readFile(t, inRoot("bridge/types/src/metrics.rs")), -1) {
-		names[string(name)] = true
-	}
-	return names
-}
-
-func TestNothingIsAskedForThatNobodyExports(t *testing.T) {
-	names := exported(t)
 	mentioned := regexp.MustCompile(`althing_[a-z_]+`)
 	for where, expression := range expressions(t) {
 		for _, name := range mentioned.FindAllString(expression, -1) {
-			known := names[name]
-			for _, suffix := range []string{"_total", "_bytes", "_seconds", "_seconds_total", "_bucket", "_count", "_sum", "_seconds_bucket", "_seconds_count"} {
-				known = known || names[strings.TrimSuffix(name, suffix)]
-			}
-			if !known {
+			if !series[name] {
 				t.Errorf("%s: nobody exports %s", where, name)
 			}
 		}

@@ -8,10 +8,10 @@ import (
 // Readers failed for want of these words.
 func TestPagesKeepTheirAdvice(t *testing.T) {
 	for page, phrases := range map[string][]string{
-		"contracts.md":               {"org.fisco-bcos:solcJ:0.5.2.0"},
-		"operations/applications.md": {"ca.crt", "agency-a-sdk-key"},
-		"operations/sm-authority.md": {"Take the first way", "spec.p2p.allow"},
-		"operations/install.md": {
+		"add-ons/fisco.md":       {"org.fisco-bcos:solcJ:0.5.2.0", "ca.crt", "agency-a-sdk-key"},
+		"guides/applications.md": {"ca.crt", "agency-a-sdk-key"},
+		"add-ons/sm.md":          {"Buy the chain certificate if you can", "spec.p2p.allow"},
+		"guides/upgrade.md": {
 			"kubectl apply --server-side --force-conflicts -f crds/manifests",
 			"helm upgrade althing-crds charts/althing-crds --force-conflicts",
 		},

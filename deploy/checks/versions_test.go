@@ -21,7 +21,7 @@ func TestOneVersionEverywhere(t *testing.T) {
 		{`(?m)^appVersion: (.+)$`, "charts/althing/Chart.yaml"},
 		{`(?m)^version: (.+)$`, "charts/althing-crds/Chart.yaml"},
 		{`(?m)^appVersion: (.+)$`, "charts/althing-crds/Chart.yaml"},
-		{`tar xzf althing-(.+)-linux-amd64.tar.gz`, "docs/quickstart.md"},
+		{`tar xzf althing-(.+)-linux-amd64.tar.gz`, "docs/tutorials/first-ledger.md"},
 		{`image: localhost/althing/operator:(.+)`, "deploy/kustomize/base/deployment.yaml"},
 		{`value: localhost/althing/node:(.+)`, "deploy/kustomize/base/deployment.yaml"},
 		{`value: localhost/althing/bridge:(.+)`, "deploy/kustomize/base/deployment.yaml"},

@@ -69,7 +69,7 @@ def main():
             added[name] = relink(name, (ROOT / name).read_text(), linked) if is_page else listing(name)
     for name, content in sorted(added.items()):
         is_record = name.startswith("docs/adr/")
-        parent = pages[RECORDS if is_record else "docs/repository.md"]
+        parent = pages[RECORDS if is_record else "docs/contributing/repository.md"]
         chapter = {
             "name": content.partition("\n")[0].lstrip("# ") if is_record else name,
             "content": content,
