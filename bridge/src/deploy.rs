@@ -53,7 +53,8 @@ pub async fn deploy(
     let chain_ids = Sides::from_fn(|side| parties[side].client.chain_id());
     ensure!(
         domain(chain_ids.foreign) != domain(chain_ids.home),
-        "both sides have the number {}, so that their messages could not be told apart; a bridge needs two chains with different ids",
+        "both sides have the number {} as their Hyperlane domain, so their messages could not be told apart; a bridge needs two chains \
+         with different ids",
         domain(chain_ids.home)
     );
     for side in Side::BOTH {
@@ -186,7 +187,8 @@ async fn try_token(Party { client, key }: Party<'_>, charter: &Charter) -> anyho
         .await?;
     ensure!(
         !held.is_zero(),
-        "{account} holds none of the token; send it some, with which a simulated transfer shows whether the token takes a fee"
+        "{account} holds none of the token; send it a small amount, which is needed to simulate a transfer and check that the token takes \
+         no fee"
     );
     let amount = held.min(charter.limits.maximum);
     let to = Address::from_word(alloy_primitives::keccak256("a stranger"));

@@ -1,7 +1,7 @@
 //! Deals with what only an Althing group has: its governance state, and the managers of its contracts.
 //!
 //! On a group, the account that creates a contract becomes its *manager*, which can freeze the contract and restrict its
-//! writers (docs/rights.md). The deployer therefore hands all contracts over to the Safe. A Safe cannot sign a
+//! writers (docs/reference/system-contracts.md). The deployer therefore hands all contracts over to the Safe. A Safe cannot sign a
 //! transaction, and so cannot use that right: afterwards only a vote of the group's committee can freeze a contract.
 
 use alloy_primitives::{Address, Bytes};

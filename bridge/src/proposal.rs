@@ -51,7 +51,7 @@ pub enum ProposalError {
     OtherBridge { chain_id: u64, safe: Address },
     #[error("the signature of {0} is not for this transaction; the file was changed after it was signed")]
     Signature(Address),
-    #[error("it has other transactions than the first file")]
+    #[error("its transactions differ from those in the first file")]
     OtherProposal,
 }
 

@@ -64,7 +64,8 @@ pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
     let threshold = usize::from(settings.threshold);
     if signers.len() > SIGNERS_MAX || !(1..=signers.len()).contains(&threshold) {
         return refuse(format!(
-            "spec.threshold is {threshold} of {} signers; accepted are 2 to all of at most {SIGNERS_MAX}",
+            "spec.threshold is {threshold} of {} signers; accepted are a threshold from 2 to the number of signers, and at most \
+             {SIGNERS_MAX} signers",
             signers.len()
         ));
     }
@@ -79,7 +80,8 @@ pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
         // A Safe marks the end of its list with address 1.
         if account <= Address::with_last_byte(1) || signers.iter().filter(|it| it.account == account).count() > 1 {
             return refuse(format!(
-                "spec.signers: {account} of {agency} is not an account of its own; take it from the status of that agency's Bridge"
+                "spec.signers: {account} of {agency} is not an account of its own (it is listed twice, or is a reserved address); take \
+                 the account from the status of that agency's Bridge"
             ));
         }
     }

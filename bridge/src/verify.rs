@@ -89,7 +89,7 @@ pub(crate) fn check_same_token(settings: Sides<&OnChain>) -> Result<(), VerifyEr
         return Ok(());
     }
     Err(VerifyError::Wrong(format!(
-        "the token is {}, and the wrapped token {}",
+        "the token is {}, and the wrapped token {}, but the two must match",
         describe(foreign),
         describe(home)
     )))
@@ -110,7 +110,7 @@ pub(crate) fn check_block_number(height: u64, seen: u64) -> Result<(), VerifyErr
         return Ok(());
     }
     Err(VerifyError::Wrong(format!(
-        "contracts see the block number {seen} in block {height}, so it is not known when a transfer is final"
+        "contracts see the block number {seen} in block {height}; the bridge needs the two to match to tell when a transfer is final"
     )))
 }
 
@@ -183,7 +183,7 @@ impl<'a> Reader<'a> {
         let transcript = self.get(founder, Founder::transcriptCall).await?;
         self.require(
             expected.last() == Some(&transcript),
-            "the contracts were made with other code or steps, or for another second side",
+            "the contracts were made with other code or steps, or for different contracts on the other chain",
         )?;
         Ok(charter)
     }
@@ -251,7 +251,7 @@ impl<'a> Reader<'a> {
             .await?;
         self.require(
             domains == [peer.domain] && router == peer.router.into_word(),
-            "the router accepts messages of others than the second side's router",
+            "the router accepts messages from senders other than the bridge's router on the other chain",
         )
     }
 

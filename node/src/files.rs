@@ -24,7 +24,7 @@ use althing_types::tokens::{POLICY_FILE, TokenPolicy};
 use althing_types::{B256, Genesis, GroupId, NodeId};
 use zeroize::Zeroizing;
 
-const ISSUED: &str = "put the file there that the agency issued";
+const ISSUED: &str = "copy the file that the agency issued to this path";
 
 /// An error from reading or parsing one of the node's files.
 #[derive(Debug, thiserror::Error)]
@@ -197,7 +197,7 @@ impl NodeFiles {
         }
         let key = read_key(
             &file,
-            "the key is made once; restore it from the agency's backup",
+            "a node's key cannot be generated again; restore it from the agency's backup",
             Key::read,
             wrong,
         )?;
@@ -499,7 +499,7 @@ pub(crate) fn read_checkpoint(file: &Path, genesis: B256) -> Result<Option<Check
     }
     let found = CheckpointFile::parse(&read(file, "make it readable")?).map_err(|error| FilesError::Value {
         file: file.to_owned(),
-        what: format!("{error}; replace the file (docs/operations/checkpoints.md)"),
+        what: format!("{error}; replace the file (docs/guides/history.md)"),
     })?;
     Ok(Some(found).filter(|found| found.genesis == genesis))
 }

@@ -40,9 +40,9 @@ enum Mode {
     Supports,
     /// Check the node's external databases against the certified headers instead of running it; `althing store verify` starts this
     VerifyStore(verify::Options),
-    /// Make, list, check or restore the backups of the node's ledgers; `althing backup` and `althing restore` start this
+    /// Make, list, check or restore the backups of the node's ledgers; `althing backup` starts this
     Backup(backup::Options),
-    /// List, upload or download the backups of a namespace's keys; the operator and `kubectl althing restore` start this
+    /// List, upload or download the backups of a namespace's keys; the operator and `kubectl althing namespace restore` start this
     #[command(subcommand)]
     KeyBackup(key_backup::Action),
 }
@@ -90,7 +90,7 @@ fn start(arguments: &Arguments) -> anyhow::Result<()> {
     ended.map_err(|error| match arguments.ports {
         // The errors of the three listeners name config.ini. Every pod has the variable, so other errors must not mention it.
         Some(ports) if is_listen_error(&error) => error.context(format!(
-            "with the ports {ports} of --ports or {PORTS_VARIABLE}, not of config.ini"
+            "using the ports {ports} from --ports or {PORTS_VARIABLE}, which override config.ini"
         )),
         _ => error,
     })

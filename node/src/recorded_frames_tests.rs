@@ -1,4 +1,4 @@
-//! The frames in `tests/recorded`, which every later build must read (docs/operations/upgrade.md). A file's name is its module and kind.
+//! The frames in `tests/recorded`, which every later build must read (docs/guides/upgrade.md). A file's name is its module and kind.
 
 use std::fs;
 use std::path::{Path, PathBuf};

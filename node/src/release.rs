@@ -1,5 +1,5 @@
 //! The peer protocols, ledger formats and protocol versions that a release of the program supports
-//! (docs/operations/upgrade.md).
+//! (docs/guides/upgrade.md).
 
 use std::fmt;
 use std::ops::RangeInclusive;

@@ -23,8 +23,8 @@ const LOGIN_INTERVAL: Duration = Duration::from_millis(500);
 /// The time after which a call into the vendor's library is taken to hang. Only the end of the process ends such a call.
 const HANG: Duration = Duration::from_secs(30);
 /// Reusing a key without its records could let the same sealers certify a second chain.
-const EARLIER_KEY: &str = "a new key is needed, but the token has one with this label from an earlier or another installation. \
-    If its namespace was lost, restore the key backup. Otherwise use another token or name, or delete that key in the HSM";
+const EARLIER_KEY: &str = "a new key is needed, but the token has one with this label from an earlier or another installation. If that installation's namespace was \
+ lost, restore the key backup. Otherwise use another token or name, or delete that key in the HSM";
 
 /// One PKCS#11 token.
 #[derive(Debug)]

@@ -123,7 +123,13 @@ impl Audit {
         for side in Side::BOTH {
             self.lost[side].take_if(|(_, epoch)| *epoch < epochs.home.min(epochs.foreign));
             if let Some((block, epoch)) = self.lost[side] {
-                signs.push((epoch, format!("{side} has taken back its final block {}", block.number)));
+                signs.push((
+                    epoch,
+                    format!(
+                        "{side} has taken back its final block {}, so transfers may have been lost",
+                        block.number
+                    ),
+                ));
             }
             let recovered = view.snapshots[side].group.as_ref().and_then(|it| it.recovered);
             if let Some(block) = recovered.filter(|block| view.is_in_epoch(side, *block)) {
@@ -133,13 +139,16 @@ impl Audit {
         // The group begins an epoch first, and nothing is signed in it until the foreign chain has followed.
         let mut arrivals = view.histories.home.arrivals.values();
         if epochs.foreign > epochs.home {
-            signs.push((epochs.foreign, "the group has lost the last reconciliation".to_owned()));
+            signs.push((
+                epochs.foreign,
+                "the group has lost the last reconciliation (the last increase of spec.reconciled)".to_owned(),
+            ));
         } else if epochs.foreign < epochs.home
             && arrivals.any(|it| !it.is_cancelled && view.is_in_epoch(Side::Home, it.block))
         {
             signs.push((
                 epochs.home,
-                "the foreign chain has lost the last reconciliation".to_owned(),
+                "the foreign chain has lost the last reconciliation (the last increase of spec.reconciled)".to_owned(),
             ));
         }
         signs
@@ -209,7 +218,7 @@ fn false_signatures(
             continue;
         }
         if *count >= view.snapshots[origin.other()].settings.threshold {
-            sign.get_or_insert_with(|| format!("a threshold of agents has signed {}", transfer()));
+            sign.get_or_insert_with(|| format!("enough agents to reach the threshold have signed {}", transfer()));
         }
         offences
             .entry(signer)
@@ -230,7 +239,7 @@ fn false_signatures(
             message: format!("{name} ({account}) has published {offence}"),
             remedy:
                 "ask that agency to check its endpoints and its key; if it is dishonest, write the bridge's first signers into \
-                 spec.contracts.founding (docs/bridge.md), and then remove it from spec.signers"
+                 spec.contracts.founding (docs/add-ons/bridge.md), and then remove it from spec.signers"
                     .to_owned(),
         }
     };
@@ -257,7 +266,7 @@ fn unsafe_group(view: View<'_>, config: &Config, side: Side) -> Option<Problem> 
     if let Some(party) = owners.iter().find(|party| group.fault_model.can_fork(party, &owners)) {
         let mut message = format!("{} alone can fork {side}", name(*party));
         if owners.contains(&None) {
-            message += ", if the sealers without a known agency are its own";
+            message += ", assuming that it also owns the sealers whose agency is unknown";
         }
         return Some(problem(
             message,
@@ -317,20 +326,25 @@ fn not_opened(view: View<'_>, config: &Config) -> Option<Problem> {
 fn unreconciled(signs: &Signs, sums: Sums, declared: u64, needed: u64) -> Problem {
     let mut facts: Vec<String> = signs.iter().map(|sign| sign.1.clone()).collect();
     if facts.is_empty() {
-        facts.push(format!("epoch {} is not yet final on both sides", declared.max(needed)));
+        facts.push(format!(
+            "the change to epoch {} (spec.reconciled) is not yet final on both chains",
+            declared.max(needed)
+        ));
     }
     if !sums.deficit().is_zero() {
         facts.push(format!(
-            "the lock lacks {} of the token's smallest unit",
+            "the lock lacks {} of the token's smallest unit, so the wrapped tokens are not fully backed",
             sums.deficit()
         ));
     }
     let remedy = if declared < needed {
         format!(
-            "unless a node or endpoint only lags, reconcile both sides (docs/operations/recovery.md) and set spec.reconciled to {needed}"
+            "unless a node or endpoint only lags, reconcile both sides (docs/guides/quorum-recovery.md) and set spec.reconciled to {needed}"
         )
     } else {
-        format!("wait until enough agencies have set spec.reconciled to {declared}, and that is final")
+        format!(
+            "wait until enough agencies have set spec.reconciled to {declared}, and that change is final on both chains"
+        )
     };
     Problem {
         cause: Cause::Unreconciled,
@@ -348,10 +362,11 @@ fn deficit(sums: Sums) -> Problem {
     Problem {
         cause: Cause::Deficit,
         message: format!(
-            "the lock lacks {} of the token's smallest unit: it holds {locked} for a supply of {supply} and {under_way} under way",
+            "the lock lacks {} of the token's smallest unit: that contract holds {locked}, but must back {supply} in wrapped tokens and \
+             {under_way} in pending transfers",
             sums.deficit()
         ),
-        remedy: "set spec.paused and find the cause: unless a chain has lost blocks, signers' keys may be stolen and must be replaced; \
-                 then transfer the missing amount to the lock".to_owned(),
+        remedy: "set spec.paused and find the cause: unless a chain has lost blocks, signers' keys may be stolen and must be replaced; then \
+         transfer the missing amount to the contract that locks the tokens".to_owned(),
     }
 }

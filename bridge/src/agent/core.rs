@@ -143,7 +143,11 @@ impl Core {
         }
         let is_paid_change = costs_gas && matches!(job.purposes[..], [Purpose::Execute(_)]);
         if is_paid_change && self.change_budgets[side].available(budget::CHANGES_PER_DAY, now_ms) == 0 {
-            self.refuse(&job, "the agent has paid for too many changes today", now_ms);
+            self.refuse(
+                &job,
+                "the agent has paid for too many changes of the bridge's settings today",
+                now_ms,
+            );
             return None;
         }
         let is_delivery = matches!(job.purposes[..], [Purpose::Deliver(_)]);

@@ -72,7 +72,7 @@ impl Report<'_> {
         Some(Problem {
             cause: Cause::TransactionsStuck,
             message: format!("{side} does not include the transaction of {own} with nonce {nonce}{why}"),
-            remedy: "check that the chain makes blocks, and lets this account send".to_owned(),
+            remedy: "check that the chain makes blocks, and allows this account to send transactions".to_owned(),
         })
     }
 
@@ -85,8 +85,8 @@ impl Report<'_> {
                 "the agent has used up its {} paid deliveries a day on {side}",
                 self.config.paid_deliveries_per_day
             ),
-            remedy: "it still signs, and delivers the largest transfers as its budget refills. Users can run althing bridge deliver, \
-                     or you can raise spec.paidDeliveriesPerDay"
+            remedy: "the agent still signs, and delivers the largest transfers as its budget refills. Users can run althing bridge deliver, or \
+             you can raise spec.paidDeliveriesPerDay"
                 .to_owned(),
         })
     }
@@ -101,12 +101,12 @@ impl Report<'_> {
                     Cause::Undeliverable,
                     format!("the delivery of {id}"),
                     "nothing, if the cause is temporary, such as a daily limit: the agents try again. Otherwise see \
-                     docs/operations/bridge-emergency.md",
+                     docs/add-ons/bridge-emergency.md",
                 ),
                 Purpose::Publish(_) => (
                     Cause::TransactionsStuck,
                     "the publication of signatures".to_owned(),
-                    "give the agent's account the group's permission to send",
+                    "give the agent's account the group's permission to send transactions",
                 ),
                 Purpose::Execute(_) => (
                     Cause::TransactionsStuck,

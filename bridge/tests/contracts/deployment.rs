@@ -131,7 +131,10 @@ async fn bad_terms_are_refused_before_any_transaction() {
     let before = nonces(&rig).await;
     let Sides { foreign, home } = &rig.clients;
     refused(again(&rig, foreign, home, 1).await, "alone reaches");
-    refused(again(&rig, foreign, home, 6).await, "accepted are 2 to all");
+    refused(
+        again(&rig, foreign, home, 6).await,
+        "accepted are a threshold from 2 to the number of signers",
+    );
     refused(again(&rig, foreign, foreign, 2).await, "two chains with different ids");
     refused(again(&rig, home, foreign, 2).await, "is no ERC-20 token");
     let mistaken = Client::of_urls(1, &rig.anvils.foreign.url).unwrap();
@@ -284,7 +287,10 @@ async fn addresses_that_are_not_this_bridges_are_refused() {
     let home = sides.home.founder;
     refused(check(ALICE, foreign, home).await, "the bridge's token is");
     refused(check(token, token, home).await, "not the bridge's");
-    refused(check(token, foreign, ALICE).await, "another second side");
+    refused(
+        check(token, foreign, ALICE).await,
+        "different contracts on the other chain",
+    );
     refused(check(token, ALICE, home).await, "is no contract");
     // The right code, but of a constructor that could have written any storage.
     rig.anvil(
@@ -324,11 +330,11 @@ async fn every_rewiring_by_the_safe_fails_the_check() {
             "router's security module",
         ),
         (own.router, setHookCall::new((other,)).abi_encode(), "router's hook"),
-        (own.router, enroll(5).abi_encode(), "messages of others"),
+        (own.router, enroll(5).abi_encode(), "messages from senders other than"),
         (
             own.router,
             enroll(rig.deployment.sides.home.domain).abi_encode(),
-            "messages of others",
+            "messages from senders other than",
         ),
         (
             own.mailbox,

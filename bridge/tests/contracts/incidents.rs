@@ -223,7 +223,7 @@ async fn ronin_2024_nothing_is_left_to_initialize() {
     for threshold in [0, 6] {
         refused(
             check_settings(&testing::settings(&keys(0..5), threshold)),
-            "accepted are 2 to all",
+            "accepted are a threshold from 2 to the number of signers",
         );
     }
     let rig = Rig::start().await;

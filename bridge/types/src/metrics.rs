@@ -1,7 +1,6 @@
 //! The names of the agent's metrics. All are gauges with the labels `bridge` and `agency`. `side` is `foreign` or `home`.
 
-/// Gauge that is 1 while the bridge agent has a problem with the [`crate::Cause`] in the label `cause`, and 0
-/// otherwise.
+/// Gauge that is 1 while the bridge agent has the problem in the label `cause`, and 0 otherwise.
 pub const PROBLEM: &str = "althing_bridge_problem";
 /// Gauge that is 1 while the bridge agent has no problems other than warnings.
 pub const READY: &str = "althing_bridge_ready";

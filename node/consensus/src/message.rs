@@ -92,16 +92,16 @@ impl Verified {
 #[derive(Debug, thiserror::Error)]
 pub enum MessageRefusal {
     /// Sender and receiver follow different recoveries from quorum loss, or only one of them follows any.
-    #[error("it belongs to another recovery")]
+    #[error("the sender follows a different recovery than this node")]
     OtherRecovery,
     /// Too many signatures in the message are from nodes that are not current sealers. The sender may be honest,
     /// because those signers may be the sealers of a height that this node has not reached.
     #[error("too many of its signers are not sealers")]
     ForeignSigners,
     /// The sender has used up its share of the time for decoding blocks.
-    #[error("its sender's last block was too recent")]
+    #[error("its sender has sent blocks faster than this node accepts them")]
     BlockBudget,
-    #[error("its sender is not its signer")]
+    #[error("it was sent by a node other than the one that signed it")]
     Relayed,
     #[error(transparent)]
     Malformed(Box<dyn Error + Send + Sync>),

@@ -80,7 +80,8 @@ impl RecoveryFacts<'_> {
             // The node may have voted under the adopted recovery, and only the committee can declare that one
             // abandoned.
             (_, Some(adopted)) if installed.replaces != Some(adopted) => Adoption::Refused(format!(
-                "this node follows recovery {adopted} from the same block already, and follows another one only when that names it in [recovery] replaces"
+                "this node follows recovery {adopted} from the same block already; it accepts a different recovery only if the new \
+                 document names that digest in [recovery] replaces"
             )),
             _ => self.fault.clone().map_or(Adoption::Due, Adoption::Refused),
         }

@@ -12,7 +12,7 @@ use revm::bytecode::opcode::{
     STATICCALL,
 };
 
-/// The work (metered execution time) that each opcode costs in addition to its gas. docs/contracts.md lists the totals.
+/// The work (metered execution time) that each opcode costs in addition to its gas. docs/spec/ledger.md 15 lists the totals.
 pub(crate) const SURCHARGES: [u8; 256] = {
     let mut all = [0; 256];
     let mut opcode = 0;

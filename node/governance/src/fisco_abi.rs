@@ -44,7 +44,7 @@ pub fn has_only_name_characters(name: &[u8]) -> bool {
 /// The voting weight of a committee seat that `grantCommitteeMember` creates.
 pub const FIRST_WEIGHT: u32 = 1;
 
-// docs/tables.md describes the JSON, the result codes and the exceptions. Every `address` here is a temporary handle,
+// spec/ledger.md 12 describes the JSON, the result codes and the exceptions. Every `address` here is a temporary handle,
 // except in `Cns` and in the values of fields.
 sol! {
     /// Creates and opens tables. It is served at 0x1001, and at 0x1010 for key-value tables.
@@ -172,7 +172,7 @@ sol! {
     }
 }
 
-// docs/parallel.md has the codes.
+// docs/spec/ledger.md has the codes, under "Parallel execution".
 sol! {
     interface ParallelConfig {
         function registerParallelFunctionInternal(address target, string signature, uint256 criticalSize) returns (int256);

@@ -118,7 +118,12 @@ impl Key {
     ///
     /// Fails if the scalar is zero, or too large for the curve.
     pub fn new(curve: Curve, number: &[u8]) -> Result<Self, Error> {
-        let out_of_range = || Error::malformed(format!("its number is zero, or too large for {}", curve.name()));
+        let out_of_range = || {
+            Error::malformed(format!(
+                "its private key value is zero, or too large for {}",
+                curve.name()
+            ))
+        };
         let number = number.strip_prefix(&[0]).unwrap_or(number);
         let mut secret = Zeroizing::new([0; 32]);
         let zeros = secret.len().checked_sub(number.len()).ok_or_else(out_of_range)?;
@@ -210,7 +215,7 @@ impl Key {
         let curve = curve.ok_or_else(|| Error::malformed("it does not say its curve"))?;
         let key = Self::new(curve, number.value)?;
         if public.is_some_and(|public| !key.has_public(public)) {
-            return Err(Error::malformed("its public key is another private key's"));
+            return Err(Error::malformed("its public key does not match its private key"));
         }
         Ok(key)
     }

@@ -15,7 +15,7 @@ use crate::locked::{Opened, check_rounds, check_scrypt};
 
 fn wrong(field: &str) -> Error {
     Error::malformed(format!(
-        "it is no keystore of version 3 with aes-128-ctr, and scrypt or PBKDF2 with hmac-sha256: look at its {field}"
+        "it is not a keystore of version 3 with aes-128-ctr, and scrypt or PBKDF2 with hmac-sha256: look at its {field}"
     ))
 }
 
@@ -49,7 +49,7 @@ pub(crate) fn decrypt(file: &[u8], passphrase: Option<&[u8]>) -> Opened {
     let key = Key::new(Curve::Secp256k1, &secret)?;
     // The MAC does not cover the iv, and another iv gives another key.
     if bytes(&file, "address").is_ok_and(|address| address[..] != keccak256(key.point())[12..]) {
-        return Err(Error::malformed("its address is another key's"));
+        return Err(Error::malformed("its address does not match the decrypted key"));
     }
     Ok(key.to_der())
 }

@@ -73,7 +73,7 @@ pub(crate) fn check_scrypt(n: u64, r: u64, p: u64) -> Result<(), Error> {
     // panics at N=0.
     if !(1..=SCRYPT_BLOCKS_MAX).contains(&n.saturating_mul(r).saturating_mul(p)) || r.saturating_mul(p) > 1024 {
         return Err(Error::malformed(format!(
-            "it asks for scrypt with N={n}, r={r}, p={p}; accepted: up to the cost of N=262144, r=8, p=1. Encrypt it with less"
+            "it asks for scrypt with N={n}, r={r}, p={p}; accepted: up to the cost of N=262144, r=8, p=1. Encrypt it again with a lower cost"
         )));
     }
     Ok(())
@@ -82,7 +82,7 @@ pub(crate) fn check_scrypt(n: u64, r: u64, p: u64) -> Result<(), Error> {
 pub(crate) fn check_rounds(rounds: u64) -> Result<(), Error> {
     if !(1..=ROUNDS_MAX).contains(&rounds) {
         return Err(Error::malformed(format!(
-            "it asks for {rounds} rounds of PBKDF2; accepted: 1 to {ROUNDS_MAX}. Encrypt it with fewer"
+            "it asks for {rounds} rounds of PBKDF2; accepted: 1 to {ROUNDS_MAX}. Encrypt it again with fewer rounds"
         )));
     }
     Ok(())

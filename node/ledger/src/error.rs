@@ -53,9 +53,9 @@ pub enum OpenError {
     /// The folder is only the local copy of an external database that is no longer configured. The consensus vote log
     /// is in that database, so the group cannot run without it.
     #[error(
-        "the ledger in {folder} is only a copy of an external database, and [storage] connection is not set; set it again, and with type=rocksdb \
-         remove it only when the database's state is movedOut. If the database is lost for good, move the folder away: the node fetches \
-         the ledger from its peers and abstains until it is safe"
+        "the ledger in {folder} is only a copy of an external database, and [storage] connection is not set; set it again. When moving to \
+         type=rocksdb, remove the setting only after the database's state is movedOut. If the database is lost for good, move the folder \
+         away: the node fetches the ledger from its peers and abstains until it is safe"
     )]
     Copy {
         /// The ledger's folder.
@@ -138,7 +138,7 @@ pub enum LedgerError {
     },
     /// A change set writes storage slots of an account that does not exist, which indicates a bug in execution.
     #[error(
-        "storage was written for account {0}, which does not exist; the execution that made these changes is wrong"
+        "storage was written for account {0}, which does not exist; this is a bug in block execution, so report it with the log"
     )]
     StorageWithoutAccount(althing_types::Address),
     /// A Merkle proof was requested, but this group does not maintain a state trie.

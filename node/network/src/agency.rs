@@ -15,17 +15,17 @@ use crate::verify::{MAX_CERTIFICATE_BYTES, common_name, key_hash, parse};
 pub enum AgencyRefusal {
     #[error("it has more than {MAX_CERTIFICATE_BYTES} bytes")]
     TooLong,
-    #[error("it is no certificate in PEM")]
+    #[error("it is not a certificate in PEM")]
     NotPem,
-    #[error("{0:?} is not under a trusted chain certificate")]
+    #[error("{0:?} was not issued under a trusted chain certificate")]
     Untrusted(String),
-    #[error("{0:?} is no authority")]
+    #[error("{0:?} is not a CA certificate")]
     NotAuthority(String),
     #[error("{0:?} is outside its validity period")]
     OutsideValidity(String),
     #[error("{0:?} is on the blacklist")]
     Blacklisted(String),
-    #[error("{0:?} has a key of another kind")]
+    #[error("{0:?} has a key that is not on this edition's curve")]
     KeyKind(String),
     #[error("{0}")]
     Malformed(String),

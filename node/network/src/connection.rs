@@ -160,7 +160,7 @@ impl Connection {
             () = self.stop.cancelled() => false,
             () = answered => true,
             () = tokio::time::sleep(timeout) => {
-                self.close("a second connection arrived and this one does not answer");
+                self.close("a second connection arrived from the peer, and the existing connection does not answer a ping");
                 false
             }
         }
@@ -334,7 +334,10 @@ impl Connection {
                 }));
             }
             Ok(other) => {
-                let detail = format!("the certificate update is for {}, not of the peer", other.node_id);
+                let detail = format!(
+                    "the certificate update is for {}, not for the peer that sent it",
+                    other.node_id
+                );
                 return Err(Refusal::new(RefusalReason::IdentityMismatch, detail));
             }
             Err(refusal) => context.refuse(&refusal.of(self.node_id), self.address.ip(), direction),

@@ -142,7 +142,7 @@ impl NetworkContext {
             Some(payload) => connection.queue.push_control(control::CERTIFICATE_UPDATE, payload),
             None => {
                 tracing::warn!(
-                    "our certificates are too long for a certificate update: peers see them when they reconnect"
+                    "this node's new certificates are too long to be sent over open connections; peers see them when they reconnect"
                 )
             }
         }
@@ -169,7 +169,7 @@ impl NetworkContext {
                     }
                     tracing::warn!(
                         peer = node_id.short(), group = %own.group, ours = %own.genesis_hash, theirs = %theirs.genesis_hash,
-                        "a peer serves another ledger under the number of our group: compare both group.N.genesis"
+                        "a peer serves another ledger under the same group number: its genesis differs; compare group.N.genesis on both nodes"
                     );
                 }
                 _ => {}

@@ -196,9 +196,11 @@ fn check_address(address: SocketAddr) -> std::io::Result<SocketAddr> {
         std::net::IpAddr::V4(ip) if ip.is_link_local() => Err(std::io::Error::other(format!(
             "{ip} is link-local, and is never dialled"
         ))),
-        std::net::IpAddr::V6(ip) if ip.is_unicast_link_local() || ip.segments()[..2] == [0xfd00, 0xec2] => Err(
-            std::io::Error::other(format!("{ip} is link-local or the cloud's own, and is never dialled")),
-        ),
+        std::net::IpAddr::V6(ip) if ip.is_unicast_link_local() || ip.segments()[..2] == [0xfd00, 0xec2] => {
+            Err(std::io::Error::other(format!(
+                "{ip} is link-local or a cloud provider's metadata address, and is never dialled"
+            )))
+        }
         _ => Ok(address),
     }
 }
@@ -213,7 +215,7 @@ fn report(context: &NetworkContext, address: SocketAddr, failure: HandshakeFailu
         HandshakeFailure::Refused(refusal) => {
             context.metrics.dials_refused.inc();
             context.refuse(&refusal, address.ip(), Direction::Outbound);
-            format!("{address} is refused here: {}", refusal.reason)
+            format!("this node refuses the peer at {address}: {}", refusal.reason)
         }
         HandshakeFailure::RefusedByPeer(refusal) => {
             context.metrics.dials_refused.inc();

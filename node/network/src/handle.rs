@@ -314,7 +314,8 @@ impl NetworkHandle {
         let bytes = payload.len();
         let accepted = self.context.config.limits.payload_bytes_of(module);
         if bytes > accepted && self.context.metrics.too_long.inc() == 0 {
-            tracing::error!(%group, module, bytes, accepted, "a message is too long for a frame and is not sent; report this");
+            tracing::error!(%group, module, bytes, accepted, "a message to a peer is too long for a frame and is not sent; report this as \
+                a bug");
         }
         bytes > accepted
     }

@@ -100,7 +100,8 @@ impl HandshakeAttempt {
                         return Ok(false);
                     }
                     let detail = format!(
-                        "nodeID {node_id} has a live {} connection from another process at {}; an identity runs at most once",
+                        "nodeID {node_id} has a live {} connection from another process at {}; two processes must not run with the same \
+                         node key",
                         connection.lane.as_str(),
                         existing.address
                     );
@@ -191,7 +192,7 @@ async fn admit_inbound<S: Stream + 'static>(
         Ok(true) => {}
         Ok(false) => {
             return Err(HandshakeFailure::Lost(
-                "another connection of the same pair stays".to_owned(),
+                "this is a duplicate connection to the peer, and the existing one is kept".to_owned(),
             ));
         }
         Err(refusal) => return Err(send_refusal(&mut stream, refusal).await),
@@ -251,7 +252,7 @@ async fn handshake_outbound(
     let hello = read_hello(&mut stream, &mut buffer, &verifier).await?;
     if hello.lane != lane {
         let detail = format!(
-            "dialled for the {} lane, answered for the {}",
+            "this node dialled a {} connection, but the peer answered for a {} connection",
             lane.as_str(),
             hello.lane.as_str()
         );

@@ -20,7 +20,7 @@ use crate::api::{Lane, MAX_GROUPS, MAX_SOFTWARE_BYTES, ServedGroup};
 use crate::refusal::{Refusal, RefusalReason};
 
 /// The peer protocol versions that this release supports. A version defines all messages after the initial hello
-/// (docs/operations/upgrade.md).
+/// (docs/guides/upgrade.md).
 pub const PEER_PROTOCOLS: RangeInclusive<u16> = 14..=14;
 
 /// The maximum length, in bytes, of the explanation that is sent with a connection refusal.

@@ -89,7 +89,7 @@ fn enter(context: &Arc<NetworkContext>, pending: &Arc<PendingHandshakes>, tcp: T
     let limits = &context.config.limits;
     let Some(slot) = pending.enter(address.ip(), limits.handshakes, limits.handshakes_per_address) else {
         let detail = format!(
-            "more than {} handshakes at once, or {} from here",
+            "more than {} handshakes at once, or {} from this address",
             limits.handshakes, limits.handshakes_per_address
         );
         context.refuse(

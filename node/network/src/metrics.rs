@@ -79,11 +79,16 @@ impl Metrics {
         );
         let (consensus, bulk) = register_lanes(registry);
         let peers = Gauge::default();
-        registry.register("althing_network_peers", "Peers with both lanes up", peers.clone());
+        registry.register(
+            "althing_network_peers",
+            "Connected peers, counting only those with both the consensus and the bulk connection open",
+            peers.clone(),
+        );
         let dials = Family::<ResultLabel, Counter>::default();
         registry.register(
             "althing_network_dials",
-            "Dials by result: ok, failed (no answer, or cut off), refused (by either side), self (a listed address is our own)",
+            "Attempts to connect to peers, by result: ok, failed (no answer, or cut off), refused (by either side), self (the address is \
+             this node's own)",
             dials.clone(),
         );
         let dial = |result| {
@@ -93,7 +98,8 @@ impl Metrics {
         let dropped = Family::<CauseLabel, Counter>::default();
         registry.register(
             "althing_network_inbound_drops",
-            "Received frames dropped: full (the module reads too slowly), unclaimed (no module registered)",
+            "Messages from peers that were dropped, by cause: full (this node processes them too slowly), unclaimed (no part of this node \
+             handles them)",
             dropped.clone(),
         );
         let drop_of = |cause| {
@@ -103,19 +109,19 @@ impl Metrics {
         let throttled = Counter::default();
         registry.register(
             "althing_network_throttled",
-            "Pauses in reading peers over their bulk rate",
+            "Times that this node paused reading from a peer that exceeded the rate limit for blocks and transactions",
             throttled.clone(),
         );
         let too_long = Counter::default();
         registry.register(
             "althing_network_too_long",
-            "Messages of this node that were not sent because no frame carries them",
+            "Messages to peers that were not sent because they exceed the maximum message size",
             too_long.clone(),
         );
         let genesis_differs = Counter::default();
         registry.register(
             "althing_network_genesis_differs",
-            "Announcements of a group we serve under another genesis hash",
+            "Times that a peer announced one of this node's groups with a different genesis hash",
             genesis_differs.clone(),
         );
         Self {
@@ -155,25 +161,25 @@ fn register_lanes(registry: &mut Registry) -> (LaneMetrics, LaneMetrics) {
     let bytes = Family::<FlowLabels, Counter>::default();
     registry.register(
         "althing_network_bytes",
-        "Bytes of frames, by direction and lane",
+        "Bytes exchanged with peers, by direction and lane: consensus (votes and proposals) or bulk (blocks and transactions)",
         bytes.clone(),
     );
     let frames = Family::<FlowLabels, Counter>::default();
     registry.register(
         "althing_network_frames",
-        "Frames, by direction and lane",
+        "Messages exchanged with peers, by direction and lane (the consensus or the bulk connection)",
         frames.clone(),
     );
     let drops = Family::<LaneLabel, Counter>::default();
     registry.register(
         "althing_network_queue_drops",
-        "Frames lost to a full queue to a peer, by lane",
+        "Messages dropped because the send queue to a peer was full, by lane (the consensus or the bulk connection)",
         drops.clone(),
     );
     let connections = Family::<LaneLabel, Gauge>::default();
     registry.register(
         "althing_network_connections",
-        "Live connections, by lane",
+        "Open connections to peers, by lane. Each peer has a consensus connection for votes and a bulk connection for blocks and transactions",
         connections.clone(),
     );
     // Use one statement per lookup: the guard that a family returns can block its next lookup until it is dropped.

@@ -126,10 +126,10 @@ pub enum SettingsError {
         accepted: &'static str,
     },
     /// No trusted root (chain) certificate is configured.
-    #[error("no chain certificate is configured; give at least one (ca.crt or gmca.crt), or every peer is foreign")]
+    #[error("no chain certificate is configured; give at least one (ca.crt or gmca.crt), or no peer can be trusted")]
     NoRoots,
     /// A configured root certificate is unusable, for example because it is not a CA certificate.
-    #[error("{file}: certificate {number} is no chain certificate: {found}; accepted is a CA certificate (CA:TRUE)")]
+    #[error("{file}: certificate {number} is not a chain certificate: {found}; accepted is a CA certificate (CA:TRUE)")]
     Root {
         file: String,
         /// The position of the unusable certificate in the file, counted from 1.
@@ -157,7 +157,10 @@ pub enum SettingsError {
         node_id: NodeId,
     },
     /// The certificate is for a different nodeID than this node's.
-    #[error("{file}: the certificate's nodeID is {found}, but this node's is {expected}; a renewal keeps the key")]
+    #[error(
+        "{file}: the certificate's nodeID is {found}, but this node's is {expected}; a renewal keeps the key, so have the certificate \
+        issued for the node's existing key"
+    )]
     NodeId {
         /// The name of the file that holds the certificate.
         file: String,

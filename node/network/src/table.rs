@@ -229,7 +229,8 @@ impl PeerTable {
                 return Admission::TooManyPeers;
             };
             for connection in evicted.connections() {
-                connection.close("the peer limit is reached: evicted for a sealer, a member or another agency");
+                connection.close("the peer limit is reached: this peer is disconnected to make room for a sealer, a group member or a \
+                    node of another agency");
             }
         }
         let peer = peers.entry(node_id).or_insert_with(|| Peer::new(hello, unix_ms));
@@ -238,7 +239,7 @@ impl PeerTable {
         let replaced = match slot {
             Some(existing) if existing.stop.is_cancelled() => slot.take(),
             Some(existing) if takes_over(existing.origin, connection.origin, &self.own, &node_id) => {
-                existing.close("another connection of the same two processes replaces it");
+                existing.close("a newer connection to the same peer process replaces this connection");
                 slot.take()
             }
             Some(existing) => return Admission::Occupied(Arc::clone(existing)),

@@ -208,7 +208,9 @@ impl Verifier {
         let found = identity.node_id;
         let mismatch = |detail| Err(Refusal::new(RefusalReason::IdentityMismatch, detail).of(found));
         if found == self.credentials.identity.node_id {
-            return mismatch("the peer holds our own key; an identity runs at most once".to_owned());
+            return mismatch(
+                "the peer holds our own key; two processes must not run with the same node key".to_owned(),
+            );
         }
         match self.expected {
             Some(expected) if expected != found => mismatch(format!(
@@ -244,12 +246,12 @@ fn refuse_signature(edition: &TlsEdition, node_id: &NodeId, message: &[u8], sign
     let (reason, what) = if !is_signature_in_der(signature) {
         (
             RefusalReason::MalformedSignature,
-            "and its signature is not r and s in DER",
+            "and its handshake signature is not a DER-encoded pair (r, s)",
         )
     } else if as_certificates.any(|algorithm| algorithm.verify_signature(&point, message, signature).is_ok()) {
         (
             RefusalReason::WrongIdentifier,
-            "and signs the handshake under the identifier of certificates (RFC 8998, section 3.2.1)",
+            "and signs the handshake with the SM2 identifier that is meant for certificates, not the one for TLS 1.3 (RFC 8998, section 3.2.1)",
         )
     } else {
         (RefusalReason::IdentityMismatch, "and does not hold its key")
@@ -410,7 +412,9 @@ pub(crate) fn classify(error: &std::io::Error, verifier: &Verifier) -> Handshake
         Error::AlertReceived(alert) => HandshakeFailure::RefusedByPeer(refusal_of_alert(*alert)),
         Error::PeerIncompatible(what) if has_nothing_in_common(what) => refused(
             RefusalReason::OtherEdition,
-            format!("the peer has no suite, group or signature of this edition ({what:?}); {EDITIONS}"),
+            format!(
+                "the peer has no TLS cipher suite, key exchange group or signature scheme of this edition ({what:?}); {EDITIONS}"
+            ),
         ),
         Error::PeerIncompatible(what) => refused(
             RefusalReason::ProtocolVersion,
@@ -419,7 +423,7 @@ pub(crate) fn classify(error: &std::io::Error, verifier: &Verifier) -> Handshake
         Error::NoCertificatesPresented => refused(RefusalReason::NoCertificate, NO_CERTIFICATE.to_owned()),
         Error::PeerMisbehaved(PeerMisbehaved::InvalidKeyShare) => refused(
             RefusalReason::KeyOffCurve,
-            "the peer's share of the handshake's key is no point of the curve".to_owned(),
+            "the peer's TLS key share is not a point on the curve".to_owned(),
         ),
         other => refused(RefusalReason::Malformed, format!("TLS: {other}")),
     }
@@ -443,10 +447,16 @@ const fn has_nothing_in_common(what: &PeerIncompatible) -> bool {
 
 fn refusal_of_alert(alert: AlertDescription) -> Refusal {
     let (reason, meaning) = match alert {
-        AlertDescription::CertificateExpired => (RefusalReason::Expired, "our certificate is not valid at its time"),
+        AlertDescription::CertificateExpired => (
+            RefusalReason::Expired,
+            "our certificate is expired or not yet valid by the peer's clock",
+        ),
         AlertDescription::UnknownCA => (RefusalReason::ForeignChain, "it does not trust our chain certificate"),
         AlertDescription::CertificateRevoked => (RefusalReason::Blacklisted, "we are on its blacklist"),
-        AlertDescription::UnsupportedCertificate => (RefusalReason::WrongUsage, "our certificate has another usage"),
+        AlertDescription::UnsupportedCertificate => (
+            RefusalReason::WrongUsage,
+            "it does not accept the key usage of our certificate",
+        ),
         AlertDescription::BadCertificate => (RefusalReason::Malformed, "it cannot read our certificate"),
         AlertDescription::AccessDenied | AlertDescription::CertificateUnknown => {
             (RefusalReason::NotWhitelisted, "it does not accept our identity")
@@ -455,7 +465,7 @@ fn refusal_of_alert(alert: AlertDescription) -> Refusal {
         AlertDescription::CertificateRequired => (RefusalReason::NoCertificate, "it got no certificate from us"),
         AlertDescription::HandshakeFailure => (
             RefusalReason::OtherEdition,
-            "it has no suite, group or signature in common with us; it may be a node of the other edition",
+            "it has no cipher suite, key exchange group or signature scheme in common with us; it may be a node of the other edition",
         ),
         _ => (RefusalReason::Malformed, "it ended the handshake"),
     };

@@ -16,7 +16,7 @@ use crate::verify::{common_name, key_hash, parse};
 enum RootError {
     #[error("basicConstraints without CA:TRUE")]
     NotAuthority,
-    #[error("its key is on the curve {curve}, that of another edition; this one has {wanted}")]
+    #[error("its key is on the curve {curve}, that of another edition; this node's edition uses {wanted}")]
     OtherCurve { curve: Curve, wanted: Curve },
     #[error("{0}")]
     Malformed(String),

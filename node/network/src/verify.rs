@@ -307,7 +307,7 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Iss
     let (agency, agency_key) = agency.ok_or_else(|| {
         Refusal::new(
             RefusalReason::ForeignChain,
-            "the path ends at none of our chain certificates".to_owned(),
+            "the certificate was not issued under any of this node's chain certificates".to_owned(),
         )
     })?;
     let issuer_key = issuer_key.unwrap_or_else(|| path.anchor().subject_public_key_info.to_vec());
@@ -391,7 +391,7 @@ fn refuse_path(error: &webpki::Error, leaf_der: &CertificateDer<'_>, leaf: &X509
             format!("the certificate of {subject:?}: {error}"),
         ),
         E::UnknownIssuer | E::InvalidSignatureForPublicKey if is_self_signed(leaf_der, leaf) => {
-            let detail = format!("{subject:?} signs itself and is none of our chain certificates");
+            let detail = format!("{subject:?} is self-signed and is not one of this node's chain certificates");
             Refusal::new(RefusalReason::SelfSigned, detail)
         }
         E::BadDer
@@ -407,7 +407,7 @@ fn refuse_path(error: &webpki::Error, leaf_der: &CertificateDer<'_>, leaf: &X509
         ),
         E::InvalidSignatureForPublicKey if has_broken_signature(leaf) => Refusal::new(
             RefusalReason::MalformedSignature,
-            format!("the signature of the certificate of {subject:?} is no r and s in DER"),
+            format!("the signature of the certificate of {subject:?} is not a DER-encoded pair (r, s)"),
         ),
         E::UnsupportedSignatureAlgorithmContext(_) | E::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => {
             let detail = format!(
@@ -493,15 +493,15 @@ fn node_id_of(leaf: &X509Certificate<'_>, curve: Curve) -> Result<NodeId, Refusa
         (Some(key), _) if key.curve == curve => Ok(NodeId::new(key.point)),
         (_, Some(other)) if other != curve => Err(refuse(
             RefusalReason::OtherCurve,
-            format!("is on the curve {other}, that of another edition; the nodes of this one have keys on {curve}"),
+            format!("is on the curve {other}, that of another edition; the nodes of this edition have keys on {curve}"),
         )),
         (_, Some(_)) => Err(refuse(
             RefusalReason::KeyOffCurve,
-            format!("is no uncompressed point of the curve {curve}"),
+            format!("is not an uncompressed point of the curve {curve}"),
         )),
         _ => Err(refuse(
             RefusalReason::WrongUsage,
-            format!("is no uncompressed {curve} key"),
+            format!("is not an uncompressed {curve} key"),
         )),
     }
 }
@@ -553,7 +553,7 @@ fn check_lists(identity: &PeerIdentity, path: &IssuerPath, lists: &Lists) -> Res
     check_blacklist(Some(&identity.node_id), &identity.serial, path, &lists.blacklist)?;
     if !lists.whitelist.is_empty() && !lists.whitelist.contains(&identity.node_id) {
         let detail = format!(
-            "nodeID {} is not among the {} of the whitelist",
+            "nodeID {} is not among the {} nodeIDs of the whitelist",
             identity.node_id,
             lists.whitelist.len()
         );

@@ -1,4 +1,4 @@
-//! Privacy algorithms, both the operations that contracts call and those that clients run (docs/privacy.md, ADR 0065).
+//! Privacy algorithms, both the operations that contracts call and those that clients run (docs/add-ons/privacy.md, ADR 0065).
 //! **Not audited.**
 //!
 //! - `paillier` encrypts numbers so that a contract can add them without decrypting them.

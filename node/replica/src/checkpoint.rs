@@ -106,7 +106,7 @@ impl Trusted {
                 format!(
                     "its ledger contradicts its checkpoint at block {}: block {height} is {} in the ledger, and {proved} according to the \
                      checkpoint. A recovery may have abandoned this ledger. Compare both hashes with the other agencies; then give the node an \
-                     empty ledger (and an empty database, if it has one) or replace the checkpoint, and restart it (docs/operations/checkpoints.md)",
+                     empty ledger (and an empty database, if it has one) or replace the checkpoint, and restart it (docs/guides/history.md)",
                     checkpoint.height, own.hash
                 ),
             )),

@@ -46,7 +46,7 @@ impl LocalSettings {
         let found: Vec<_> = self.conflicts(&voted).collect();
         let mut reported = self.reported.lock();
         for conflict in found.iter().filter(|conflict| !reported.contains(conflict)) {
-            tracing::warn!(group = %ledger.genesis().group_id, "since a vote, two settings conflict: {conflict}");
+            tracing::warn!(group = %ledger.genesis().group_id, "after a committee vote changed the group, two settings conflict: {conflict}");
         }
         *reported = found;
     }

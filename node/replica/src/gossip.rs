@@ -216,7 +216,13 @@ impl GossipTask {
             for verdict in verdicts.by_ref().take(forwarded.len()) {
                 seconds += verdict.seconds;
                 match verdict.sender {
-                    Ok(_) if verdict.has_false_hint => offence = Some("the hint of a signature is false".to_owned()),
+                    Ok(_) if verdict.has_false_hint => {
+                        offence = Some(
+                            "a forwarded transaction came with a wrong hint for checking its \
+                        signature"
+                                .to_owned(),
+                        )
+                    }
                     Ok(recovered) => valid.push(recovered),
                     Err(error) => offence = Some(error.to_string()),
                 }

@@ -253,7 +253,8 @@ impl PruneTask {
             Some("the group has halted or forked".to_owned())
         } else if others.below == 0 {
             Some(format!(
-                "connected members that keep all blocks: {} of {}; start one without a retention, or lower retention.copies",
+                "connected members that keep all blocks: {} of {} required; start a member without a retention setting, or lower \
+                 retention.copies",
                 others.count, retention.copies
             ))
         } else if others.below < wanted.min(needed) {

@@ -38,8 +38,8 @@ pub enum Unproven {
     #[error("{0}")]
     False(String),
     #[error(
-        "its block {} carries recovery {}, which is not installed on this node; if the other agencies confirm it, put the group's \
-         newest document into spec.recovery",
+        "its block {} carries recovery {}, which is not installed on this node; if the other agencies confirm it, put the group's newest \
+         recovery document into spec.recovery",
         .0.height, .0.digest
     )]
     NotInstalled(RecoveredHeight),
@@ -48,7 +48,7 @@ pub enum Unproven {
         .0.height, .0.digest
     )]
     Without(RecoveredHeight),
-    #[error("its chain does not contain this node's checkpoint at block {0} (docs/operations/checkpoints.md)")]
+    #[error("its chain does not contain this node's checkpoint at block {0} (docs/guides/history.md)")]
     MissesCheckpoint(u64),
 }
 

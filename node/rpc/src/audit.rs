@@ -1,5 +1,5 @@
 //! The audit log: one structured line for each administrative call, and for each credential that is refused
-//! (docs/tokens.md). A line names the client's subject, and never contains a token.
+//! (docs/guides/tokens.md). A line names the client's subject, and never contains a token.
 
 use std::net::SocketAddr;
 

@@ -208,7 +208,7 @@ impl Answers {
         if self.is_refused {
             let error = RpcError::new(
                 UNAVAILABLE,
-                "too many long batches are being answered; ask again, or divide this one",
+                "too many long batches are being answered; try again, or split this batch into smaller ones",
             );
             return MethodResponse::error(Id::Null, ErrorObjectOwned::from(error));
         }

@@ -224,9 +224,8 @@ impl Access {
             Self::Authenticated(_) if self.is_administrator() => return Ok(()),
             Self::Plain => {
                 let message = format!(
-                    "{method} administers the node and is not served on a plain port that other machines reach; \
-                     set tls_cert, tls_key and tls_client_ca in config.ini [rpc] and show {needed}, \
-                     or let jsonrpc_listen_ip be a loopback address"
+                    "{method} administers the node and is not served on a port without TLS that other machines can reach; set tls_cert, \
+                     tls_key and tls_client_ca in config.ini [rpc] and show {needed}, or let jsonrpc_listen_ip be a loopback address"
                 );
                 return Err(RpcError::new(UNAUTHORIZED, message));
             }

@@ -130,30 +130,39 @@ impl Metrics {
         );
         registry.register_with_unit(
             "request",
-            "Time from a parsed request to its answer, without waiting for a receipt",
+            "Time to answer a JSON-RPC request after parsing it, excluding any wait for a transaction receipt",
             Unit::Seconds,
             metrics.seconds.clone(),
         );
-        registry.register("connections_refused", "Connections refused", metrics.refused.clone());
+        registry.register(
+            "connections_refused",
+            "Client connections refused, by reason: full (a connection limit was reached), handshake \
+            (TLS failed)",
+            metrics.refused.clone(),
+        );
         registry.register(
             "tokens_refused",
             "Requests whose bearer token was refused, by reason",
             metrics.tokens_refused.clone(),
         );
-        registry.register("connections", "Open connections", metrics.connections.clone());
+        registry.register(
+            "connections",
+            "Open client connections on the JSON-RPC and channel ports",
+            metrics.connections.clone(),
+        );
         registry.register(
             "receipts_waiting",
-            "Pending transactions whose receipts are waited for",
+            "Pending transactions for whose receipt a client's request is waiting",
             metrics.receipts_waiting.clone(),
         );
         registry.register(
             "receipts_not_waited",
-            "Pending transactions whose receipts were not waited for, since too many were",
+            "Receipt requests that did not wait for their pending transaction, because too many requests were already waiting",
             metrics.receipts_not_waited.clone(),
         );
         registry.register(
             "channel_connections",
-            "Open connections of the channel port",
+            "Open connections on the channel port, which serves FISCO's SDKs",
             metrics.channel_connections.clone(),
         );
         registry.register(
@@ -163,7 +172,7 @@ impl Metrics {
         );
         registry.register(
             "channel_filters",
-            "Event filters of channel connections",
+            "Active contract event filters of clients on the channel port",
             metrics.channel_filters.clone(),
         );
         registry.register(

@@ -57,7 +57,7 @@ pub(crate) fn prepare(
             .collect::<String>();
         let error = RpcError::new(
             INVALID_REQUEST,
-            format!("pages of {shown:?} are not allowed by this listener"),
+            format!("web pages from the origin {shown:?} are not allowed by this listener"),
         );
         return Err(Box::new(refusal(StatusCode::FORBIDDEN, &error)));
     }

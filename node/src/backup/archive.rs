@@ -283,7 +283,8 @@ impl Archive {
         let sealed = sealed.ok_or_else(|| Unusable(format!("{shown} is missing")))?;
         let packed = self.cipher.open(&context(object, attempt), &sealed).ok_or_else(|| {
             Unusable(format!(
-                "{shown} does not open: it is cut off, changed or another ledger's, or {KEY_FILE} is not the key that it was written with"
+                "{shown} does not open (decryption failed): it is cut off, was modified or belongs to another ledger, or {KEY_FILE} is \
+                 not the key that it was written with"
             ))
         })?;
         let (size, _) = lz4_flex::block::uncompressed_size(&packed)?;

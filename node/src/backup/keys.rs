@@ -27,7 +27,7 @@ pub(crate) struct KeyStore {
 impl KeyStore {
     /// Opens a target. Relative paths in `config` are resolved against the working directory.
     pub(crate) fn open(config: &BackupConfig) -> anyhow::Result<Self> {
-        ensure!(config.is_set(), "the settings name no target");
+        ensure!(config.is_set(), "the settings name no backup target");
         let store = target::connect(config, std::path::Path::new("."));
         Ok(Self {
             store: store.with_context(|| format!("the target {}", config.target))?,

@@ -22,7 +22,7 @@ pub(crate) struct BackupMetrics {
 impl BackupMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
         let r = registry.sub_registry_with_prefix("althing");
-        let help = "Time since the last good backup; without one, since the first attempt";
+        let help = "Time since the last successful backup, or since the first attempt if none has succeeded";
         r.register_with_unit("backup_age", help, Unit::Seconds, self.age.clone());
         let help = "The configured time between two backups";
         r.register_with_unit("backup_interval", help, Unit::Seconds, self.interval.clone());

@@ -1,4 +1,4 @@
-//! Backs up ledgers to a *target* (a folder or a bucket), and restores them (docs/operations/ledger-backups.md, ADR
+//! Backs up ledgers to a *target* (a folder or a bucket), and restores them (docs/guides/backup.md, ADR
 //! 0095).
 //!
 //! A *series* is a full backup followed by incremental backups that add newer blocks. Each backup consists of *parts*
@@ -56,7 +56,9 @@ pub(crate) fn first_block(ledger: &Ledger) -> Option<u64> {
 /// Returns the text ", and only from block N on" for a message about an incomplete ledger, or an empty string for
 /// `None`.
 pub(crate) fn from_block(first: Option<u64>) -> String {
-    first.map_or_else(String::new, |first| format!(", and only from block {first} on"))
+    first.map_or_else(String::new, |first| {
+        format!(", and it only has the blocks from {first} on")
+    })
 }
 
 /// Formats a time in milliseconds since 1970 as RFC 3339, in whole seconds.

@@ -70,11 +70,11 @@ pub(crate) fn restore_missing(
             Err(_) if preparation.stop.is_cancelled() => return false,
             Err(why) => {
                 let text = if why.is::<VoteLogError>() {
-                    format!("has no ledger, and restores none yet: {why} (docs/operations/ledger-backups.md)")
+                    format!("has no ledger, and restores none yet: {why} (docs/guides/disaster-recovery.md)")
                 } else {
                     format!(
                         "has no ledger and cannot read its backups: {}. It tries again; with spec.backup.disabled, the node fetches the ledger from its \
-                         peers (docs/operations/ledger-backups.md)",
+                         peers (docs/guides/backup.md)",
                         one_line(&why)
                     )
                 };
@@ -113,7 +113,7 @@ impl Restored {
         );
         if self.lost.count > 0 {
             text += &format!(
-                "; {} lists the {} that this node knew, after those of any earlier restore",
+                "; {} lists the {} lost transactions that this node knew of, below those of any earlier restore",
                 self.lost_file.display(),
                 self.lost.count
             );
@@ -130,8 +130,8 @@ impl Restored {
         text + if self.keeps_votes {
             ". The node keeps its vote log, and votes once it has the blocks that it had; if no member has them, the group needs a recovery"
         } else {
-            ". The node abstains at first; if the other sealers are no quorum, the group needs a recovery"
-        } + " (docs/operations/ledger-backups.md)"
+            ". The node abstains at first; if the other sealers do not form a quorum, the group needs a recovery"
+        } + " (docs/guides/disaster-recovery.md)"
     }
 }
 
@@ -154,7 +154,7 @@ impl Restore<'_> {
     /// Restores the ledger and replaces the group's current one with it. Returns `None`, without changing anything, if
     /// there is no backup. Fails if the group is running.
     pub(crate) fn install(&self) -> anyhow::Result<Option<Restored>> {
-        const RUNS: &str = "the group runs; stop the node first, with `althing down` or spec.suspend";
+        const RUNS: &str = "the group runs; stop the node first, with `althing stop NODE` or spec.suspend";
         // The path is made absolute because it appears in messages, whose reader has another working directory.
         let folder = &std::path::absolute(&self.spec.folder)?;
         let _lock = lock(folder)?.context(RUNS)?;
@@ -184,7 +184,7 @@ impl Restore<'_> {
         let own = former.as_ref().and_then(|former| former.header(head.height).ok()?);
         ensure!(
             !is_unconfirmed || own.is_none_or(|own| own.hash == head.hash),
-            "the backup in {} is refused: the checkpoint cannot confirm its block {}, and this node's ledger has another one",
+            "the backup in {} is refused: the checkpoint cannot confirm its block {}, and this node's ledger has another one at that height",
             self.archive.shown(""),
             head.height
         );
@@ -289,8 +289,8 @@ impl Restore<'_> {
         );
         match self.last_written {
             Some(written) if written > end => bail!(
-                "the backups in {shown} end at block {end}, but this node has backed up block {written}, so the newest were deleted; put \
-                 them back, make a new backup, or restore with --height {end}"
+                "the backups in {shown} end at block {end}, but this node has backed up block {written}, so the newest backups were \
+                 deleted; put them back, make a new backup, or restore with --height {end}"
             ),
             _ => Ok(()),
         }
@@ -311,7 +311,8 @@ impl Restore<'_> {
     fn named(&self, series: &Series<'_>, error: JoinError) -> anyhow::Error {
         match error {
             JoinError::Refused(why) => anyhow!(
-                "the backup {} is refused: {why}. Restore from another node, or move {} away so that this one fetches the ledger",
+                "the backup {} is refused: {why}. Restore from another node, or move {} away so that this node fetches the ledger from \
+                 its peers",
                 self.archive.shown_index(series.full.name),
                 self.archive.shown("")
             ),

@@ -177,7 +177,8 @@ impl Worker {
     fn take(&self, is_full: bool) -> anyhow::Result<GoodBackup> {
         ensure!(
             !(self.may_be_forged)(),
-            "its checkpoint does not confirm the ledger; backups resume when it does (docs/operations/checkpoints.md)"
+            "this node's checkpoint does not confirm the ledger yet, so the ledger could be forged; backups resume once it is confirmed \
+             (docs/guides/history.md)"
         );
         let backup = Backup {
             archive: &Archive::open(&self.location, self.stop.clone())?,
@@ -197,7 +198,7 @@ impl Worker {
         {
             warn!(
                 "group {} is backed up, but older backups cannot be deleted: {}. If deletions are forbidden on purpose, let a \
-                 lifecycle rule expire them (docs/operations/ledger-backups.md)",
+                 lifecycle rule expire them (docs/guides/backup.md)",
                 self.location.group,
                 one_line(&error)
             );
@@ -265,7 +266,7 @@ pub(crate) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup
     durable::replace(&asked, if is_full { FULL } else { b"" })?;
     // The files are checked in the order of the rename, so that the request cannot be missed in between.
     while asked.exists() || begun.exists() {
-        ensure!(is_running()?, "the group was stopped before the backup was whole");
+        ensure!(is_running()?, "the group was stopped before the backup was complete");
         std::thread::sleep(GLANCE);
     }
     let Record { status, .. } = read_record(folder).context("the node cannot write the result; check its disk")?;

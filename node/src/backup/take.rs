@@ -73,13 +73,13 @@ fn next(newest: &Index, present: Present) -> Next {
 #[derive(Debug, thiserror::Error)]
 pub(super) enum MissingBlock {
     #[error(
-        "the target has block {height}, which this ledger lacks: it ends at block {head}. Backups resume when the node has caught up; if no \
-         peer has the blocks, give the node an empty disk again, so that it restores them"
+        "the target has block {height}, which this ledger lacks: the ledger ends at block {head}. Backups resume when the node has caught \
+         up; if no peer has the blocks, give the node an empty disk again, so that it restores them"
     )]
     Behind { height: u64, head: u64 },
     #[error(
-        "the target has block {height}, with hash {hash}, and this ledger has {other} there without a recovery. If the backups are right, \
-         give the node an empty disk again; if the ledger is, move {target} away"
+        "the target has block {height}, with hash {hash}, and this ledger has {other} at that height, without a recovery that explains \
+         the difference. If the backups are right, give the node an empty disk again; if the ledger is right, move {target} away"
     )]
     Diverged {
         height: u64,
@@ -127,7 +127,9 @@ impl Backup<'_> {
         let newest = match newest.transpose() {
             Err(error) if error.is::<Unusable>() && self.is_full => None,
             Err(error) if error.is::<Unusable>() => {
-                bail!("{error}; put the key back, or begin anew with `backup now --full`")
+                bail!(
+                    "{error}; put the key back that encrypted the backups, or start a new series of backups with `backup now --full`"
+                )
             }
             newest => newest?,
         };
@@ -136,7 +138,7 @@ impl Backup<'_> {
         let chosen = newest.map(|newest| anyhow::Ok((self.choose(&newest, &head)?, newest)));
         let is_full_due = match chosen.transpose()? {
             Some((Next::Behind, newest)) if self.chosen == Some(head.hash) => bail!(
-                "the ledger was returned to block {}; backups resume after a recovery, or when the node has block {} again",
+                "the ledger was returned to block {} by a restore; backups resume after a recovery, or when the node has block {} again",
                 head.height,
                 newest.height
             ),
@@ -274,7 +276,7 @@ impl Backup<'_> {
         let base = self.ledger.genesis().snapshots_at(&head.section).newest(head.height);
         ensure!(
             base.unwrap_or(0) >= self.ledger.oldest().state,
-            "the ledger ends before the block with its snapshot commitment; backups resume when the node has caught up"
+            "the ledger ends before the block that certifies its snapshot; backups resume when the node has caught up"
         );
         let index = self.index(Name { series, number: 0 }, &head)?;
         self.write(index.first.unwrap_or(1), base, index)

@@ -1,5 +1,5 @@
 //! Connects to the backup target as an `ObjectStore`: a local folder, S3, Azure Blob Storage or Google Cloud Storage
-//! (docs/operations/backup-targets.md).
+//! (docs/guides/backup.md).
 //!
 //! Credentials have exactly one source. Without `workload_identity` they are files in the secret folder, and a missing
 //! file is an error. With it they come from the configured role or client ID, or if there is none, from the platform.

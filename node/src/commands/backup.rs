@@ -88,7 +88,7 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
     let config = files.config()?;
     ensure!(
         config.backup.is_set(),
-        "this node has no backups; spec.backup gives it a target"
+        "this node has no backups; set a target in spec.backup"
     );
     let suite = crate::app::suite_of(config.chain.cryptography);
     let own = match (files.own_id(&config, &*suite), &options.action) {
@@ -231,8 +231,8 @@ impl Node<'_> {
         {
             fields.insert("belowCheckpoint".to_owned(), checkpoint.into());
             text.push(format!(
-                "this ledger ends below the checkpoint at block {checkpoint}. A node with it neither votes nor is ready until its peers \
-                 have led it to that block, or a recovery has replaced it"
+                "this ledger ends below the checkpoint at block {checkpoint}. A node with this ledger neither votes nor is ready until it \
+                 has fetched the blocks up to the checkpoint from its peers, or a recovery has replaced the checkpoint"
             ));
         }
         Ok((value, text))
@@ -271,8 +271,12 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
     }
     ensure!(!indexes.is_empty(), none(archive));
     let opens = indexes.iter().any(|it| it.get("error").is_none());
-    ensure!(opens, "no backup opens: {}", lines.last().map_or("", String::as_str));
-    lines.push(format!("these are in {}", archive.shown("")));
+    ensure!(
+        opens,
+        "no backup can be read: {}",
+        lines.last().map_or("", String::as_str)
+    );
+    lines.push(format!("these backups are in {}", archive.shown("")));
     Ok((indexes.into(), lines))
 }
 

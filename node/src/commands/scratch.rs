@@ -70,7 +70,7 @@ impl Scratch {
 
     fn lock(path: PathBuf) -> anyhow::Result<Self> {
         Ok(Self {
-            _lock: lock(&path)?.context("another check of this group runs")?,
+            _lock: lock(&path)?.context("another check of this group is already running")?,
             path,
             quota: None,
         })
@@ -138,8 +138,8 @@ pub(crate) fn require_confirmed(spec: &GroupSpec, ledger: &Ledger, source: &str)
     let trust = spec.trust(ledger.suite());
     ensure!(
         !is_unconfirmed(ledger, &trust),
-        "the ledger in {source} cannot be confirmed: it ends at block {}, and the sealers have changed between that and the checkpoint at \
-         block {}; check it again when it has that block",
+        "the ledger in {source} cannot be confirmed: it ends at block {}, and the sealers have changed between that block and the \
+         checkpoint at block {}; check the ledger again when it has reached the checkpoint",
         ledger.head().height,
         trust.height()
     );

@@ -40,7 +40,7 @@ impl DataKey {
         }
         if let Some(group) = file.parent().and_then(encrypted_group) {
             bail!(
-                "{} is missing, and {} is encrypted; put back a copy of the file, or treat the disk as lost (docs/operations/encryption.md)",
+                "{} is missing, and {} is encrypted; put back a copy of the file, or treat the disk as lost (docs/guides/encryption.md)",
                 file.display(),
                 group.display()
             );
@@ -70,7 +70,8 @@ impl DataKey {
         // Do not overwrite a changed file: somebody may have restored the key of older ledgers.
         ensure!(
             found.as_ref().is_none_or(|text| **text == self.wrapped),
-            "{} was changed while the node ran; restart the node to use it, or delete it to keep the key in use",
+            "{} was changed while the node ran; restart the node to use the changed file, or delete the file to keep the data key that is \
+             in use now",
             self.file.display()
         );
         let fresh = provider.wrap(&self.key)?;

@@ -111,9 +111,9 @@ impl DiskKey {
         }
         let mut manager = KeyManager::new(files, config, suite);
         let shared = Arc::clone(&manager.shared);
-        let help = "1 while the node waits for its data key, or would after a restart";
+        let help = "1 while the node cannot unwrap its disk encryption key, so that it is waiting for the key or would wait after a restart";
         registry.register("althing_encryption_key_failing", help, shared.failing.clone());
-        let help = "1, with the cipher and the key that wraps the data key";
+        let help = "Always 1. The labels name the disk's cipher and the key that wraps the data key";
         registry.register("althing_encryption_info", help, shared.info.clone());
         manager.poll();
         let thread = std::thread::Builder::new().name("disk-key".to_owned());

@@ -126,14 +126,16 @@ impl Provider {
                 let key = key_of(&vault.decrypt(ciphertext)?);
                 let key = key.filter(|key| fingerprint(self.hash, key, CHECK_BYTES) == check);
                 key.with_context(|| {
-                    format!("Vault answers with another key than that of {DATA_KEY_FILE}; check its address, or put back a copy of the file")
+                    format!("Vault answers with another key than that of {DATA_KEY_FILE}; check Vault's address, or put back a copy of \
+                        the file")
                 })
             }
             WrappingKeys::Secret(key, previous) if name.starts_with("secret") => {
                 let key = std::iter::once(key).chain(previous).find(|it| it.name == name);
                 let key = key.with_context(|| {
                     format!(
-                        "the data key is wrapped by {name}, and the entries {KEY_FILE} and {PREVIOUS_FILE} have another key; put that one into {PREVIOUS_FILE}"
+                        "the data key is wrapped by {name}, and the entries {KEY_FILE} and {PREVIOUS_FILE} have another key; put the key \
+                         that wrapped it into {PREVIOUS_FILE}"
                     )
                 })?;
                 let sealed = wrapped.rsplit(':').next().and_then(|text| hex::decode(text).ok());
@@ -142,7 +144,9 @@ impl Provider {
                     .and_then(|plain| key_of(&Zeroizing::new(plain)))
                     .ok_or_else(damaged)
             }
-            _ => bail!("the data key is wrapped by {name} of another provider; name that in spec.encryption.previous"),
+            _ => bail!(
+                "the data key is wrapped by {name} of another provider; configure that provider in spec.encryption.previous"
+            ),
         }
     }
 }

@@ -59,7 +59,8 @@ impl Auth {
             let token = token.with_context(|| format!("Vault needs a token in the entry {TOKEN_FILE}, on one line"))?;
             ensure!(
                 entries.get(ADDRESS_FILE).map(|it| it.trim_end_matches('/')) == Some(server),
-                "the token is not sent to {server}; if it is meant for that server, put that URL into the entry {ADDRESS_FILE} beside it"
+                "the token is not sent to {server}; if it is meant for that server, put that URL into the entry {ADDRESS_FILE} next to \
+                 the token"
             );
             return Ok(Self::Token(token));
         };

@@ -61,8 +61,8 @@ impl CheckpointWriter {
             self.considered = None;
             if self.last_error.replace(error.kind()).is_none() && error.kind() != ErrorKind::ReadOnlyFilesystem {
                 warn!(
-                    "{} cannot be written: {error}. After losing its data, this node may then take its group for new or follow former \
-                     sealers; make the folder writable",
+                    "{} cannot be written: {error}. After losing its data, this node may then mistake its group for a new one, or accept \
+                     a chain forged by former sealers; make the folder writable",
                     self.path.display()
                 );
             }

@@ -174,7 +174,7 @@ impl Group {
                 let height = self.ledger().head().height;
                 let why = unreadiness(&self.own(), height, &self.sync(), &self.consensus())?;
                 Some(match self.join_failure() {
-                    Some(failure) => format!("{why}; it takes no snapshot: {failure}"),
+                    Some(failure) => format!("{why}; it cannot join from a snapshot: {failure}"),
                     None => why,
                 })
             }),

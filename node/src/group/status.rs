@@ -83,7 +83,7 @@ impl Group {
     pub fn readiness(&self) -> anyhow::Result<()> {
         if let Some(height) = self.forked_at() {
             bail!(
-                "group {} has forked: two blocks are certified at height {height} (docs/operations/fork.md)",
+                "group {} has forked: two blocks are certified at height {height} (docs/guides/quorum-recovery.md)",
                 self.id()
             );
         }
@@ -165,9 +165,11 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
         let pruned = if is_offered || highest.has_block(height + 1) {
             ""
         } else if height == 0 {
-            ", and its peers have pruned block 1, so it needs a snapshot (docs/operations/joining.md)"
+            ", and its peers have pruned block 1, so it needs a snapshot (docs/guides/history.md)"
         } else {
-            ", and its peers have pruned the next; start a member that keeps all blocks, or stop this node and move only the group's folder block away, and it joins from a snapshot (docs/operations/pruning.md). With spec.backup, move the group's backups aside too, or it restores them (docs/operations/ledger-backups.md)"
+            ", and its peers have pruned the next block; start a member that keeps all blocks, or stop this node and move only the folder \
+             named `block` out of the group's data folder, so that the node joins from a snapshot (docs/guides/history.md). With \
+             spec.backup, move the group's backups aside too, or the node restores them (docs/guides/backup.md)"
         };
         return Some(format!(
             "catches up: it is at block {height} of {}{pruned}",
@@ -184,14 +186,14 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
     {
         // The only founder has nobody to ask for the height, and the group may have grown since.
         // After a restore, the operator marks new groups as begun too.
-        return Some(format!("may have had blocks, and this node has none; {why}"));
+        return Some(format!("may have had blocks before, but this node has none; {why}"));
     }
     let knows_height = sync.highest.is_some() || consensus.sealers.len() == 1;
     let waits =
         consensus.sealing && consensus.abstaining_through == Some(u64::MAX) && !(sync.group_has_begun && knows_height);
     waits.then(|| {
         let new_group = match consensus.fault_model.liars_tolerated(consensus.sealers.len()) {
-            0 => "needs all of them".to_owned(),
+            0 => "needs all of them to begin".to_owned(),
             _ => format!(
                 "begins with all of them, or after {} s with a quorum",
                 START_WAIT_MS / 1_000
@@ -215,7 +217,10 @@ fn missing_quorum(own: &NodeId, consensus: &ConsensusStatus) -> String {
     let (itself, or_through) = if consensus.sealing {
         (", counting this node", "")
     } else {
-        ("", ", and no member that follows the chain")
+        (
+            "",
+            ", and no member that follows the chain and could pass on its blocks",
+        )
     };
     format!(
         "reaches no quorum of its {} sealers{or_through}: {} of the {} needed{itself}; not connected: {}",
@@ -251,9 +256,10 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
         _ => format!("through block {through}"),
     };
     Some(format!(
-        "its votes were lost or are ahead of its ledger, or it has started after the first block: it abstains {end}. If the other sealers are no \
-         quorum, bind its old volume again if it had one and has no external database (docs/operations/lost.md) or recover the group (docs/operations/recovery.md; \
-         if all its ledgers were lost, docs/operations/ledger-backups.md)"
+        "its votes were lost or are ahead of its ledger, or it has started after the first block: it abstains {end}. If the other sealers \
+         do not form a quorum, bind this node's old volume again if it had one and has no external database \
+         (docs/guides/disaster-recovery.md) or recover the group (docs/guides/quorum-recovery.md; if all its ledgers were lost, \
+         docs/guides/disaster-recovery.md)"
     ))
 }
 
@@ -278,7 +284,7 @@ fn too_many_abstain(consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -
     let abstaining = connected.clone().filter(abstains).count();
     let voting = connected.count() - abstaining + usize::from(consensus.sealing);
     (abstaining > 0 && consensus.quorum_connected() && voting < consensus.quorum()).then(|| {
-        format!("{abstaining} of its sealers are new or have lost their votes, and abstain; the {voting} that vote are no quorum")
+        format!("{abstaining} of its sealers are new or have lost their votes, and abstain; the {voting} that vote do not form a quorum")
     })
 }
 

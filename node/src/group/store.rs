@@ -25,7 +25,7 @@ impl Connector for StoreConnector {
         let found = althing_store::engine_of(&self.connection)?;
         if self.engine != StorageEngine::RocksDb && self.engine != found {
             return Err(StoreError::Refused(format!(
-                "[storage] type is {}, and the connection is one to {}; make them agree",
+                "[storage] type is {}, but the connection's uri is for {}; change one of them so that they match",
                 engine_name(self.engine),
                 engine_name(found)
             )));

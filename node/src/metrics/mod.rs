@@ -218,7 +218,7 @@ impl Families {
         );
         r.register(
             "genesis_differs",
-            "1 when group.N.genesis differs from block 0",
+            "1 when the file group.N.genesis differs from the genesis stored in block 0",
             self.genesis_differs.clone(),
         );
         r.register(
@@ -228,7 +228,7 @@ impl Families {
         );
         r.register(
             "fork_height",
-            "Height at which two blocks are certified; 0 without a fork, or once it is settled",
+            "Height of a fork, where a quorum signed two different blocks; 0 if there is no fork, or it has been resolved",
             self.fork.clone(),
         );
         r.register(
@@ -244,7 +244,7 @@ impl Families {
         r.register("syncing", "1 while blocks are fetched from peers", self.syncing.clone());
         r.register(
             "clock_offset_milliseconds",
-            "The sealers' median clock ahead of this node's",
+            "How far the median of the sealers' clocks is ahead of this node's clock; negative if it is behind",
             self.clock_offset.clone(),
         );
         r.register(
@@ -260,18 +260,22 @@ impl Families {
         );
         r.register_with_unit(
             "vote_sync",
-            "Time to make votes durable before they are sent",
+            "Time to write consensus votes durably to the vote log before they are sent",
             Unit::Seconds,
             self.vote_sync.clone(),
         );
-        r.register("view_changes", "Views that ended without a block", self.views.clone());
+        r.register(
+            "view_changes",
+            "Consensus rounds (views) that ended without a block, so that the leader changed",
+            self.views.clone(),
+        );
         self.register_traffic(r);
     }
 
     fn register_traffic(&self, r: &mut Registry) {
         r.register(
             "txpool_executable",
-            "Transactions that could be included now",
+            "Pending transactions that could go into the next block",
             self.pool_executable.clone(),
         );
         r.register(
@@ -296,22 +300,22 @@ impl Families {
         );
         r.register(
             "compact_hits",
-            "Transactions that a proposal or round change named and this node had",
+            "Transactions that a consensus message listed by id and that this node already had",
             self.compact_hits.clone(),
         );
         r.register(
             "compact_misses",
-            "Transactions that a proposal or round change named and this node requested",
+            "Transactions that a consensus message listed by id and that this node had to fetch from a peer",
             self.compact_misses.clone(),
         );
         r.register(
             "speculation_kept",
-            "Transactions that ran ahead on another core, and whose result was kept",
+            "Transactions that were executed speculatively in parallel, and whose result was kept",
             self.speculation_kept.clone(),
         );
         r.register(
             "speculation_discarded",
-            "Transactions that ran ahead on another core, and whose result was discarded",
+            "Transactions that were executed speculatively in parallel, and whose result had to be discarded",
             self.speculation_discarded.clone(),
         );
         r.register(
@@ -326,7 +330,7 @@ impl Families {
         );
         r.register_with_unit(
             "stage_cpu",
-            "Processor time spent by stage of a block",
+            "CPU time spent on processing blocks, by stage, such as execute or commit",
             Unit::Seconds,
             self.stages.clone(),
         );
@@ -336,18 +340,19 @@ impl Families {
     fn register_sampled(&self, r: &mut Registry) {
         r.register_with_unit(
             "block_timestamp",
-            "Time of the last committed block, since 1970",
+            "Timestamp of the last committed block, in seconds since 1970",
             Unit::Seconds,
             self.block_time.clone(),
         );
         r.register(
             "blocks_behind",
-            "Blocks from the last committed one to the highest announced by a peer",
+            "How many blocks this node is behind the highest block that a peer has announced",
             self.behind.clone(),
         );
         r.register(
             "snapshot_interval_blocks",
-            "Blocks between two snapshots; a new value that has passed its vote may still wait",
+            "Number of blocks between two snapshots. After a vote changes the interval, this shows the old value until the new one takes \
+             effect",
             self.snapshot_interval.clone(),
         );
         r.register(
@@ -357,23 +362,23 @@ impl Families {
         );
         r.register(
             "state_hash_seconds",
-            "Duration of the last hash of the whole state, or 0 until the first snapshot after a start",
+            "Time taken to hash the whole state for the last snapshot, or 0 if there has been no snapshot since the node started",
             self.state_hash.clone(),
         );
         r.register(
             "oldest_block",
-            "Block from which this node has all transactions and receipts",
+            "Height of the oldest block from which on this node has all transactions and receipts",
             self.oldest.clone(),
         );
         r.register(
             "view",
-            "View of the consensus at the height being decided, or Raft's term",
+            "Number of the consensus round (view) for the block being decided; with Raft, the term",
             self.view.clone(),
         );
-        r.register("sealers", "Sealers of the next block", self.sealers.clone());
+        r.register("sealers", "Number of sealers for the next block", self.sealers.clone());
         r.register(
             "sealers_live",
-            "Sealers that this node sees connected and in sync, itself included when it is",
+            "Sealers that are connected to this node and in sync, including this node if it is a sealer and in sync",
             self.sealers_live.clone(),
         );
         r.register("quorum", "Sealers that have to agree on a block", self.quorum.clone());
@@ -384,12 +389,12 @@ impl Families {
         );
         r.register(
             "group_peers",
-            "Connected members of the group, without this node",
+            "Other members of the group that are connected to this node",
             self.peers.clone(),
         );
         r.register(
             "in_sync",
-            "1 when this node holds the newest announced block and, as a sealer, votes",
+            "1 when this node has the newest block that its peers have announced and, if it is a sealer, is voting",
             self.in_sync.clone(),
         );
         r.register(
@@ -409,7 +414,7 @@ impl Families {
         );
         r.register(
             "removed",
-            "1 when this node was a member of the group and is none now",
+            "1 when this node has been removed from the group",
             self.removed.clone(),
         );
         r.register(
@@ -419,7 +424,7 @@ impl Families {
         );
         r.register_with_unit(
             "certificate_not_after",
-            "Expiry of a certificate, since 1970, by its use: p2p, rpc, channel",
+            "Expiry time of a certificate in seconds since 1970, by its use: p2p, rpc or channel",
             Unit::Seconds,
             self.certificate_end.clone(),
         );
@@ -437,7 +442,7 @@ impl Families {
         );
         r.register(
             "data_growth_bytes_per_second",
-            "Growth of the data folder over the last day, or since the start; 0 in the first ten minutes",
+            "Average growth rate of the data folder over the last day, or since the node started; 0 in the first ten minutes",
             self.data_growth.clone(),
         );
     }

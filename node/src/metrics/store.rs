@@ -71,28 +71,28 @@ impl StoreMetrics {
         let r = registry.sub_registry_with_prefix("althing");
         r.register(
             "store_state",
-            "1 for the state of the group's database",
+            "1 for the current state of the group's external database, in the label `state`, and 0 for the other states",
             self.state.clone(),
         );
         r.register(
             "store_info",
-            "1, with the engine and the server of the group's database",
+            "Always 1. The labels name the engine and the server of the group's external database",
             self.info.clone(),
         );
         r.register(
             "store_copied_percent",
-            "Progress of a takeover or a move, while it lasts",
+            "Progress in percent while the node copies the ledger into or out of its external database, or rebuilds its local copy from it",
             self.copied.clone(),
         );
         r.register_with_unit(
             "store_write",
-            "Time of a transaction in the database, with its retries, by lane: blocks, votes",
+            "Duration of a write to the external database, including retries. The label `lane` says what was written: blocks or votes",
             Unit::Seconds,
             self.writes.clone(),
         );
         r.register(
             "store_failures",
-            "Calls of the database that have failed",
+            "Failed requests to the external database",
             self.failures.clone(),
         );
     }

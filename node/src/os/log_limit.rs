@@ -81,13 +81,13 @@ impl<S: Subscriber> Layer<S> for LogLimit {
             tracing::warn!(
                 statement = statement.name(),
                 left_out,
-                "lines of this statement were left out"
+                "repeated log lines were suppressed"
             );
         }
         if lines == LINES_MAX + 1 {
             tracing::warn!(
                 statement = statement.name(),
-                "a line repeats too often and is left out for the rest of a minute"
+                "a log line repeats too often and is suppressed for the rest of the minute"
             );
         }
         lines <= LINES_MAX

@@ -47,8 +47,8 @@ pub(crate) fn load(
         Ok(tls) => Ok(Some(Arc::new(tls))),
         Err(error) if *named == Default::default() => {
             warn!(
-                "the channel stays closed, because the node's own certificate cannot serve it: {error}. For FISCO's SDKs, name P-256 \
-                 certificates in channel_cert, channel_key and channel_client_ca"
+                "the channel stays closed to FISCO's SDKs, because the node's own certificate cannot serve it: {error}. To open it, name \
+                 P-256 certificates in channel_cert, channel_key and channel_client_ca"
             );
             Ok(None)
         }
@@ -132,7 +132,12 @@ fn certified(files: &NodeFiles, certificate: &str, key: &str) -> Result<Certifie
     let scalar = scalar.map_err(|e| content(&key, format!("{e}; {accepted}")))?;
     let pair = KeyPair::of(&scalar).ok_or_else(|| content(&key, accepted))?;
     let certified = CertifiedKey::new(certificates(&certificate)?, Arc::new(HandshakeKey(Arc::new(pair))));
-    let mismatch = |e| content(&certificate, format!("it is no certificate over {}: {e}", key.file()));
+    let mismatch = |e| {
+        content(
+            &certificate,
+            format!("it is not a certificate for a key on {}: {e}", key.file()),
+        )
+    };
     certified.keys_match().map_err(mismatch)?;
     Ok(certified)
 }

@@ -67,7 +67,7 @@ impl Files {
     pub(crate) fn uri(&self) -> Result<Uri, StoreError> {
         let uri = Uri::read(&self.folder)?;
         if uri.scheme != self.scheme {
-            return Err(self.refuse("names another engine than before; change it back, or restart the node"));
+            return Err(self.refuse("now names another kind of database (PostgreSQL or MongoDB) than when the node started; change it back, or restart the node"));
         }
         self.address.lock().clone_from(&uri.address);
         Ok(uri)

@@ -86,7 +86,7 @@ async fn run(issuer: Issuer, state: watch::Sender<State>, wanted: Arc<Notify>, c
                 if last_error.as_ref() != Some(&error) {
                     warn!(
                         issuer = issuer.url,
-                        "the keys of a token issuer cannot be fetched, so only those from before are accepted: {error}"
+                        "the keys of a token issuer cannot be fetched, so only the keys fetched earlier are accepted: {error}"
                     );
                 }
                 last_error = Some(error);

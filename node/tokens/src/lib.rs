@@ -1,4 +1,4 @@
-//! Bearer tokens for JSON-RPC: JSON Web Tokens (RFC 7519) that give a client a role in some groups (docs/tokens.md).
+//! Bearer tokens for JSON-RPC: JSON Web Tokens (RFC 7519) that give a client a role in some groups (docs/guides/tokens.md).
 //!
 //! A token comes from the node's own agency ([`AgencyToken`]), or from an issuer that the agency trusts. The
 //! [`Authenticator`] checks it against the node's [`TokenPolicy`](althing_types::tokens::TokenPolicy), and returns a

@@ -45,7 +45,7 @@ impl Provider {
         let name = provider.metadata["issuer"].as_str().unwrap_or_default();
         ensure!(
             name == issuer.url,
-            "the provider calls itself {:?}; write its url exactly so",
+            "the provider calls itself {:?} in its metadata; set the issuer's url to exactly that text",
             shortened(name, 200)
         );
         Ok(provider)

@@ -1,5 +1,5 @@
 //! The settings, file names and status of ledger backups, shared by the node, the operator and the command lines
-//! (docs/operations/ledger-backups.md).
+//! (docs/guides/backup.md).
 
 use std::ops::RangeInclusive;
 

@@ -1,4 +1,4 @@
-//! A group's three permissions (read, send and deploy) and the *grantees* that hold them (docs/permissions.md).
+//! A group's three permissions (read, send and deploy) and the *grantees* that hold them (docs/guides/access-control.md).
 //!
 //! Manifests, genesis files, votes and the console all write a grantee as `kind/name`.
 
@@ -51,11 +51,11 @@ impl Permission {
     const fn accepted(self) -> &'static str {
         match self {
             Self::Read => {
-                "everybody, agency/0x… or certificate/0x…/NAME, and in manifests and the console an agency's name for 0x…"
+                "everybody, agency/0x… or certificate/0x…/NAME; in manifests and the console, an agency's name can replace 0x…"
             }
-            Self::Send => "everybody, account/0x… or administrator/0x…, and in manifests and the console agency/NAME",
+            Self::Send => "everybody, account/0x… or administrator/0x…; in manifests and the console, also agency/NAME",
             Self::Deploy => {
-                "everybody, account/0x…, administrator/0x… or factory/0x…, and in manifests and the console agency/NAME"
+                "everybody, account/0x…, administrator/0x… or factory/0x…; in manifests and the console, also agency/NAME"
             }
         }
     }
@@ -84,7 +84,8 @@ pub enum PermissionError {
     #[error("found {found:?}; accepted for {permission}: {}", permission.accepted())]
     Grantee { permission: Permission, found: String },
     #[error(
-        "found too many entries; accepted: {} with {} bytes of names in all. An administrator's list holds any number of accounts",
+        "found too many entries; accepted: at most {} entries, with at most {} bytes of names in all. An administrator's list holds any \
+         number of accounts",
         Grantees::COUNT_MAX,
         Grantees::BYTES_MAX
     )]

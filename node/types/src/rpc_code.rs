@@ -1,4 +1,4 @@
-//! The codes and causes of the node's JSON-RPC errors (docs/json-rpc.md).
+//! The codes and causes of the node's JSON-RPC errors (docs/reference/json-rpc.md).
 //!
 //! Ethereum's JSON-RPC uses one code for many different failures. Where a client has to tell them apart, the node puts a
 //! cause, one of the strings below, into the error's `data`. Clients match on codes and causes, never on the message.

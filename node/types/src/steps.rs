@@ -14,7 +14,7 @@ pub struct Steps(NonZeroU64);
 pub enum StepError {
     #[error("its step {step} is not after its parent's step {parent}")]
     NotAfterParent { step: u64, parent: u64 },
-    #[error("its author {} is not the primary of its step {step}", author.short())]
+    #[error("its author {} is not the sealer scheduled for its step {step}", author.short())]
     NotThePrimary { step: u64, author: Box<NodeId> },
 }
 

@@ -1,5 +1,5 @@
 //! The file `tokens.json`, which tells a node whose bearer tokens it accepts on JSON-RPC, and what their holders may do
-//! (docs/tokens.md). The operator writes it from `spec.tokens` of the node's Agency.
+//! (docs/guides/tokens.md). The operator writes it from `spec.tokens` of the node's Agency.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -68,7 +68,7 @@ fn unavailable(error: &io::Error) -> Failure {
     let of_tls = error.get_ref().and_then(|it| it.downcast_ref());
     Failure::Unavailable(match (error.kind(), of_tls) {
         (_, Some(rustls::Error::InvalidCertificate(_))) => {
-            "the signer has another key than the one that this key's file names".to_owned()
+            "the signer has another key for TLS than the one named in the file that refers to this HSM key".to_owned()
         }
         (io::ErrorKind::TimedOut | io::ErrorKind::WouldBlock, _) => {
             "the signer or its HSM does not answer in time".to_owned()

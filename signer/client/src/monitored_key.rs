@@ -64,7 +64,7 @@ impl MonitoredKey {
         let before = std::mem::replace(&mut *self.fault.lock(), fault.clone());
         match fault {
             Some(fault) if before.as_ref() != Some(&fault) => error!(alarm = "signer_unavailable", "{fault}"),
-            None if before.is_some() => info!("the key in the HSM signs again"),
+            None if before.is_some() => info!("signing with the key in the HSM works again"),
             _ => {}
         }
     }

@@ -124,7 +124,7 @@ fn connect(
         let name = format!("{word} {}", index + 1);
         ensure!(
             !urls[..index].contains(url),
-            "{name} is listed twice, and would have two votes"
+            "{name} is listed twice, so its answers would count twice when the endpoints are compared"
         );
         let http = Http::new(&name, url, tls)?;
         transports.push(match tokens.get(index) {

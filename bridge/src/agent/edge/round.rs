@@ -156,7 +156,7 @@ impl Agent {
             status.problems.push(Problem {
                 cause: Cause::SignerUnavailable,
                 message: fault.to_string(),
-                remedy: "repair the agency's signer or its HSM (docs/operations/hsm.md)".to_owned(),
+                remedy: "repair the agency's signer or its HSM (docs/guides/hsm.md)".to_owned(),
             });
             status.problems.sort_by_key(|problem| problem.cause);
         }
@@ -230,7 +230,7 @@ impl Agent {
                 .extend(self.files.endpoints[side].faults().map(|fault| Problem {
                     cause: Cause::EndpointFaulty,
                     message: format!("on {side}, {fault}"),
-                    remedy: "repair or replace it before another one fails".to_owned(),
+                    remedy: "repair or replace that endpoint before another one fails".to_owned(),
                 }));
         }
         status.problems.sort_by_key(|problem| problem.cause);
@@ -419,19 +419,19 @@ fn problem(side: Side, halt: &Halt) -> Problem {
             Cause::WrongContracts,
             fault.clone(),
             "check spec.contracts; if the contracts were changed by hand, the Safe's owners must undo that \
-             (docs/operations/bridge-emergency.md), or on a group its committee",
+             (docs/add-ons/bridge-emergency.md); on a chain that is an Althing group, its committee can also do so",
         ),
         Halt::Founded(Founding { threshold, accounts }) => {
             let accounts: Vec<String> = accounts.iter().map(|it| format!("\"{it}\"")).collect();
             (
                 Cause::WrongContracts,
                 format!(
-                    "on {side}, the first owners had a lower threshold or other accounts than the manifest names: \
-                     {{threshold: {threshold}, accounts: [{}]}}",
+                    "on {side}, the contracts' first owners had a lower threshold or other accounts than the manifest names: {{threshold: \
+                     {threshold}, accounts: [{}]}}",
                     accounts.join(", ")
                 ),
-                "a threshold of them could have kept a back door to all tokens; if your agency trusts that they have not, \
-                 write this value into spec.contracts.founding, and otherwise deploy a new bridge",
+                "those first owners could together have left a back door to all tokens; if your agency trusts that they have not, write \
+                 this value into spec.contracts.founding, and otherwise deploy a new bridge",
             )
         }
         Halt::Failed(Failure::Rpc(error @ Error::WrongChain { .. })) => (
@@ -447,7 +447,7 @@ fn problem(side: Side, halt: &Halt) -> Problem {
         Halt::Failed(Failure::Disagreement) => (
             Cause::EndpointsDisagree,
             format!("the endpoints of {side} give different blocks, events or state"),
-            "find the one that is wrong and replace it, or add a third",
+            "find the endpoint that is wrong and replace it, or add a third endpoint",
         ),
         Halt::Contradiction => (
             Cause::EndpointsDisagree,
@@ -456,7 +456,7 @@ fn problem(side: Side, halt: &Halt) -> Problem {
         ),
         Halt::Behind(head, anchor) => (
             Cause::CatchingUp,
-            format!("{side} is at block {head}, and was final at {anchor}"),
+            format!("{side} reports block {head} as its newest, although block {anchor} was already final"),
             "wait",
         ),
         Halt::Failed(Failure::Moved) | Halt::Rewound => (

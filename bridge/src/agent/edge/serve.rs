@@ -80,12 +80,12 @@ impl Published {
             ),
             (
                 metrics::CHANGES,
-                "Sides that differ from the manifest",
+                "Number of chains on which the bridge's settings differ from the manifest",
                 status.changes.len() as f64,
             ),
             (
                 metrics::WAITING_SECONDS,
-                "The longest wait of a final transfer",
+                "Seconds for which the oldest undelivered transfer has waited since its block became final",
                 self.longest_wait_ms as f64 / 1e3,
             ),
         ];
@@ -103,7 +103,7 @@ impl Published {
                 ),
                 (
                     metrics::UNDER_WAY_TOKENS,
-                    "Tokens under way",
+                    "Tokens in transfers that are not delivered yet",
                     whole(sums.under_way, token.decimals),
                 ),
             ]);

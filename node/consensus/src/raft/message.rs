@@ -181,7 +181,7 @@ impl Wire {
             PROPOSE => Candidate::describe(payload, blocks)
                 .filter(|it| (it.height, it.parent, it.hash) == (height, parent, block))
                 .map(Body::Propose)
-                .ok_or_else(|| malformed("its block is not the one that it names"))?,
+                .ok_or_else(|| malformed("its block does not have the hash that the message states"))?,
             ACK => Body::Ack {
                 block,
                 signature: sixty_four()?,

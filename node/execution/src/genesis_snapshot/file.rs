@@ -29,7 +29,7 @@ const CHUNKS_MAX: u64 = 1 << 22;
 pub enum FileError {
     #[error(transparent)]
     Io(#[from] io::Error),
-    #[error("it is not a snapshot; `althing state import` and `althing state export` write one")]
+    #[error("it is not a snapshot; `althing state convert` and `althing state export` write one")]
     OtherFormat,
     #[error("its end is missing or damaged; copy it again")]
     Truncated,

@@ -1,5 +1,5 @@
 //! The reasons that the governance contract 0x1100 gives for refused calls and expired changes. Each is an identifier
-//! followed by `name=value` pairs, and is explained in docs/membership.md.
+//! followed by `name=value` pairs, and is explained in docs/spec/governance.md 7.
 //!
 //! Contracts can read them, so they are part of the protocol. They must not include human-readable messages or text
 //! from libraries.
@@ -65,7 +65,7 @@ mod tests {
     /// Nodes with different identifiers would compute different blocks. The page is the published list.
     #[test]
     fn every_reason_is_the_documented_one() {
-        let page = include_str!("../../../../docs/membership.md");
+        let page = include_str!("../../../../docs/spec/governance.md");
         let code = include_str!("reasons.rs").split("#[cfg(test)]").next().unwrap();
         let reasons: Vec<&str> = code.split('"').skip(1).step_by(2).collect();
         assert!(reasons.len() > 30, "{reasons:?}");

@@ -1,5 +1,5 @@
 //! The data types of FISCO's tables: schemas, rows, conditions, and the handles through which contracts use them
-//! (docs/tables.md).
+//! (spec/ledger.md 12).
 //!
 //! This module does not access the state. `system/rows` stores rows, and `system/contracts` implements the contract
 //! interfaces.

@@ -1,5 +1,5 @@
 //! The costs of table operations, in addition to those of storage access. Each is charged as both gas and work.
-//! docs/tables.md lists them.
+//! spec/ledger.md 12 lists them.
 
 use super::row::{Fields, text_bytes};
 

@@ -148,7 +148,10 @@ fn a_costly_or_altered_keystore_is_refused() {
         (SCRYPT.replace("\"n\":1024", "\"n\":1000"), "look at its n"),
         (PBKDF2.replace("10240", "4000000000"), "4000000000 rounds"),
         (PBKDF2.replace("\"version\":3", "\"version\":1"), "look at its version"),
-        (PBKDF2.replace("9d8a62", "000000"), "address is another key's"),
+        (
+            PBKDF2.replace("9d8a62", "000000"),
+            "address does not match the decrypted key",
+        ),
     ] {
         let refusal = Key::read(file.as_bytes(), PASSPHRASE).unwrap_err().to_string();
         assert!(refusal.contains(reason), "{refusal}");

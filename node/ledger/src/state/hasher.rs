@@ -113,7 +113,8 @@ impl StateHasher {
             }
             Some((of, Walk::Running(thread))) if of == base => {
                 if !thread.is_finished() {
-                    warn!(group = %self.group, height = base, "the next block waits until the whole state is hashed; if a node that is in sync says this, vote for a longer snapshot_interval");
+                    warn!(group = %self.group, height = base, "the next block waits until the whole state is hashed; if this warning \
+                        appears on a node that is in sync, vote for a longer snapshot_interval");
                 }
                 thread.join().ok().and_then(Result::ok).flatten()
             }

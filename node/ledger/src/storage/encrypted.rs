@@ -15,7 +15,7 @@ const MARKER: &[u8] = b"";
 pub(super) fn through(cipher: Option<&Cipher>, disk: Arc<dyn Storage>) -> Result<Arc<dyn Storage>, StorageError> {
     let refuse = |why: &str| {
         Err(StorageError::Key(format!(
-            "{why}, or let the node fetch the ledger anew (docs/operations/encryption.md)"
+            "{why}, or let the node fetch the ledger anew (docs/guides/encryption.md)"
         )))
     };
     let marker = disk

@@ -24,7 +24,7 @@ pub enum StorageError {
     #[error("the folder cannot be written: {0}; give the node's user the right to write there, then restart the node")]
     ReadOnly(String),
     /// Another process has locked the database folder.
-    #[error("another process holds the folder: {0}; stop it, an identity runs at most once")]
+    #[error("another process holds the folder: {0}; stop that process, because a node must not run twice")]
     Locked(String),
     /// The external database does not respond, or is full.
     #[error("{0}")]

@@ -73,7 +73,7 @@ impl std::fmt::Debug for RocksDb {
 impl Engine for RocksDb {
     fn open(&self, folder: &Path) -> Result<Arc<dyn Storage>, StorageError> {
         if is_foreign(folder) {
-            let why = "the folder has files, but none of RocksDB; set [storage] type to the engine that wrote them";
+            let why = "the folder has files, but they are not RocksDB files; set [storage] type to the engine that wrote them";
             return Err(StorageError::Engine(why.to_owned()));
         }
         let families =

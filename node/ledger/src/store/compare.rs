@@ -241,7 +241,11 @@ impl Comparison {
                 return Ok(());
             }
         }
-        verdict.note(Column::Votes, &[], "one of its rows is missing, or was put back");
+        verdict.note(
+            Column::Votes,
+            &[],
+            "one of its rows is missing, or was replaced by an older version",
+        );
         Ok(())
     }
 }

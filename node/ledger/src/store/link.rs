@@ -59,8 +59,9 @@ pub(super) struct Claim {
 
 pub(super) fn fenced() -> StorageError {
     StorageError::Fenced(
-        "another process has claimed this node's database, so this one neither votes nor commits, also after a restart; stop it. To \
-         return to this machine, stop the other process, move the group's data folder here away and keep it, and start this one"
+        "another process has claimed this node's database, so this process neither votes nor commits, even after a restart; stop it. To \
+         run the node on this machine again, stop the other process, move the group's data folder here away and keep it, and start this \
+         process"
             .into(),
     )
 }
@@ -161,7 +162,7 @@ impl Link {
                 });
                 match remembered {
                     Ok(()) => StorageError::Unavailable(format!(
-                        "{why}; the group opens again, and abstains until it is safe if they are still missing"
+                        "{why}; the group opens again, and abstains until it is safe if those writes are still missing"
                     )),
                     Err(_) => StorageError::Engine(format!("{why}; raise [storage] restored, then restart the node")),
                 }

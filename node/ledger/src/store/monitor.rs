@@ -182,7 +182,8 @@ impl Monitor {
     /// Reports the error that delays the removal of old rows from the local copy of the external database, or clears it
     /// if `error` is `None`.
     pub(super) fn hindered(&self, error: Option<&StorageError>) {
-        let message = error.map(|error| format!("dropping old rows is delayed: {error}"));
+        let message =
+            error.map(|error| format!("dropping old rows from the local copy of the database is delayed: {error}"));
         let before = std::mem::replace(&mut self.seen.lock().status.message, message.clone());
         if let Some(message) = message.filter(|_| before.is_none()) {
             warn!("{message}");

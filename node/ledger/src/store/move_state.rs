@@ -37,7 +37,12 @@ impl MoveState {
         let known = [Self::Whole, Self::MovingIn, Self::Replacing, Self::MovedOut]
             .into_iter()
             .find(|it| *it as u8 == number);
-        known.ok_or_else(|| StorageError::Corrupt(format!("the record own/standing of the database is {number}")))
+        known.ok_or_else(|| {
+            StorageError::Corrupt(format!(
+                "the database's record of the ledger's move (own/standing) has the unknown \
+            value {number}"
+            ))
+        })
     }
 
     /// Returns the batch that records this stage of the ledger's move in the external database.

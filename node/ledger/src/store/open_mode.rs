@@ -118,8 +118,8 @@ impl Facts {
             Ok(OpenMode::Upload)
         } else {
             refuse(
-                "this folder and the database each hold a ledger of this node, and one is out of date; to continue with the database's, \
-                 move the group's data folder away; to continue with the folder's, connect an empty database",
+                "this folder and the database each hold a ledger of this node, and one is out of date; to continue with the database's \
+                 ledger, move the group's data folder away; to continue with the folder's ledger, connect an empty database",
             )
         }
     }

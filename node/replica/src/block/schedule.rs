@@ -15,7 +15,7 @@ use crate::recovery::BlockRecovery;
 pub(crate) enum TurnError {
     #[error("its time {unix_ms} ms is not after its parent's {parent_ms} ms")]
     NotAfterParent { unix_ms: u64, parent_ms: u64 },
-    #[error("its proposer {} does not seal at its height", .0.short())]
+    #[error("its proposer {} is not a sealer at its height", .0.short())]
     NotSealer(NodeId),
     #[error(transparent)]
     Step(StepError),

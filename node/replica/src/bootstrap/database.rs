@@ -79,7 +79,7 @@ impl Database<'_> {
             info!(
                 height = built.head().height,
                 seconds = self.env.clock.elapsed(began).as_secs_f32(),
-                "the database is taken over"
+                "the database is taken over by this process, and the local copy is built"
             );
         }
         Ok(claimed.run())
@@ -91,7 +91,8 @@ impl Database<'_> {
             if stored.snapshots().pending(stored.head().height) == Some(stored.oldest().state)
                 && stored.oldest().receipt > 1
             {
-                let why = "the ledger cannot leave the database before it has the block with its snapshot commitment; set the engine back until the node is in sync";
+                let why = "the ledger cannot leave the database yet, because it lacks the block that certifies its snapshot; set \
+                    [storage] type back to the database until the node is in sync";
                 return Err(self.failed(StorageError::Refused(why.to_owned())));
             }
             self.join(stored, Scope::of(&self.spec.config), Arc::clone(&target))?;
@@ -137,7 +138,10 @@ impl Database<'_> {
             JoinError::Refused(Unproven::False(why)) => self.failed(StorageError::Corrupt(why)),
             JoinError::Refused(why) => {
                 let address = monitor.status().address;
-                let text = format!("the ledger in the database at {address} is refused: {why}. If this node's files are right, connect an empty database");
+                let text = format!(
+                    "the ledger in the database at {address} is refused: {why}. If this node's genesis, checkpoint and \
+                    recovery are correct, connect an empty database"
+                );
                 HaltReason::new(HaltCause::Checkpoint, monitor.fail(StorageError::Refused(text)))
             }
             JoinError::Unreadable(why) => self.failed(

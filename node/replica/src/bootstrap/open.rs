@@ -183,7 +183,8 @@ impl OpenReplica {
                 let mut votes = VoteLog::open_in(engine.files(), &file, engines.cipher())?;
                 votes.log.set_compact_bytes(env.ledger_options.vote_log_compact_bytes);
                 if votes.torn_bytes > 0 {
-                    warn!(group = %spec.genesis.group_id, bytes = votes.torn_bytes, "the torn end of the vote log was cut off");
+                    warn!(group = %spec.genesis.group_id, bytes = votes.torn_bytes, "an incomplete last record, left by a crash, was \
+                        removed from the vote log");
                 }
                 (votes.log.into(), votes.records, None)
             }
@@ -287,7 +288,8 @@ fn may_lack_votes(spec: &GroupSpec, ledger: &Ledger, trusted: &Trusted, log: &[R
         error!(
             alarm = "votes_lost",
             group = %spec.genesis.group_id,
-            "the ledger ends at block {height}, and this node has had block {seen_height}: its data are an old copy, so it abstains until it is safe"
+            "the ledger ends at block {height}, but this node had already reached block {seen_height}: its data are an old copy, so it \
+             abstains until it is safe"
         );
         return Ok(true);
     }
@@ -302,7 +304,8 @@ pub fn report_genesis_edits(group: GroupId, differences: &[GenesisDifference], m
     for difference in differences {
         error!(
             alarm = "genesis_differs", %group,
-            "group.{group}.genesis was edited: {} is {}, block 0 holds {}; block 0 wins, nothing has changed; put the file back",
+            "group.{group}.genesis was edited: {} is {}, block 0 holds {}; the edit is ignored, because a genesis never changes; put the \
+             original file back",
             difference.field, difference.right, difference.left
         );
     }

@@ -75,9 +75,9 @@ impl Driver {
             let RecoveredHeight { height, digest } = offered;
             error!(
                 alarm = "recovery_refused", %group, peer = %peer.short(),
-                "group {group} does not take block {height} of a peer: it carries recovery {digest}, which is not installed on this node. \
-                 If the other agencies confirm that recovery, put the group's newest document into spec.recovery (group.{group}.recovery); \
-                 otherwise connect this node to their nodes"
+                "group {group} does not accept block {height} from a peer: it carries recovery {digest}, which is not installed on this \
+                 node. If the other agencies confirm that recovery, put the group's newest recovery document into spec.recovery \
+                 (group.{group}.recovery); otherwise connect this node to their nodes"
             );
         }
         self.check_recovery()

@@ -212,13 +212,14 @@ impl Driver {
         let head = self.context.ledger.head();
         match abstain_through {
             None => {}
-            Some(0) => info!("the group is new, or a recovery names this node's incarnation: voting is enabled"),
+            Some(0) => info!("the group is new, or a recovery names this node's current vote log: voting is enabled"),
             Some(u64::MAX) => info!(
-                "votes may have been lost: none is sent until the other sealers report that the group is new, or commit a transaction of this node"
+                "votes may have been lost: this node abstains until the other sealers report that the group is new, or commit a \
+                 transaction that this node submits"
             ),
             Some(height) => warn!(
                 height,
-                "the ledger is behind the vote log, or votes were lost: none is sent up to this height"
+                "the ledger is behind the vote log, or votes were lost: this node abstains up to this height"
             ),
         }
         let recovered = self.recovered()?;
@@ -376,7 +377,9 @@ impl Driver {
     fn abstain(&mut self, LostVotes { height, known }: LostVotes) -> Result<(), HaltReason> {
         error!(
             alarm = "votes_lost",
-            height, known, "peers hold a vote of this node that its vote log does not: it abstains until it is safe"
+            height,
+            known,
+            "peers hold a vote of this node that is missing from its vote log: it abstains until it is safe"
         );
         self.context.metrics.votes_lost(height);
         self.context.sync.send(SyncEvent::VotesLost);

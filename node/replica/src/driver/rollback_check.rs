@@ -26,7 +26,7 @@ impl Driver {
             }
             Reaction::Forged => {
                 let name = "signature";
-                let error = "it shows a vote sequence that this node did not sign".into();
+                let error = "it reports a vote sequence number that this node did not sign".into();
                 self.refuse(peer, &MessageRefusal::Invalid { name, error });
                 Ok(())
             }

@@ -213,7 +213,7 @@ impl Executor {
                 pool.charge(std::iter::once((interrupted.sender, cost)));
                 let hash = interrupted.hash;
                 if interrupted.was_alone && pool.was_too_long(hash) {
-                    warn!(%hash, "a transaction takes more time than a block may, and is dropped");
+                    warn!(%hash, "a transaction is dropped, because executing it takes longer than the time limit of a whole block");
                 }
             }
             exclusions.unusable.iter().for_each(|hash| pool.drop_unusable(hash));
@@ -309,7 +309,7 @@ impl Executor {
             Ok(next_sealers) => Ok(Outcome::Valid { next_sealers }),
             Err(AssembleError::Fatal(why)) => Err(why),
             Err(other) => {
-                warn!(height = candidate.height, %hash, "a proposal is not voted for: {other}");
+                warn!(height = candidate.height, %hash, "this node does not vote for a proposed block: {other}");
                 let reason = other.to_string();
                 Ok(Outcome::Invalid { reason })
             }

@@ -68,7 +68,7 @@ impl Executor {
                 Err(ImportError::NotInstalled(RecoveredHeight { height, digest }))
             }
             Err(OtherBranch::Without(digest)) => Err(ImportError::OtherRecovery(format!(
-                "its block {height} does not carry recovery {digest}; remove this group's data on either that peer or this node, and with spec.backup move its backups aside (docs/operations/ledger-backups.md)"
+                "its block {height} does not carry recovery {digest}; remove this group's data on either that peer or this node, and with spec.backup move its backups aside (docs/guides/backup.md)"
             ))),
         }
     }

@@ -142,7 +142,7 @@ impl Writer {
         if let Some(CommitCounts { blocks, transactions }) = summary {
             info!(
                 height,
-                blocks, transactions, "blocks committed since the last such line"
+                blocks, transactions, "blocks committed since the previous summary in this log"
             );
         }
         context

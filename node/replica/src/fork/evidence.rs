@@ -1,4 +1,4 @@
-//! Stores the evidence of forks in a group's data folder (docs/operations/fork.md).
+//! Stores the evidence of forks in a group's data folder (docs/guides/quorum-recovery.md).
 //!
 //! `fork-H.json` holds the evidence of a fork at height H, and keeps the alarm raised across restarts. An administrator
 //! ends the alarm by creating `fork-H.settled`.

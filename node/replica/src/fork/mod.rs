@@ -133,7 +133,8 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
         let source = context.group_sender.network().describe(peer);
         warn!(
             alarm = "checkpoint_missed",
-            "{source} has another block {height}, which former sealers have certified; tell its agency"
+            "{source} has a different block {height}, which former sealers have certified and this node's checkpoint rules out; tell that \
+             node's agency"
         );
         // A member that was led onto that chain needs this block to notice it.
         return context.group_sender.members().receives(peer).then_some(own.block);
@@ -149,7 +150,7 @@ fn judge(context: &Context, peer: &NodeId, other: &Certified) -> Option<Certifie
     if let Err(error) = context.forks.record(&own, other, peer) {
         let file = context.forks.folder.file(height);
         warn!(
-            "{} cannot be written, so a restart ends the alarm: {error}",
+            "{} cannot be written, so the fork alarm will not survive a restart: {error}",
             file.display()
         );
     }

@@ -73,7 +73,7 @@ impl Forks {
             error!(
                 alarm = "fork",
                 height,
-                "the group has forked: two blocks are certified at one height; the evidence is {}; follow docs/operations/fork.md",
+                "the group has forked: two blocks are certified at one height; the evidence is {}; follow docs/guides/quorum-recovery.md",
                 self.folder.file(height).display()
             );
         }
@@ -90,7 +90,7 @@ impl Forks {
         if raised.is_none() {
             let own = own.block.certificate.block;
             let other = other.certificate.block;
-            warn!(peer = %peer.short(), height, %own, %other, "a peer holds another certified block");
+            warn!(peer = %peer.short(), height, %own, %other, "a peer holds a different certified block at the same height");
             self.set(Some(height));
         }
         kept

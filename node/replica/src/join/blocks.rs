@@ -19,7 +19,7 @@ pub(super) fn decode(ledger: &Ledger, whole: WholeBlock, height: u64) -> Result<
     let certificate = CommitCertificate::decode(&whole.certificate).map_err(|error| wrong(height, error))?;
     let hash = block.hash(suite.hash_fn());
     if block.height() != height || (certificate.height, certificate.block) != (height, hash) {
-        return Err(wrong(height, "it is not the one of its certificate"));
+        return Err(wrong(height, "it does not match its commit certificate"));
     }
     if !has_receipts(suite, &block, &whole.receipts) {
         return Err(wrong(height, "its receipts are not those of its header"));
@@ -91,7 +91,10 @@ impl Descent {
         for (height, whole) in (self.first..=self.height).rev().zip(sent) {
             let mut old = decode(ledger, whole, height)?;
             if old.hash != due {
-                return Err(wrong(height, "it is not the one that the chain names"));
+                return Err(wrong(
+                    height,
+                    "its hash is not the one that the chain names for this height",
+                ));
             }
             certified(&old.certificate)?;
             recover_senders(ledger, &mut old, self.uses_all_cores)?;

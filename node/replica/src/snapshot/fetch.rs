@@ -157,7 +157,7 @@ impl Fetch {
                     self.downloads.clear();
                     return Err(match other.into() {
                         Break::Stalled(why) => Break::Stalled(format!(
-                            "{} is not followed: {why}",
+                            "the chain of {} is not used: {why}",
                             self.context.group_sender.network().describe(&peer)
                         )),
                         other => other,

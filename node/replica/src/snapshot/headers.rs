@@ -39,7 +39,7 @@ pub(super) async fn ancestor(fetch: &mut Fetch, height: u64) -> Result<Option<B2
         if fetch.peers(suits).is_empty() {
             return Err(Break::Stalled(format!(
                 "no connected member has block {last}; either its holders are down, or the checkpoint is wrong, or the block is lost \
-                 (docs/operations/checkpoints.md)"
+                 (docs/guides/history.md)"
             )));
         }
         fetch.downloads.want(item);
@@ -49,7 +49,7 @@ pub(super) async fn ancestor(fetch: &mut Fetch, height: u64) -> Result<Option<B2
             Ok(None) | Err(Break::Stalled(_)) => {
                 let why = format!(
                     "none of its peers ({}) sends block {last} {block}, which the checkpoint requires; either they do not list this node \
-                     as a member, or they have another chain (docs/operations/checkpoints.md)",
+                     as a member, or they have another chain (docs/guides/history.md)",
                     fetch.describe_peers(suits)
                 );
                 if context.joining.failure().as_ref() != Some(&why) {

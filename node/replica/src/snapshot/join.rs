@@ -86,7 +86,7 @@ async fn attempts(fetch: &mut Fetch, folders: &Folders) -> Result<Stage, Break> 
                 Err(other) => return Err(other),
             };
             if failure.as_ref() != Some(&why) {
-                warn!("no snapshot is taken, which is tried again: {why}");
+                warn!("joining from a snapshot failed, and is tried again: {why}");
             }
             failure = Some(why);
         }
@@ -132,7 +132,7 @@ async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(
     join.chunks(fetch, &builder, &hashes).await?;
     join.values(fetch, &builder).await?;
     join.blocks(fetch, &mut builder).await?;
-    join.say("it completes its ledger");
+    join.say("it is completing its ledger");
     builder.finish(&*folders.scratch().map_err(on_disk)?, &context.stopping)?;
     folders.finish().map_err(on_disk)?;
     let chunks = hashes.len();
@@ -162,7 +162,7 @@ impl Join<'_> {
     }
 
     async fn hashes(&self, fetch: &mut Fetch, builder: &Builder<'_>) -> Result<Vec<B256>, Break> {
-        self.say("it waits for a member to list the chunks");
+        self.say("it waits for a member to list the snapshot's chunks");
         let mut hashes = Vec::new();
         fetch.downloads.want(Item::Hashes {
             height: self.height,
@@ -264,7 +264,7 @@ impl Join<'_> {
         let suits = |status: &Status| has_state(status) && status.available.oldest.receipt <= first;
         while !builder.descent.is_done() {
             let last = builder.descent.height;
-            self.say(format_args!("it lacks {} of the last blocks", last + 1 - first));
+            self.say(format_args!("it still has to fetch {} recent blocks", last + 1 - first));
             fetch.downloads.want(Item::Blocks {
                 first,
                 last,

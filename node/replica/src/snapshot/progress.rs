@@ -53,7 +53,7 @@ impl Joining {
     pub(crate) fn unreadiness(&self) -> Option<String> {
         match &*self.stage.lock() {
             Stage::Off | Stage::Looking | Stage::Failing { .. } => None,
-            Stage::Fetching(step) => Some(format!("joins from a snapshot: {step} (docs/operations/joining.md)")),
+            Stage::Fetching(step) => Some(format!("joins from a snapshot: {step} (docs/guides/history.md)")),
             Stage::Done => Some("has joined from a snapshot, and opens its new ledger".to_owned()),
         }
     }

@@ -22,7 +22,7 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
     let (choices, more) = choose(&candidates, fetch.context.ledger.genesis().snapshots()).map_err(|peers| {
         let [one, other] = peers.map(|peer| fetch.context.group_sender.network().describe(&peer));
         Break::Stalled(format!(
-            "{one} and {other} prove different chains; ask the other agencies which is a member, and blacklist the other"
+            "{one} and {other} prove different chains; ask the other agencies which of the two is a genuine member, and blacklist the other"
         ))
     })?;
     failed.extend(more);
@@ -43,7 +43,7 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
             Unproven::False(lie) => fetch.refuse(peer, lie),
             other => {
                 why = Some(format!(
-                    "{} is not followed: {other}",
+                    "the chain of {} is not used: {other}",
                     fetch.context.group_sender.network().describe(&peer)
                 ))
             }
@@ -52,7 +52,7 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
     // Any peer can claim a recovery, so such a claim does not stop the join. If it is true, however, the chosen
     // snapshot may be on the abandoned branch.
     if let (Some(_), Some(why)) = (&choice, &why) {
-        warn!("the snapshot of another peer is taken, and {why}");
+        warn!("this node uses the snapshot of another peer, because {why}");
     }
     let nobody = || {
         let peers = fetch.describe_peers(|status| status.height > 0);

@@ -163,7 +163,7 @@ impl SyncTask {
             warn!(
                 alarm = "clock_off",
                 offset_ms = offset,
-                "this node's clock is off the sealers' median; check its time service"
+                "this node's clock differs from the median of the sealers' clocks; check its time service"
             );
         }
         self.clock_off = off;

@@ -29,7 +29,9 @@ pub enum PoolError {
     #[error("already known")]
     AlreadyKnown,
     /// The nonce is too far ahead of the account's.
-    #[error("nonce too high: next nonce {next}, tx nonce {found}; at most {ahead} ahead are kept")]
+    #[error(
+        "nonce too high: next nonce {next}, tx nonce {found}; the pool accepts a nonce at most {ahead} ahead of the next"
+    )]
     NonceTooFar {
         /// The account's next nonce.
         next: u64,
@@ -41,7 +43,9 @@ pub enum PoolError {
     #[error("replacement transaction underpriced")]
     ReplacementUnderpriced,
     /// The sender has another pending transaction with this randomid (FISCO's random nonce).
-    #[error("randomid already used: another transaction of the account with randomid {0} waits here")]
+    #[error(
+        "randomid already used: another transaction of the account with randomid {0} is already in this node's pool"
+    )]
     RandomIdWaits(U256),
     /// The transaction is valid on any chain (it lacks EIP-155 protection, or has an authorisation for chain id 0), so
     /// it could be replayed in another group.
@@ -56,7 +60,7 @@ pub enum PoolError {
     #[error("max priority fee per gas higher than max fee per gas")]
     TipAboveCap,
     /// Executing the transaction has repeatedly exceeded a block's time budget.
-    #[error("transaction takes longer than a block may; divide its work")]
+    #[error("transaction takes longer than a block may; split its work into several transactions")]
     TooLong,
     /// The transaction calls the governance contract's `recover()`. Only a block's leader may make that call, from its
     /// installed quorum-recovery file.
@@ -166,9 +170,10 @@ impl Admission {
             return Err(PoolError::Unprotected { accepted: self.ids.evm });
         }
         if transaction.raw().len() < transaction.authorizations().len() * AUTHORIZATION_BYTES_MIN {
-            return Err(
-                InvalidReason::Other("its authorisations are too short to be signed; sign them".to_owned()).into(),
-            );
+            return Err(InvalidReason::Other(
+                "its EIP-7702 authorisations are too short to be signed; sign them".to_owned(),
+            )
+            .into());
         }
         if calls_recover(&transaction) {
             return Err(PoolError::Recovery);

@@ -297,7 +297,7 @@ impl Rebuild {
             if self.is_full() {
                 return Step::Failed(DecodeError::malformed(
                     WHAT,
-                    "its transactions are not those that it names",
+                    "its transactions do not match the transaction ids that it lists",
                 ));
             }
         }

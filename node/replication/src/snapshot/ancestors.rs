@@ -86,7 +86,11 @@ impl Ancestors {
                 .get(index)
                 .filter(|header| header.number == height && header_hash(header, hash) == due);
             due = header
-                .ok_or_else(|| Unproven::False(format!("its header {height} is not the one that the chain names")))?
+                .ok_or_else(|| {
+                    Unproven::False(format!(
+                        "the hash of its header {height} is not the one that the chain names"
+                    ))
+                })?
                 .parent_hash;
             proved.push((height - 1, due));
         }

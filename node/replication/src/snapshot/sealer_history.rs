@@ -62,7 +62,7 @@ impl SealerHistory {
         let commitment = offer
             .section
             .snapshot
-            .ok_or_else(|| lie("its offer has no snapshot commitment"))?;
+            .ok_or_else(|| lie("the block that it offers has no snapshot commitment (the hash of a snapshot)"))?;
         let sets = self
             .sets
             .iter()
@@ -71,7 +71,9 @@ impl SealerHistory {
         // Former sealers could otherwise invent a past that ends with the true sealers.
         if sealer_history_hash([(1, &self.initial)].into_iter().chain(sets), self.trust.hash_fn()) != commitment.sealers
         {
-            return Err(lie("its changes of sealers are not those that its snapshot names"));
+            return Err(lie(
+                "its history of sealer changes does not match the hash in its snapshot",
+            ));
         }
         Ok(commitment)
     }
@@ -103,7 +105,7 @@ impl SealerHistory {
             self.recovered(change)?
         };
         if set.first <= self.last_change() || self.sets.len() == SETS_MAX {
-            return Err(lie("its changes of sealers do not ascend, or do not end"));
+            return Err(lie("its sealer changes are not in ascending order, or are too many"));
         }
         self.sets.push(set);
         Ok(())
@@ -147,7 +149,10 @@ impl SealerHistory {
         if (document.recovered_height(), document.block) != (header.number, header.parent_hash)
             || !change.sealers.is_empty()
         {
-            return Err(lie(format!("its recovery is not that of block {}", header.number)));
+            return Err(lie(format!(
+                "its recovery document does not belong to block {}",
+                header.number
+            )));
         }
         self.trust.check_recovery(recovered.height, Some(recovered.digest))?;
         self.trust
@@ -222,7 +227,7 @@ impl SealerHistory {
         if (certificate.height, certificate.block) != (height, header_hash(&block.header, hash))
             || block.header.extra_data[..] != block.section.hash(hash)[..]
         {
-            return Err(lie(format!("its block {height} is not the one of its certificate")));
+            return Err(lie(format!("its block {height} does not match its commit certificate")));
         }
         Ok(certificate)
     }
@@ -318,7 +323,7 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
             .map_or(Ok(()), |it| it.sealer_history.check(offer));
         let base = (offer.section.snapshot_schedule.unwrap_or(snapshots))
             .committed_by(commitment_height)
-            .ok_or_else(|| lie("its offer has no snapshot commitment"));
+            .ok_or_else(|| lie("the block that it offers has no snapshot commitment (the hash of a snapshot)"));
         let (height, commitment) = match base
             .and_then(|base| Ok((base, sealer_history.check_offer(offer, base)?)))
             .and_then(|checked| judged.map(|()| checked))

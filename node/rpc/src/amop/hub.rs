@@ -90,7 +90,7 @@ impl Amop {
         let requests = Gauge::default();
         registry.register(
             "althing_amop_events",
-            "Outcomes of AMOP messages and of checks of keys",
+            "Outcomes of AMOP messages (FISCO's messaging between applications) and of key checks for private topics, by event",
             outputs.events.clone(),
         );
         registry.register(

@@ -141,12 +141,12 @@ pub enum GroupUnavailable {
 }
 
 /// The advice in the error message for a client that lacks the read permission.
-pub(crate) const HOW_TO_READ: &str = "send a token of an agency that it names to that agency's node (`althing token create`), or show a \
-    client certificate that it names; a vote of the committee can add an agency or a certificate";
+pub(crate) const HOW_TO_READ: &str = "send a token (`althing token create`) of an agency that the permission names to a node of that \
+    agency, or show a client certificate that the permission names; a vote of the committee can add an agency or a certificate";
 
 /// The end of the message for a token whose agency may not read a group.
-pub(crate) const AGENCY_MISSING: &str = "does not name this node's agency, so no token can read it here; the committee can \
-    vote for `grantPermission read agency/NAME`";
+pub(crate) const AGENCY_MISSING: &str = "does not name this node's agency, so no token can read it here; add agency/NAME to the \
+    permission Read in spec.agreed.permissions of the Group";
 
 /// The RPC server's interface to the node as a whole: its groups, peers and status.
 pub trait NodeBackend: Send + Sync {

@@ -47,7 +47,7 @@ pub(super) async fn serve(session: Session, stream: impl AsyncRead + AsyncWrite)
     tokio::select! {
         biased;
         () = link.session.flow.aborted() => {
-            Err(End::Fault(ChannelFault::Aborted, "its client reads nothing, or its certificate is refused now".into()))
+            Err(End::Fault(ChannelFault::Aborted, "the client has stopped reading, or its certificate is no longer accepted".into()))
         }
         ended = serving => ended,
     }

@@ -137,14 +137,14 @@ impl Filters {
         if self.running.len() >= limit {
             return Err((
                 code::INVALID_REQUEST,
-                format!("a connection may have {limit} filters; end one"),
+                format!("a connection may have at most {limit} filters; remove one first"),
             ));
         }
         let permits = session
             .context
             .subscriptions
             .try_acquire_many(&session.client_id, asked.filter.weight());
-        let full = "this client has its share of the node's subscriptions; end one";
+        let full = "this client has used up its share of the node's subscriptions; cancel one first";
         let permits = permits.ok_or_else(|| (code::INVALID_REQUEST, full.to_owned()))?;
         session.context.metrics.channel_filters.inc();
         Ok(Filter {

@@ -94,7 +94,10 @@ impl<'a, S: AsyncRead + Unpin> Reader<'a, S> {
             while memory.len() < permits_for(end) {
                 let Some(permit) = session.context.bodies.try_acquire(&session.client_id) else {
                     drop((body, memory));
-                    let error = RpcError::new(UNAVAILABLE, "too many long requests are arriving; send this one again");
+                    let error = RpcError::new(
+                        UNAVAILABLE,
+                        "the node is receiving too many large requests at once; send this one again",
+                    );
                     return self.discard(header, length - begin, error).await;
                 };
                 memory.push(permit);

@@ -121,7 +121,8 @@ impl FilterStore {
             )));
         }
         let acquired = self.permits.try_acquire_many(owner.client_id, weight);
-        acquired.ok_or_else(|| RpcError::limit("this client has its share of the node's filters; uninstall one"))
+        acquired
+            .ok_or_else(|| RpcError::limit("this client has used up its share of the node's filters; uninstall one"))
     }
 
     /// Returns the idle filters that may be evicted to give `owner` another `weight` units of filter capacity. Those of

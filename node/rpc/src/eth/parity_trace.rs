@@ -111,7 +111,7 @@ pub(super) fn filter(call: &Call<'_>) -> Answer {
     }
     if last - first >= FILTER_BLOCKS_MAX {
         return Err(RpcError::limit(format!(
-            "block range is too wide: a filter of traces may have {FILTER_BLOCKS_MAX} blocks; divide it"
+            "block range is too wide: a trace filter may span at most {FILTER_BLOCKS_MAX} blocks; split the range"
         )));
     }
     let addresses = TraceFilter::default()

@@ -91,8 +91,9 @@ fn begin(session: &Session, params: Option<&str>) -> Result<SubscriptionStart, R
         .context
         .subscriptions
         .try_acquire_many(&session.client_id, weight);
-    let permits =
-        permits.ok_or_else(|| RpcError::limit("this client has its share of the node's subscriptions; end one"))?;
+    let permits = permits.ok_or_else(|| {
+        RpcError::limit("this client has used up its share of the node's subscriptions; cancel one first")
+    })?;
     let group = session.group()?;
     let events = group.events();
     let next = group.head().height + 1;
@@ -219,7 +220,7 @@ impl Subscription {
         for message in messages {
             // The transport closes only when its queue is empty.
             if self.session.flow.closing.has_begun() {
-                return Err("another subscription has ended");
+                return Err("the connection is closing, because another subscription on it has ended");
             }
             let bytes = bytes(&message);
             let sent = self.sink.send_timeout(message, SEND_TIMEOUT).await;

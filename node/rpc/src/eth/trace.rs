@@ -117,7 +117,7 @@ pub(super) fn bounded<T>(
     options: &TraceOptions,
     trace: impl FnOnce() -> Result<T, TraceError>,
 ) -> Result<T, RpcError> {
-    let malformed = || RpcError::invalid("timeout is no duration; accepted: such as 500ms, 10s or 1m30s");
+    let malformed = || RpcError::invalid("timeout is not a duration; accepted: a duration such as 500ms, 10s or 1m30s");
     let timeout = options.geth.timeout.as_deref();
     let timeout = timeout.map(|text| duration(text).ok_or_else(malformed)).transpose()?;
     let timer = timeout.map(|timeout| {

@@ -68,7 +68,10 @@ pub(crate) async fn read(
                 context.bodies.try_acquire(client_id)
             };
             memory.push(permit.ok_or_else(|| {
-                let error = RpcError::new(UNAVAILABLE, "too many long requests are arriving; send this one again");
+                let error = RpcError::new(
+                    UNAVAILABLE,
+                    "the node is receiving too many large requests at once; send this one again",
+                );
                 Box::new(refusal(StatusCode::SERVICE_UNAVAILABLE, &error))
             })?);
         }

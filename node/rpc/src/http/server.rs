@@ -67,7 +67,7 @@ pub enum ServeError {
     #[error("RPC cannot listen on {address}: {source}")]
     Listen { address: SocketAddr, source: io::Error },
     /// A configured CORS origin is not a valid HTTP header value.
-    #[error("RPC allowed origin {0:?} is no origin; an origin looks like https://wallet.example")]
+    #[error("RPC allowed origin {0:?} is not a valid origin; an origin looks like https://wallet.example")]
     Origin(String),
     /// The subscription methods could not be registered, because their names conflict.
     #[error("RPC methods: {0}")]

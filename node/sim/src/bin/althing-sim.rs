@@ -1,4 +1,4 @@
-//! The simulator's command line. docs/simulator.md explains how to use it.
+//! The simulator's command line. docs/contributing/simulator.md explains how to use it.
 
 use std::io::{self, Write};
 use std::ops::Range;

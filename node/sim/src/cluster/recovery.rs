@@ -1,4 +1,4 @@
-//! Recoveries, as the committee and the administrators carry them out (docs/operations/recovery.md).
+//! Recoveries, as the committee and the administrators carry them out (docs/guides/quorum-recovery.md).
 
 use std::rc::Rc;
 use std::sync::Arc;

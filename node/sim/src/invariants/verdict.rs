@@ -5,7 +5,7 @@ use std::fmt::{self, Display};
 /// An invariant that a run has broken.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The name of the invariant, as docs/simulator.md lists it.
+    /// The name of the invariant, as docs/contributing/simulator.md lists it.
     pub invariant: &'static str,
     /// What has happened.
     pub what: String,

@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::os::one_line::one_line;
 
 const REPAIR: &str = "Find out who wrote to the database. Then copy these rows from a backup, or restore the backup and raise \
-                      spec.storage.restored. Until then, a takeover may fail and clients may get wrong answers about old blocks.";
+    spec.storage.restored. Until then, a failover to another machine may fail and clients may get wrong answers about old blocks.";
 const REPAIR_VOTES: &str =
     "Raise spec.storage.restored: the node then drops its vote log, and abstains until it is safe.";
 

@@ -54,7 +54,7 @@ impl GroupLifecycles {
     fn state_of(&self, id: GroupId) -> (Lifecycle, Option<String>) {
         let supervisor = &self.supervisor;
         if self.is_closing(id) {
-            let why = "it ends after its last block and the requests under way";
+            let why = "it stops once its current block and the requests in progress are finished";
             return (Lifecycle::Stopping, Some(why.to_owned()));
         }
         if let Some(group) = supervisor.groups.get(id) {
@@ -71,7 +71,7 @@ impl GroupLifecycles {
             Ok(Some(RequestedState::Stopped)) => (Lifecycle::Stopped, None),
             Ok(Some(RequestedState::Deleted)) => (Lifecycle::Deleted, None),
             Ok(None | Some(RequestedState::Running)) if !has_genesis => {
-                let why = format!("its ledger is there and group.{id}.genesis is not; put the file back");
+                let why = format!("its ledger exists, but group.{id}.genesis is missing; put the file back");
                 (Lifecycle::Unknown, Some(why))
             }
             Ok(None | Some(RequestedState::Running)) => {
@@ -155,7 +155,7 @@ impl GroupLifecycles {
                 let fields = differences(&found, asked);
                 let fields = fields
                     .iter()
-                    .map(|one| format!("{} is {}, asked for is {}", one.field, one.left, one.right));
+                    .map(|one| format!("{} is {}, but the request has {}", one.field, one.left, one.right));
                 let fields: Vec<String> = fields.collect();
                 match fields.as_slice() {
                     [] => "with the same genesis".to_owned(),
@@ -303,7 +303,8 @@ fn write_new(path: &Path, text: &str, exists: LifecycleCode) -> Step<()> {
                 LifecycleAnswer::new(exists, message)
             }
             _ => internal(format!(
-                "{} cannot be written: {error}; where group files come from elsewhere, as on Kubernetes, groups are made there",
+                "{} cannot be written: {error}; if the group files are managed for the node, as on Kubernetes, create the group with a \
+                 manifest instead",
                 path.display()
             )),
         }

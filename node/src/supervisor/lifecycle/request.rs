@@ -33,14 +33,16 @@ pub(super) fn genesis(
     )?;
     if let Some(unknown) = asked.keys().find(|key| !KEYS.contains(&key.as_str())) {
         bail!(
-            "{:?} is not known; {} are",
+            "the key {:?} is not known; accepted: {}",
             shortened(unknown, QUOTED_CHARS_MAX),
             KEYS.join(", ")
         );
     }
     match asked.get("enable_free_storage") {
         None | Some(Value::Bool(false)) => {}
-        Some(_) => bail!("enable_free_storage: this ledger has one gas table; false is accepted"),
+        Some(_) => bail!(
+            "enable_free_storage: free storage is not supported, because this ledger has one gas table; false is accepted"
+        ),
     }
     let timestamp = timestamp(asked.get("timestamp"))?;
     let sealers = sealers(asked.get("sealers"))?;
@@ -78,7 +80,7 @@ fn timestamp(asked: Option<&Value>) -> anyhow::Result<u64> {
 fn sealers(asked: Option<&Value>) -> anyhow::Result<BTreeSet<NodeId>> {
     let accepted = "accepted is a list of nodeIDs, 128 hex digits each";
     let asked = asked.and_then(Value::as_array);
-    let asked = asked.ok_or_else(|| anyhow!("sealers is missing or no list; {accepted}"))?;
+    let asked = asked.ok_or_else(|| anyhow!("sealers is missing or is not a list; {accepted}"))?;
     if asked.is_empty() {
         bail!("sealers is empty; {accepted}");
     }

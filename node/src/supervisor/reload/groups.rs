@@ -73,7 +73,7 @@ impl GroupWatcher {
             }
         }
         if !start.is_empty() {
-            info!(groups = ?start.iter().map(|id| id.get()).collect::<Vec<_>>(), "files of groups that do not run were found");
+            info!(groups = ?start.iter().map(|id| id.get()).collect::<Vec<_>>(), "found the files of groups that are not running yet");
         }
         start.extend(supervisor.groups.locked());
         if !start.is_empty() {

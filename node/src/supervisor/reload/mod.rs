@@ -88,7 +88,7 @@ impl Watcher {
     }
 
     pub(crate) fn register(&self, registry: &mut Registry) {
-        let help = "1 while the node's changed certificates, lists or peers are not all applied";
+        let help = "1 while the node has failed to apply a change to its certificates, blacklist, allowlists or peer addresses";
         registry.register("althing_reload_failed", help, self.failed.clone());
     }
 
@@ -128,7 +128,9 @@ impl Watcher {
         let stores = supervisor.groups.stores.statuses();
         let is_replaced = !stores.is_empty() && stores.values().all(|it| it.state == StoreState::Fenced);
         if is_replaced && !std::mem::replace(&mut self.has_left, true) {
-            tracing::warn!("another process has taken this node over: this one leaves its peers until it is restarted");
+            tracing::warn!(
+                "another process has taken this node over: this process disconnects from its peers until it is restarted"
+            );
             supervisor.runtime.block_on(supervisor.network.shutdown());
         }
     }

@@ -53,7 +53,7 @@ impl Connection {
         let mut options = ClientOptions::parse(uri.text()).await.map_err(complain)?;
         let asked = options.write_concern.take().unwrap_or_default();
         if asked.w.is_some_and(|w| w != Acknowledgment::Majority) || asked.journal == Some(false) {
-            let setting = "the connection's uri asks for less than a journaled majority";
+            let setting = "the connection's uri asks for a write concern weaker than w=majority with journal=true";
             return Err(rules::loses_commits(
                 &files.address(),
                 setting,

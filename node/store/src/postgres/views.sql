@@ -1,4 +1,4 @@
--- The views of docs/operations/sql.md. They decode the ledger's records when they are read, so a commit writes nothing for them.
+-- The views of docs/guides/databases.md. They decode the ledger's records when they are read, so a commit writes nothing for them.
 -- N is the group. The records are those of node/ledger/src/records.rs, and a table's rows those of node/execution/src/tables/page.rs.
 CREATE SCHEMA group_N;
 

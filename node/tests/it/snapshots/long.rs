@@ -91,7 +91,7 @@ fn chain_without_a_snapshot_still_refutes_a_former_sealer() {
     let alarm = joiner.until_said("alarm=");
     if alarm.contains("snapshot_refused") {
         assert!(alarm.contains(&folders[0].node_id[..8]), "{alarm}");
-        joiner.until_said("no snapshot is taken");
+        joiner.until_said("joining from a snapshot failed");
     } else {
         // If the successor connects first, the joiner has its blocks before the former sealer can offer a snapshot.
         assert!(alarm.contains("the group has forked"), "{alarm}");

@@ -73,7 +73,7 @@ fn meet(first: impl FnOnce(&Running, &Folder), second: impl FnOnce(u64) -> u64) 
     ([one, other], [sealer, member])
 }
 
-/// Checks the evidence as docs/operations/fork.md describes it, with nothing else at hand. Gives the two hashes.
+/// Checks the evidence as docs/spec/ledger.md describes it, with nothing else at hand. Gives the two hashes.
 fn checked_evidence(folder: &Folder) -> [Value; 2] {
     let text = fs::read_to_string(folder.file(&format!("data/group1/fork-{PARTED}.json")));
     let evidence: Value = serde_json::from_str(&text.unwrap()).unwrap();

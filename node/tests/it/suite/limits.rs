@@ -39,7 +39,8 @@ fn group_does_not_start_when_settings_conflict_with_genesis() {
 
 #[test]
 fn node_warns_and_still_starts_when_a_vote_causes_a_conflict() {
-    const WARNING: &str = "since a vote, two settings conflict: tx_pool.txs_expiration_time is 60 s";
+    const WARNING: &str =
+        "after a committee vote changed the group, two settings conflict: tx_pool.txs_expiration_time is 60 s";
     let one = Folder::new();
     let other = one.beside();
     one.write("conf/group.1.ini", "[tx_pool]\ntxs_expiration_time=60\n");

@@ -1,4 +1,4 @@
-//! The ledgers and backups in `tests/recorded`, which every later build must read (docs/operations/upgrade.md). `make record` writes those of the newest format.
+//! The ledgers and backups in `tests/recorded`, which every later build must read (docs/guides/upgrade.md). `make record` writes those of the newest format.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -100,7 +100,7 @@ impl Running {
 
     /// Waits until a node that started without a vote log has the block with its barrier transaction (ADR 0007). Returns the log line.
     pub(crate) fn until_barrier_is_committed(&mut self) -> String {
-        self.until_said("votes were lost: none is sent up to this height")
+        self.until_said("votes were lost: this node abstains up to this height")
     }
 
     /// How often it has said these words so far.

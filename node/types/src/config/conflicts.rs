@@ -20,7 +20,8 @@ pub struct ChainSettings {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Conflict {
     #[error(
-        "storage.type names a database server, and there is no connection; set storage.connection to the folder with its address"
+        "storage.type names a database server, but storage.connection is not set; set storage.connection to the folder with the server's \
+         address"
     )]
     DatabaseWithoutConnection,
     #[error(
@@ -29,12 +30,12 @@ pub enum Conflict {
     ArchiveWithRetention,
     #[error(
         "consensus.min_block_generation_time is {pause_ms} ms and the group's consensus timeout {timeout_ms} ms, so the other sealers \
-         replace a leader that is still pausing; set the pause below the timeout"
+         replace a leader that is still pausing; set min_block_generation_time below the timeout"
     )]
     PauseOutlastsRound { pause_ms: u64, timeout_ms: u64 },
     #[error(
         "tx_pool.txs_expiration_time is {seconds} s and consensus.min_block_generation_time {pause_ms} ms, so transactions expire between \
-         two blocks; set the expiration above the pause"
+         two blocks; set the expiration above min_block_generation_time"
     )]
     ExpiryWithinPause { seconds: u32, pause_ms: u64 },
     #[error(
@@ -57,8 +58,8 @@ pub enum Conflict {
         is_genesis: bool,
     },
     #[error(
-        "rpc.max_response_bytes is {response_bytes} and the group's blockBytes {block_bytes}, so no answer holds a full block in \
-         hexadecimal; set the limit above {}", 2 * block_bytes
+        "rpc.max_response_bytes is {response_bytes} and the group's blockBytes {block_bytes}, so a full block, in hexadecimal, does not \
+         fit into a response; set the limit above {}", 2 * block_bytes
     )]
     BlockExceedsAnswer { response_bytes: u32, block_bytes: u64 },
 }

@@ -60,7 +60,8 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut GroupConfig) -> Rows {
 
 #[rustfmt::skip]
 fn consensus(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
-    s.value("min_block_generation_time", &mut c.min_block_generation_ms, number(0..=60_000), "Milliseconds between blocks that are not full.")?;
+    s.value("min_block_generation_time", &mut c.min_block_generation_ms, number(0..=60_000), "The minimum time between two blocks, in \
+        milliseconds. A full block is proposed without waiting.")?;
     s.ignored(&[
         "ttl", "enable_dynamic_block_size", "block_size_increase_ratio", "enable_ttl_optimization", "enable_prepare_with_txsHash",
         "broadcast_prepare_by_tree", "prepare_status_broadcast_percent", "max_request_missedTxs_waitTime",
@@ -71,12 +72,16 @@ fn consensus(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
 #[rustfmt::skip]
 fn storage(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
     s.value("type", &mut c.storage, choice(StorageEngine::NAMES), "The storage engine.")?;
-    s.text("connection", &mut c.store.connection, "The folder with the address of the database server. With `rocksdb`, the ledger moves out of that server.")?;
-    s.value("local_blocks", &mut c.store.local_blocks, number(16..=1_000_000_000), "With a database server, the newest blocks that the local disk keeps.")?;
-    s.value("restored", &mut c.store.restored, number(0..=1_000_000), "Raise it by one after each restore of the database server from a backup.")?;
+    s.text("connection", &mut c.store.connection, "The folder with the connection files of the external database. If it is set while \
+        `type` is `rocksdb`, the node moves the ledger from that database to its local disk.")?;
+    s.value("local_blocks", &mut c.store.local_blocks, number(16..=1_000_000_000), "With an external database, how many of the newest \
+        blocks are also kept on the local disk.")?;
+    s.value("restored", &mut c.store.restored, number(0..=1_000_000), "A counter to raise by one after each restore of the external \
+        database from a backup. The node then discards its outdated vote log and abstains until voting is safe.")?;
     s.value("archive", &mut c.archive, boolean(), "Keep all blocks, receipts and states. With an empty disk, the node executes all blocks instead of beginning with a snapshot.")?;
     s.value("index_accounts", &mut c.index_accounts, boolean(), "Index the transactions of new blocks by sender and recipient.")?;
-    s.value("max_capacity", &mut c.storage_cache_mb, number(1..=65_536), "MiB of cache. The groups of a node share the largest.")?;
+    s.value("max_capacity", &mut c.storage_cache_mb, number(1..=65_536), "The size of the storage cache, in MiB. All groups of a node \
+        share one cache, whose size is the largest that any of them sets.")?;
     s.ignored(&[
         "binary_log", "scroll_threshold_multiple", "cached_storage", "max_forward_block", "max_retry", "topic", "db_ip",
         "db_port", "db_username", "db_passwd", "db_name", "db_charset", "init_connections", "max_connections",
@@ -86,17 +91,22 @@ fn storage(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
 
 #[rustfmt::skip]
 fn retention(s: &mut SectionVisitor<'_>, c: &mut Retention) -> Rows {
-    s.value("blocks", &mut c.blocks, number(1_000..=1_000_000_000).optional(), "The newest blocks whose transactions, receipts and states stay. Without it and `days`, or with a database server, all stay.")?;
-    s.value("days", &mut c.days, number(1..=36_500).optional(), "Days for which they stay. With `blocks`, the longer one applies.")?;
-    s.value("copies", &mut c.copies, number(0..=256), "Members without a retention that must have a block before it is dropped.")
+    s.value("blocks", &mut c.blocks, number(1_000..=1_000_000_000).optional(), "How many of the newest blocks keep their transactions, \
+        receipts and states; older ones are pruned. Nothing is pruned if neither this nor `days` is set, or if the ledger is in an \
+        external database.")?;
+    s.value("days", &mut c.days, number(1..=36_500).optional(), "For how many days blocks keep their transactions, receipts and states. \
+        If `blocks` is set too, a block is kept while either setting covers it.")?;
+    s.value("copies", &mut c.copies, number(0..=256), "How many other members that never prune must have a block before this node prunes it.")
 }
 
 #[rustfmt::skip]
 fn tx_pool(s: &mut SectionVisitor<'_>, c: &mut TxPoolConfig) -> Rows {
-    s.value("limit", &mut c.limit, number(1..=10_000_000), "Waiting transactions.")?;
-    s.value("memory_limit", &mut c.memory_mb, number(1..=65_536), "MiB of waiting transactions.")?;
-    s.value("txs_expiration_time", &mut c.expiration_seconds, number(1..=604_800), "Seconds until a waiting transaction is dropped.")?;
-    s.value("allow_unprotected_txs", &mut c.allow_unprotected, boolean(), "Accept transactions and EIP-7702 authorisations without a chain id from clients.")?;
+    s.value("limit", &mut c.limit, number(1..=10_000_000), "The maximum number of pending transactions in the pool.")?;
+    s.value("memory_limit", &mut c.memory_mb, number(1..=65_536), "The maximum total size of the pending transactions, in MiB.")?;
+    s.value("txs_expiration_time", &mut c.expiration_seconds, number(1..=604_800), "The time after which a pending transaction is \
+        dropped, in seconds.")?;
+    s.value("allow_unprotected_txs", &mut c.allow_unprotected, boolean(), "Let clients send transactions and EIP-7702 authorisations that \
+        were signed without a chain id, and so can be replayed on other chains.")?;
     s.ignored(&["notify_worker_num"])
 }
 
@@ -113,20 +123,25 @@ fn sync(s: &mut SectionVisitor<'_>, c: &mut SyncConfig) -> Rows {
 
 #[rustfmt::skip]
 fn tx_execute(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
-    s.value("enable_parallel", &mut c.enable_parallel, boolean(), "Run the transactions of a block on several cores. It changes no result.")
+    s.value("enable_parallel", &mut c.enable_parallel, boolean(), "Execute the transactions of a block on several cores. The results are \
+        the same either way.")
 }
 
 /// Reads, writes or describes the `[flow_control]` section, which exists in both `config.ini` and `group.N.ini`.
 #[rustfmt::skip]
 pub(super) fn flow_control(file: &mut FileVisitor<'_>, c: &mut FlowLimits) -> Rows {
     file.unless(*c == FlowLimits::default(), &["flow_control"], |s| {
-        s.value("limit_req", &mut c.requests_per_second, number(1..=1_000_000_000).optional(), "Requests a second, of all clients but administrators. Without it, no limit.")?;
-        s.value("outgoing_bandwidth_limit", &mut c.outgoing_millimbit, thousandths(10..=1_000_000_000).optional(), "Mbit a second to peers, above which block sync and AMOP yield. Without it, no limit.")
+        s.value("limit_req", &mut c.requests_per_second, number(1..=1_000_000_000).optional(), "The maximum number of requests per \
+            second, for all clients together. Administrators are exempt. If unset, there is no limit.")?;
+        s.value("outgoing_bandwidth_limit", &mut c.outgoing_millimbit, thousandths(10..=1_000_000_000).optional(), "The limit on traffic \
+            to peers, in Mbit per second. Above it, the node holds back blocks for peers that are catching up and AMOP messages, but \
+            never votes or transactions. If unset, there is no limit.")
     })
 }
 
 #[rustfmt::skip]
 fn sdk_allowlist(s: &mut SectionVisitor<'_>, c: &mut GroupConfig) -> Rows {
     let key = parsed("the public key of a client's certificate, 128 hex digits");
-    s.list("public_key", &mut c.sdk_allowlist, key, "If any is given, the group serves only these clients, and administrators.")
+    s.list("public_key", &mut c.sdk_allowlist, key, "An allowlist of clients. If it is not empty, the group serves only these clients and \
+        the node's administrators.")
 }

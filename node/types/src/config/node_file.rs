@@ -28,9 +28,9 @@ const LEVELS: &[(&str, LogLevel)] = &[
 /// An invalid combination of the TLS settings in `[rpc]`.
 #[derive(Debug, thiserror::Error)]
 enum RpcTlsError {
-    #[error("[rpc] tls_client_auth says how tls_client_ca is used; give that one too, or neither")]
+    #[error("[rpc] tls_client_auth says how tls_client_ca is used, but tls_client_ca is not set; set both, or neither")]
     ClientAuthWithoutCa,
-    #[error("[rpc] tls_cert and tls_key go together, and tls_client_ca only with them; give both or none")]
+    #[error("[rpc] tls_cert and tls_key go together, and tls_client_ca needs both; set both, or none of the three")]
     Incomplete,
 }
 
@@ -98,7 +98,7 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
             "cal",
             &mut c.whitelist,
             parsed(NODE_ID),
-            "If any is given, only these peers are admitted.",
+            "An allowlist of peers. If it is not empty, the node admits only these peers.",
         )
     })?;
     file.unless(c.agency_keys.is_empty(), &["agencies"], |s| {
@@ -109,7 +109,8 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
                 "a governance account, a colon and the 64 hex digits of a key hash",
                 AgencyKey::parse,
             ),
-            "The CA keys of each agency, for the [permission read](permissions.md#how-a-node-recognises-an-agency).",
+            "The CA keys of each agency, by which the node recognises the client certificates that the [read \
+             permission](../spec/governance.md#read) names.",
         )
     })?;
     file.section(&["group"], |s| groups(s, &mut c.groups))?;
@@ -138,7 +139,12 @@ fn edition(file: &mut FileVisitor<'_>, c: &mut NodeConfig) -> Rows {
             number(CHAIN_IDS),
             "The chain id of the consortium.",
         )?;
-        s.value("sm_crypto", &mut is_sm, boolean().optional(), "The SM edition.")?;
+        s.value(
+            "sm_crypto",
+            &mut is_sm,
+            boolean().optional(),
+            "Use the Chinese SM algorithms instead of the standard ones.",
+        )?;
         s.ignored(&["sm_crypto_channel", "rsa_crypto_channel"])
     })?;
     if file.is_read() {
@@ -152,62 +158,73 @@ fn edition(file: &mut FileVisitor<'_>, c: &mut NodeConfig) -> Rows {
 #[rustfmt::skip]
 fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows {
     let mut both = None;
-    s.value("listen_ip", &mut both, ip().optional(), "FISCO's older key for both addresses.")?;
+    s.value("listen_ip", &mut both, ip().optional(), "FISCO's older key, which sets both `jsonrpc_listen_ip` and `channel_listen_ip`.")?;
     if let Some(address) = both {
         c.listen_ip = address;
         c.channel_listen_ip = address;
     }
     let group = Syntax::new("a group id from 1 to 32767", |text| GroupId::try_from(text.parse::<u32>().ok()?).ok());
     let auth = choice(&[("required", ClientAuth::Required), ("optional", ClientAuth::Optional)]);
-    s.value("jsonrpc_listen_ip", &mut c.listen_ip, ip(), "The address of JSON-RPC.")?;
-    s.value("jsonrpc_listen_port", &mut c.listen_port, port(), "The port of JSON-RPC.")?;
-    s.value("channel_listen_ip", &mut c.channel_listen_ip, ip(), "The address for FISCO's SDKs.")?;
-    s.value("channel_listen_port", &mut c.channel_listen_port, port(), "The port for FISCO's SDKs.")?;
-    s.value("default_group", &mut c.default_group, group.optional(), "The group that is served at the path `/`.")?;
-    s.optional_text("tls_cert", &mut tls.certificate, "The certificate file that turns TLS on.")?;
-    s.optional_text("tls_key", &mut tls.key, "The key file of that certificate.")?;
-    s.optional_text("tls_client_ca", &mut tls.client_ca, "The file with the authorities of client certificates.")?;
-    s.value("tls_client_auth", &mut tls.client_auth, auth.optional(), "Whether a client needs a certificate. Only with `tls_client_ca`.")?;
+    s.value("jsonrpc_listen_ip", &mut c.listen_ip, ip(), "The IP address on which the node serves JSON-RPC.")?;
+    s.value("jsonrpc_listen_port", &mut c.listen_port, port(), "The port for JSON-RPC over HTTP and WebSocket.")?;
+    s.value("channel_listen_ip", &mut c.channel_listen_ip, ip(), "The IP address on which the node serves the channel, the protocol of \
+        FISCO's SDKs.")?;
+    s.value("channel_listen_port", &mut c.channel_listen_port, port(), "The channel port, to which FISCO's SDKs connect.")?;
+    s.value("default_group", &mut c.default_group, group.optional(), "The group that is served at the URL path `/`. If unset, it is the \
+        group with the lowest id.")?;
+    s.optional_text("tls_cert", &mut tls.certificate, "The file with the server certificate of the JSON-RPC port. Setting it turns TLS on.")?;
+    s.optional_text("tls_key", &mut tls.key, "The file with the private key for `tls_cert`.")?;
+    s.optional_text("tls_client_ca", &mut tls.client_ca, "The file with the CA certificates against which JSON-RPC client certificates \
+        are verified.")?;
+    s.value("tls_client_auth", &mut tls.client_auth, auth.optional(), "Whether JSON-RPC clients must present a certificate. Requires \
+        `tls_client_ca`.")?;
     let channel = &mut c.channel_tls;
-    s.optional_text("channel_cert", &mut channel.certificate, "The certificate file of the channel. Without it, the node's own; an SM node then has no channel.")?;
-    s.optional_text("channel_key", &mut channel.key, "The key file of that certificate. Without it, the node's own.")?;
-    s.optional_text("channel_client_ca", &mut channel.client_ca, "The file with the authorities of applications' certificates. Without it, the chain certificates.")?;
-    s.optional_text("channel_secp256k1_cert", &mut channel.secp256k1_certificate, "A second certificate file, over a secp256k1 key, for FISCO's Python and Node.js SDKs and Caliper.")?;
-    s.optional_text("channel_secp256k1_key", &mut channel.secp256k1_key, "The key file of that certificate.")?;
-    s.list("cors_origin", &mut c.cors_origins, origin(), "Web pages that may call.")?;
-    s.value("max_connections", &mut c.max_connections, number(1..=100_000), "Connections of all clients.")?;
-    s.value("max_request_bytes", &mut c.max_request_bytes, number(1024..=64 << 20), "Bytes of one request.")?;
-    s.value("max_response_bytes", &mut c.max_response_bytes, number(1024..=512 << 20), "Bytes of one response.")?;
-    s.value("max_batch_requests", &mut c.max_batch_requests, number(1..=10_000), "Calls in one batch.")?;
-    s.value("max_subscriptions", &mut c.max_subscriptions, number(1..=10_000), "Subscriptions of one connection.")?;
-    s.value("max_trace_bytes", &mut c.max_trace_bytes, number(0..=512 << 20).optional(), "Bytes of the traces of one request; 0 switches tracing off. Without it, `max_response_bytes`.")?;
+    s.optional_text("channel_cert", &mut channel.certificate, "The file with the server certificate of the channel port. If unset, the \
+        node uses its own certificate, except in the SM edition, where the port then stays closed.")?;
+    s.optional_text("channel_key", &mut channel.key, "The file with the private key for `channel_cert`. If unset, the node uses its own key.")?;
+    s.optional_text("channel_client_ca", &mut channel.client_ca, "The file with the CA certificates against which client certificates on \
+        the channel port are verified. If unset, the chain certificates are used.")?;
+    s.optional_text("channel_secp256k1_cert", &mut channel.secp256k1_certificate, "The file with a second server certificate for the \
+        channel port, with a secp256k1 key. FISCO's Python and Node.js SDKs and Caliper need it.")?;
+    s.optional_text("channel_secp256k1_key", &mut channel.secp256k1_key, "The file with the private key for `channel_secp256k1_cert`.")?;
+    s.list("cors_origin", &mut c.cors_origins, origin(), "The web origins from which browsers may call JSON-RPC (CORS). If none is given, \
+        all are allowed.")?;
+    s.value("max_connections", &mut c.max_connections, number(1..=100_000), "The maximum number of open connections, for all clients together.")?;
+    s.value("max_request_bytes", &mut c.max_request_bytes, number(1024..=64 << 20), "The maximum size of one request or batch, in bytes.")?;
+    s.value("max_response_bytes", &mut c.max_response_bytes, number(1024..=512 << 20), "The maximum size of one response, in bytes.")?;
+    s.value("max_batch_requests", &mut c.max_batch_requests, number(1..=10_000), "The maximum number of calls in one JSON-RPC batch.")?;
+    s.value("max_subscriptions", &mut c.max_subscriptions, number(1..=10_000), "The maximum number of subscriptions on one connection.")?;
+    s.value("max_trace_bytes", &mut c.max_trace_bytes, number(0..=512 << 20).optional(), "The maximum size of the traces in one response, \
+        in bytes; 0 disables tracing. If unset, `max_response_bytes` applies.")?;
     s.value("disable_dynamic_group", &mut c.disable_dynamic_group, boolean(), "Refuse the methods that create, start and stop groups.")?;
     s.ignored(&["channel_thread_count", "jsonrpc_thread_count", "act_as_group_member"])
 }
 
 #[rustfmt::skip]
 fn p2p(s: &mut SectionVisitor<'_>, c: &mut P2pConfig) -> Rows {
-    s.value("listen_ip", &mut c.listen_ip, ip(), "The address for peers.")?;
-    s.value("listen_port", &mut c.listen_port, port(), "The port for peers.")?;
-    s.text("nodes_path", &mut c.nodes_path, "The folder of `nodes_file`.")?;
-    s.text("nodes_file", &mut c.nodes_file, "A JSON file with more peers to dial.")?;
-    s.value("max_nodes_limit", &mut c.max_nodes, number(1..=10_000), "Connected peers.")?;
-    s.list("node", &mut c.nodes, parsed("name:port, ip:port or [ipv6]:port"), "Peers to dial.")?;
+    s.value("listen_ip", &mut c.listen_ip, ip(), "The IP address on which the node accepts connections from peers.")?;
+    s.value("listen_port", &mut c.listen_port, port(), "The port on which the node accepts connections from peers.")?;
+    s.text("nodes_path", &mut c.nodes_path, "The folder that contains `nodes_file`.")?;
+    s.text("nodes_file", &mut c.nodes_file, "A JSON file that lists peers to connect to, in addition to `node.N`.")?;
+    s.value("max_nodes_limit", &mut c.max_nodes, number(1..=10_000), "The maximum number of connected peers.")?;
+    s.list("node", &mut c.nodes, parsed("name:port, ip:port or [ipv6]:port"), "The addresses of the peers to connect to.")?;
     // The edition selects the TLS suite; FISCO 3.x repeats it in `sm_ssl`.
     s.ignored(&["enable_compress", "peers_param_limit", "connection_warning", "sm_ssl"])
 }
 
 #[rustfmt::skip]
 fn metrics(s: &mut SectionVisitor<'_>, c: &mut MetricsConfig) -> Rows {
-    s.value("listen_ip", &mut c.listen_ip, ip(), "The address of metrics and probes.")?;
-    s.value("listen_port", &mut c.listen_port, port(), "The port of metrics and probes.")
+    s.value("listen_ip", &mut c.listen_ip, ip(), "The IP address on which the node serves metrics and health checks.")?;
+    s.value("listen_port", &mut c.listen_port, port(), "The port for metrics and health checks.")
 }
 
 #[rustfmt::skip]
 fn blacklist(s: &mut SectionVisitor<'_>, c: &mut Blacklist) -> Rows {
-    s.list("crl", &mut c.node_ids, parsed(NODE_ID), "Refused nodes.")?;
-    s.list("agency", &mut c.agencies, parsed("the hash of an agency's CA key, 64 hex digits"), "Refused agencies.")?;
-    s.list("serial", &mut c.serials, Syntax::new("a certificate serial of at most 40 hex digits", read_serial), "Refused certificates.")
+    s.list("crl", &mut c.node_ids, parsed(NODE_ID), "The nodes that this node refuses.")?;
+    s.list("agency", &mut c.agencies, parsed("the hash of an agency's CA key, 64 hex digits"), "The agencies whose certificates this node \
+        refuses.")?;
+    s.list("serial", &mut c.serials, Syntax::new("a certificate serial of at most 40 hex digits", read_serial), "The certificates that \
+        this node refuses, by serial number.")
 }
 
 #[rustfmt::skip]
@@ -219,11 +236,13 @@ fn groups(s: &mut SectionVisitor<'_>, c: &mut GroupPaths) -> Rows {
 
 #[rustfmt::skip]
 fn security(s: &mut SectionVisitor<'_>, c: &mut NetworkSecurity) -> Rows {
-    s.text("data_path", &mut c.data_path, "The folder of the next three files. The SM edition has other default names.")?;
+    s.text("data_path", &mut c.data_path, "The folder with the files `key`, `cert` and `ca_cert`. In the SM edition, their default names \
+        begin with `gm`.")?;
     s.text("key", &mut c.key, "The node's private key.")?;
     s.text("cert", &mut c.certificate, "The node's certificate, followed by its agency's.")?;
     s.text("ca_cert", &mut c.chain_certificates, "The trusted chain certificates.")?;
-    s.value("check_cert_issuer", &mut c.check_cert_issuer, boolean().optional(), "Refuse client certificates of other agencies. Without it, the channel does and HTTP does not.")?;
+    s.value("check_cert_issuer", &mut c.check_cert_issuer, boolean().optional(), "Refuse client certificates that other agencies issued. \
+        If unset, the channel port refuses them and the JSON-RPC port accepts them.")?;
     s.ignored(&["ca_path", "en_key", "en_cert"])?;
     s.fixed("crypto_provider", "ssm")
 }
@@ -232,22 +251,27 @@ fn security(s: &mut SectionVisitor<'_>, c: &mut NetworkSecurity) -> Rows {
 fn log(s: &mut SectionVisitor<'_>, c: &mut LogConfig) -> Rows {
     s.value("enable", &mut c.enable, boolean(), "Write a log.")?;
     s.text("log_path", &mut c.path, "The folder of the log files.")?;
-    s.value("level", &mut c.level, choice(LEVELS), "The minimum level.")?;
-    s.value("format", &mut c.format, log_format(), "The format of a line.")?;
+    s.value("level", &mut c.level, choice(LEVELS), "The least severe level that is logged.")?;
+    s.value("format", &mut c.format, log_format(), "The format of log lines.")?;
     s.value("enable_console_output", &mut c.console, boolean(), "Write to the standard error instead of files.")?;
-    s.value("max_log_file_size", &mut c.max_file_mb, number(1..=4096), "MiB of one log file.")?;
-    s.value("max_log_files", &mut c.max_files, number(1..=1000), "Older log files that are kept.")?;
+    s.value("max_log_file_size", &mut c.max_file_mb, number(1..=4096), "The maximum size of one log file, in MiB.")?;
+    s.value("max_log_files", &mut c.max_files, number(1..=1000), "How many old log files are kept.")?;
     s.ignored(&["enable_statistic", "stat_flush_interval", "flush", "log_flush_threshold"])
 }
 
 #[rustfmt::skip]
 fn encryption(s: &mut SectionVisitor<'_>, c: &mut EncryptionConfig) -> Rows {
     s.value("enable", &mut c.enable, boolean(), "Encrypt the ledgers and vote logs on the disk. An existing ledger is not converted.")?;
-    s.text("key_folder", &mut c.current.key_folder, "The folder with the wrapping key, or with the credentials for Vault.")?;
-    s.optional_text("vault_key", &mut c.current.vault_key, "The URL of a transit key, such as `https://vault:8200/v1/transit/keys/althing`. Without it, the file `key` wraps the data key.")?;
-    s.optional_text("vault_role", &mut c.current.vault_role, "The role for logging in to Vault with the file `jwt`. Without it, the file `token` is used.")?;
-    s.optional_text("vault_auth_path", &mut c.current.vault_auth_path, "The path of that login method. Without it, `auth/kubernetes`.")?;
-    s.text("previous_key_folder", &mut c.previous.key_folder, "The `key_folder` of the previous provider, which only unwraps the data key.")?;
+    s.text("key_folder", &mut c.current.key_folder, "The folder with the key that wraps (encrypts) the node's data key, or with the \
+        credentials for Vault.")?;
+    s.optional_text("vault_key", &mut c.current.vault_key, "The URL of the Vault transit key that wraps the data key, such as \
+        `https://vault:8200/v1/transit/keys/althing`. If unset, the file `key` in `key_folder` is used.")?;
+    s.optional_text("vault_role", &mut c.current.vault_role, "The Vault role with which the node logs in, using the ServiceAccount token \
+        in the file `jwt`. If unset, the node uses the Vault token in the file `token`.")?;
+    s.optional_text("vault_auth_path", &mut c.current.vault_auth_path, "The path of the Vault authentication method for `vault_role`. If \
+        unset, it is `auth/kubernetes`.")?;
+    s.text("previous_key_folder", &mut c.previous.key_folder, "The `key_folder` of the previous key provider. While you change providers, \
+        the node uses the previous one only to unwrap the data key.")?;
     s.optional_text("previous_vault_key", &mut c.previous.vault_key, "The `vault_key` of the previous provider.")?;
     s.optional_text("previous_vault_role", &mut c.previous.vault_role, "The `vault_role` of the previous provider.")?;
     s.optional_text("previous_vault_auth_path", &mut c.previous.vault_auth_path, "The `vault_auth_path` of the previous provider.")?;
@@ -256,23 +280,28 @@ fn encryption(s: &mut SectionVisitor<'_>, c: &mut EncryptionConfig) -> Rows {
 
 #[rustfmt::skip]
 fn backup(s: &mut SectionVisitor<'_>, c: &mut BackupConfig) -> Rows {
-    s.text("target", &mut c.target, "A folder, `s3://BUCKET/PREFIX`, `azure://CONTAINER/PREFIX` or `gs://BUCKET/PREFIX`, for backups of the ledgers. A group without a ledger is restored from there.")?;
-    s.text("endpoint", &mut c.endpoint, "The URL of the server. Without it, the provider's own.")?;
+    s.text("target", &mut c.target, "Where backups of the ledgers are stored: a folder, `s3://BUCKET/PREFIX`, `azure://CONTAINER/PREFIX` \
+        or `gs://BUCKET/PREFIX`. If the node has no ledger for a group, it restores one from there.")?;
+    s.text("endpoint", &mut c.endpoint, "The URL of the object storage server. If unset, the cloud provider's standard endpoint is used.")?;
     s.text("region", &mut c.region, "The region of the S3 bucket.")?;
     s.text("account", &mut c.account, "The Azure storage account.")?;
     s.text("proxy", &mut c.proxy, "The URL of an HTTP proxy through which the server is reached.")?;
     s.value("workload_identity", &mut c.workload_identity, boolean(), "Use the identity of the pod or machine instead of static credentials.")?;
-    s.text("role_arn", &mut c.role_arn, "With `workload_identity`, the S3 role to assume with the file `token` in the secret folder.")?;
-    s.text("sts_endpoint", &mut c.sts_endpoint, "The URL at which the S3 role is assumed. Without it, Amazon's.")?;
-    s.text("client_id", &mut c.client_id, "With `workload_identity`, the Azure identity to sign in as with the file `token` in the secret folder.")?;
+    s.text("role_arn", &mut c.role_arn, "With `workload_identity`, the IAM role that the node assumes for S3, using the file `token` in \
+        `secret_folder`.")?;
+    s.text("sts_endpoint", &mut c.sts_endpoint, "The URL of the STS service at which the node assumes `role_arn`. If unset, Amazon's is used.")?;
+    s.text("client_id", &mut c.client_id, "With `workload_identity`, the Azure identity as which the node signs in, using the file \
+        `token` in `secret_folder`.")?;
     s.text("tenant_id", &mut c.tenant_id, "The Microsoft Entra tenant of `client_id`.")?;
     s.value("server_side_encryption", &mut c.server_side_encryption, boolean(), "Ask the S3 server to encrypt each object too.")?;
-    s.text("kms_key_id", &mut c.kms_key_id, "The KMS key with which the S3 server encrypts. Without it, the server's own keys.")?;
-    s.text("secret_folder", &mut c.secret_folder, "The folder with `encryption-key` and the credentials.")?;
+    s.text("kms_key_id", &mut c.kms_key_id, "The KMS key for server-side encryption on S3. If unset, the server uses its own keys.")?;
+    s.text("secret_folder", &mut c.secret_folder, "The folder with the file `encryption-key`, which encrypts the backups, and with the \
+        credentials for the target.")?;
     s.value("interval", &mut c.interval_seconds, number(INTERVALS), "Seconds between two backups.")?;
-    s.value("full_interval", &mut c.full_interval_seconds, number(INTERVALS), "Seconds between two full backups. The others hold only new blocks.")?;
+    s.value("full_interval", &mut c.full_interval_seconds, number(INTERVALS), "Seconds between two full backups. The backups in between \
+        are incremental and hold only new blocks.")?;
     s.text("restore_from", &mut c.restore_from, "The ID of another node, whose backups this node restores if it has none of its own.")?;
-    s.value("keep", &mut c.keep, number(1..=1000), "Full backups that are kept, each with the backups after it.")
+    s.value("keep", &mut c.keep, number(1..=1000), "How many full backups are kept, each with its incremental backups.")
 }
 
 fn ip() -> Syntax<IpAddr> {

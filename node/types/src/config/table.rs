@@ -6,7 +6,7 @@
 use crate::ini_file::syntax::Syntax;
 use crate::ini_file::{IniError, IniFile, IniWriter, SectionReader};
 
-/// The documentation of one configuration key, from which docs/configuration.md is generated.
+/// The documentation of one configuration key, from which docs/reference/settings.md is generated.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
     /// The name of the key's INI section, without brackets.

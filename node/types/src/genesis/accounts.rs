@@ -24,7 +24,7 @@ pub enum AccountFault {
     StorageSyntax,
     #[error("its storage has one key in two spellings; remove one")]
     DuplicateStorageKey,
-    #[error("its balance is not a whole number of wei below 2^256, in decimal or behind 0x")]
+    #[error("its balance is not a whole number of wei below 2^256, in decimal or in hex after 0x")]
     BalanceSyntax,
     #[error("its code is not 0x and an even number of hex digits")]
     CodeSyntax,
@@ -45,10 +45,10 @@ pub enum AccountFault {
     #[error("its nonce exceeds 2^53 - 1; lower it")]
     NonceTooHigh,
     #[error(
-        "the upper and lower case of its address are not its checksum (EIP-55), so a digit is probably wrong; copy it again"
+        "the capitalisation of its address does not match the checksum (EIP-55), so a digit is probably wrong; copy it again"
     )]
     Checksum,
-    #[error("with its balance, the sum of all exceeds 2^256 - 1; lower them")]
+    #[error("with its balance, the sum of all balances exceeds 2^256 - 1; lower the balances")]
     SupplyOverflow,
     #[error("it is listed twice; merge the entries")]
     Duplicate,
@@ -99,7 +99,8 @@ pub enum AccountsError {
     #[error("account {0:#x}: {1}")]
     Account(Address, AccountFault),
     #[error(
-        "the accounts take {0} bytes, and at most {ACCOUNTS_BYTES_MAX} are accepted; a byte of code counts 2 and a word of storage 138. For more, make a snapshot with `althing state import`"
+        "the accounts take {0} bytes, and at most {ACCOUNTS_BYTES_MAX} are accepted; each byte of code counts as 2 bytes and each storage \
+         slot as 138. For a larger state, make a snapshot with `althing state convert`"
     )]
     TooLarge(usize),
 }

@@ -115,7 +115,9 @@ fn check_steps(source: &str, consensus: &ConsensusConfig) -> Result<(), GenesisE
     let durations = format!("{} to {}", STEPS.start(), STEPS.end());
     match (consensus.kind, consensus.step_ms, consensus.heartbeat_ms) {
         (ConsensusKind::Aura, None, _) => {
-            let accepted = format!("{durations}, because Aura seals by the clock: set step_duration, in seconds");
+            let accepted = format!(
+                "{durations}, because Aura seals by the clock, one block per step: set step_duration, in seconds"
+            );
             Err(rule(source, field, "none", accepted))
         }
         (ConsensusKind::Aura, Some(found), _) if !STEPS.contains(&found) => Err(rule(source, field, found, durations)),

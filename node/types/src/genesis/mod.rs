@@ -135,7 +135,7 @@ impl Genesis {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct GenesisSnapshot {
-    /// The hash of the snapshot, as `althing state import` and `althing state export` print it.
+    /// The hash of the snapshot, as `althing state convert` and `althing state export` print it.
     pub hash: B256,
     /// The number of the source chain's last block, if it had blocks. It has no effect on the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]

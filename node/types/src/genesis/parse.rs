@@ -272,7 +272,8 @@ fn read_permissions(mut section: SectionReader) -> Result<Permissions, IniError>
         return Ok(permissions);
     }
     for permission in Permission::ALL {
-        let accepted = "everybody, nobody, or up to 128 entries with commas between them (docs/permissions.md)";
+        let accepted =
+            "everybody, nobody, or up to 128 entries with commas between them (docs/guides/access-control.md)";
         let read = |text: &str| Grantees::parse(permission, text).ok();
         let grantees = section.optional(&[permission.as_str()], accepted, read)?;
         let grantees = grantees.ok_or_else(|| section.missing(permission.as_str(), accepted))?;

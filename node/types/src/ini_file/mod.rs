@@ -47,7 +47,7 @@ pub enum IniError {
         found: String,
     },
     /// A key appears before the first section header.
-    #[error("{file} line {line}: the key {key:?} stands before any [section]")]
+    #[error("{file} line {line}: the key {key:?} appears before any [section]")]
     NoSection {
         file: String,
         /// The line number, counted from 1.

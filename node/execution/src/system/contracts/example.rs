@@ -1,4 +1,4 @@
-//! A template for new system contracts (docs/extending.md), which stores one number per account. It is compiled only
+//! A template for new system contracts (docs/contributing/extending.md), which stores one number per account. It is compiled only
 //! into this crate's tests.
 
 use alloy_primitives::{Address, address};

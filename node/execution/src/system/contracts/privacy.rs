@@ -1,5 +1,5 @@
 //! 0x5003 to 0x5005: FISCO's contracts for Paillier addition, group signatures and ring signatures, in groups whose genesis has
-//! `privacyContracts` (docs/privacy.md). Not audited. They read and write no state, and are the same in both editions.
+//! `privacyContracts` (spec/ledger.md 13). Not audited. They read and write no state, and are the same in both editions.
 
 use alloy_primitives::{I256, address};
 use alloy_sol_types::abi::token::PackedSeqToken as Text;

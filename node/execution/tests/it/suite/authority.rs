@@ -1,4 +1,4 @@
-//! Checks the table "Who may change what" of docs/rights.md by executing each of its cells.
+//! Checks the table "Who may change what" of docs/reference/system-contracts.md by executing each of its cells.
 
 use alloy_sol_types::SolCall;
 use althing_execution::memory::MemoryState;
@@ -15,7 +15,7 @@ use super::permission::{grant_write, insert, remove, revoke_write};
 use super::support::*;
 use super::system::{Chain, GENESIS, NEWEST, observer};
 
-const PAGE: &str = include_str!("../../../../../docs/rights.md");
+const PAGE: &str = include_str!("../../../../../docs/reference/system-contracts.md");
 
 const MAJORITY: &[u8] = &[1, 2, 3];
 const ADMINISTRATOR: u8 = 6;

@@ -114,7 +114,7 @@ impl Ledger {
     }
 
     fn changed(&self, height: u64) -> LedgerError {
-        let why = "this disk lacks its history, or has other values than the chain's snapshot commitment";
+        let why = "this disk lacks the history of that state, or holds values that do not match the snapshot hash recorded in the chain";
         let corrupt = || LedgerError::corrupt(format!("state of block {height}"), why);
         self.inner.require(Part::State, height).err().unwrap_or_else(corrupt)
     }

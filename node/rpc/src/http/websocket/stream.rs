@@ -65,7 +65,7 @@ impl<S> WholeMessages<S> {
         while self.memory.len() < permits_for(self.frames.len()) {
             let permit = self.context.bodies.try_acquire(&self.client_id);
             self.memory
-                .push(permit.ok_or_else(|| io::Error::other("too many long requests are arriving"))?);
+                .push(permit.ok_or_else(|| io::Error::other("the node is receiving too many large requests at once"))?);
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! FISCO's tables, CRUD, name service and key-value tables (docs/tables.md).
+//! FISCO's tables, CRUD, name service and key-value tables (spec/ledger.md 12).
 
 mod cns;
 mod compiled;

@@ -1,4 +1,4 @@
-//! 0x1006 and 0x5002 (docs/parallel.md).
+//! 0x1006 and 0x5002 (docs/spec/ledger.md, "Parallel execution").
 
 use althing_governance::fisco_abi::DagTransfer::*;
 use althing_governance::fisco_abi::ParallelConfig::*;
