@@ -11,7 +11,7 @@ endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
 SAMPLE ?= deploy/samples/quickstart
 
-.PHONY: help up down status doctor test test-full conformance e2e cluster cluster-down bench screenshot chart sim year torture record fuzz dist fmt clippy deny audit docs book
+.PHONY: help up down test test-full conformance e2e cluster cluster-down bench screenshot chart sim year torture record fuzz dist fmt clippy deny audit docs book
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
@@ -27,12 +27,6 @@ up: ## Build and start a sample consortium on this machine; SAMPLE=deploy/sample
 
 down: ## Stop the sample consortium; keys and ledgers are kept
 	@if [ -x $(BIN)/althing ]; then $(BIN)/althing down; else echo 'nothing was built here, so nothing runs'; fi
-
-status: ## Show the running nodes, their groups and heights
-	@$(BIN)/althing status
-
-doctor: ## Diagnose the running nodes and suggest remedies
-	@$(BIN)/althing doctor
 
 test: ## Run the checks and tests of every change, as CI does; needs root
 	@scripts/test.sh test
@@ -108,8 +102,7 @@ docs: ## Build the documentation of every crate; broken links are errors
 	@RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps
 
 book: ## Build docs/ as a book with search, in target/book
-	@scripts/setup.sh book
-	@$(or $(ALTHING_CACHE),$(HOME)/.cache/althing)/cluster/bin/mdbook build docs
+	@scripts/docs/build.sh
 	@echo 'Open target/book/index.html in a browser.'
 
 deny: ## Check licences, banned crates and sources of dependencies

@@ -3,6 +3,7 @@
 //! A [`Backend`] only performs input and output. Decisions belong in the commands, so that both programs follow the same rules.
 //! The exception is [`Backend::examine`], which runs the checks of `doctor` that apply to only one platform.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::pin::Pin;
 use std::time::Duration;
@@ -11,8 +12,8 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
-use althing_types::Genesis;
 use althing_types::genesis::Cryptography;
+use althing_types::{Genesis, GroupId};
 use futures::future::LocalBoxFuture;
 use serde_json::Value;
 
@@ -46,6 +47,8 @@ pub struct Inventory {
     pub index: NamespaceIndex,
     /// The consortium's cryptographic algorithms (standard or SM), or `None` if it has not been recorded yet.
     pub edition: Option<Cryptography>,
+    /// The number of each group that the namespace knows by name, whether or not it runs.
+    pub groups: BTreeMap<GroupName, GroupId>,
     /// The nodes that have a configuration here, whether or not they run, sorted by name.
     pub configured: Vec<ConfiguredNode>,
     /// The nodes whose process or pod is running, sorted by name.
@@ -96,6 +99,11 @@ pub trait Backend: Send + Sync {
 
     /// Returns the default peer-to-peer port of the first node.
     fn first_port(&self) -> u16;
+
+    /// Returns the path of the manifests that were applied last, or `None` if the platform does not record it.
+    fn source(&self) -> Option<std::path::PathBuf> {
+        None
+    }
 
     /// Lists the namespace's nodes and accounts without querying any node.
     fn inventory(&self) -> anyhow::Result<Inventory>;

@@ -5,12 +5,12 @@
 use althing_operator::name::NodeName;
 use althing_types::backup::BackupStatus;
 use althing_types::text::printable;
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 
 use crate::backend::Backend;
-use crate::store::{Scratch, nodes_with, run_on_nodes};
+use crate::store::{Scratch, group_argument, nodes_with, run_on_nodes};
 use crate::terminal::output::Format;
 use crate::terminal::paint::Style;
 
@@ -20,9 +20,9 @@ pub struct Ledgers {
     /// The nodes [default: each that has backups]
     #[arg(value_name = "NODE")]
     nodes: Vec<String>,
-    /// The group's number [default: each group of the node]
-    #[arg(long, value_name = "NUMBER")]
-    group: Option<u32>,
+    /// The group, by name or number [default: each group of the node]
+    #[arg(long, value_name = "GROUP")]
+    group: Option<String>,
 }
 
 /// The option `--from` of the commands that read backups.
@@ -41,7 +41,7 @@ impl Source {
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Back the ledgers of running nodes up to their targets, and wait for that
+    /// Back up the ledgers of running nodes to their targets, and wait until that is done
     Now {
         #[command(flatten)]
         ledgers: Ledgers,
@@ -56,7 +56,7 @@ pub enum Command {
         #[command(flatten)]
         source: Source,
     },
-    /// Restore the newest backup of each ledger into a scratch folder, and check it against its certified head
+    /// Restore the newest backup of each ledger into a scratch folder, and check it against its last block, which the sealers signed
     Verify {
         #[command(flatten)]
         ledgers: Ledgers,
@@ -65,6 +65,8 @@ pub enum Command {
         #[command(flatten)]
         scratch: Scratch,
     },
+    /// Replace the ledgers of stopped nodes with their backups; the former files are moved aside
+    Restore(RestoreOptions),
 }
 
 /// Runs a `backup` subcommand on each selected node, and returns whether it succeeded on all of them.
@@ -84,8 +86,9 @@ pub async fn run(backend: &dyn Backend, command: &Command, format: Format) -> an
             let options = vec![source.argument(), scratch.argument()?];
             (ledgers, "verifying the backups of", "verify", options)
         }
+        Command::Restore(options) => return restore(backend, options, format).await,
     };
-    let arguments = ledgers.arguments(action, options);
+    let arguments = ledgers.arguments(backend, action, options)?;
     run_on_nodes(backend, &ledgers.select(backend)?, arguments, doing, format).await
 }
 
@@ -94,43 +97,36 @@ impl Ledgers {
         let all = nodes_with(backend, |it| it.has_backups)?;
         ensure!(
             !all.is_empty(),
-            "no node has backups; spec.backup gives it a target (docs/operations/ledger-backups.md)"
+            "no node has backups; spec.backup gives it a target (docs/guides/backup.md)"
         );
         if self.nodes.is_empty() {
             return Ok(all);
         }
-        let names: Vec<_> = all.iter().map(NodeName::as_str).collect();
-        let find = |wanted: &String| {
-            let found = all.iter().find(|node| node.as_str() == wanted).cloned();
-            found.with_context(|| format!("{wanted} is no node with backups; there are: {}", names.join(", ")))
-        };
+        let find = |wanted: &String| crate::node_arg::find(wanted, "with backups", all.iter());
         self.nodes.iter().map(find).collect()
     }
 
-    fn arguments(&self, action: &str, options: Vec<Option<String>>) -> Vec<String> {
-        let group = self.group.map(|group| format!("--group={group}"));
+    fn arguments(
+        &self,
+        backend: &dyn Backend,
+        action: &str,
+        options: Vec<Option<String>>,
+    ) -> anyhow::Result<Vec<String>> {
+        let group = group_argument(backend, self.group.as_deref())?;
         let words = ["backup", action].map(String::from).into_iter();
-        words.chain(options.into_iter().flatten()).chain(group).collect()
+        Ok(words.chain(options.into_iter().flatten()).chain(group).collect())
     }
 }
 
-impl Default for Command {
-    fn default() -> Self {
-        Self::Now {
-            ledgers: Ledgers::default(),
-            full: false,
-        }
-    }
-}
-
+/// The arguments of `backup restore`.
 #[derive(Debug, Args)]
 pub struct RestoreOptions {
     /// The nodes to restore, which must be stopped
     #[arg(value_name = "NODE", required = true)]
     nodes: Vec<String>,
-    /// The group's number [default: each group of the node]
-    #[arg(long, value_name = "NUMBER")]
-    group: Option<u32>,
+    /// The group, by name or number [default: each group of the node]
+    #[arg(long, value_name = "GROUP")]
+    group: Option<String>,
     /// The last block to restore [default: the newest in the backups]
     #[arg(long, value_name = "NUMBER", requires = "group")]
     height: Option<u64>,
@@ -139,13 +135,13 @@ pub struct RestoreOptions {
 }
 
 /// Replaces the ledgers of stopped nodes with their backups, and returns whether all were restored.
-pub async fn restore(backend: &dyn Backend, options: &RestoreOptions, format: Format) -> anyhow::Result<bool> {
+async fn restore(backend: &dyn Backend, options: &RestoreOptions, format: Format) -> anyhow::Result<bool> {
     let ledgers = Ledgers {
         nodes: options.nodes.clone(),
-        group: options.group,
+        group: options.group.clone(),
     };
     let height = options.height.map(|height| format!("--height={height}"));
-    let arguments = ledgers.arguments("restore", vec![options.source.argument(), height]);
+    let arguments = ledgers.arguments(backend, "restore", vec![options.source.argument(), height])?;
     run_on_nodes(backend, &ledgers.select(backend)?, arguments, "restoring", format).await
 }
 

@@ -8,10 +8,12 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 
 use crate::backend::Backend;
-use crate::status::{NamespaceStatus, StatusClient, render};
+use crate::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
-use crate::{ExitStatus, bridge, console, describe_error, doctor, founding, recover, state, store, token, vote};
+use crate::{
+    ExitStatus, backup, bridge, console, describe_error, doctor, founding, recover, state, store, token, vote,
+};
 
 /// The pause between two queries of `status --watch`.
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
@@ -20,8 +22,6 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// and how it opens backends from those options.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait Program: Sized {
-    /// The additional options of `recover`, `console`, `token create`, `state` and `bridge`.
-    type NamespaceOptions: Args + Debug;
     /// The additional options of `init`, the invitation commands and `token revoke`.
     type FoundingOptions: Args + Debug;
     /// The additional options of `approvals` and `vote`.
@@ -45,7 +45,8 @@ pub trait Program: Sized {
 
 /// The program-specific options of the running command, from which `Program::open` determines the namespace to open.
 pub enum Selection<'a, P: Program> {
-    Namespace(&'a P::NamespaceOptions),
+    /// The command has no such options.
+    Namespace,
     Founding(&'a founding::Common<P::FoundingOptions>),
     Vote(&'a P::VoteOptions),
     Node(&'a P::NodeOptions),
@@ -56,7 +57,7 @@ pub enum Selection<'a, P: Program> {
 pub enum Command<P: Program> {
     #[command(flatten)]
     Founding(founding::Command<P::FoundingOptions>),
-    /// Show each node and group: state, height, leader, and whether a failure would stop it
+    /// Show the nodes and groups, with their health, URLs and chain ids
     Status {
         /// Keep running, and show the status again whenever it changes
         #[arg(short, long)]
@@ -65,9 +66,13 @@ pub enum Command<P: Program> {
         #[arg(long)]
         wide: bool,
     },
-    /// Diagnose problems and suggest fixes
-    Doctor,
-    /// List the changes that can be voted on, with their votes and effects
+    /// Find problems, and show their root causes and remedies
+    Doctor {
+        /// Show only the findings about this object, such as node-0 or group/main [default: all]
+        #[arg(value_name = "[KIND/]NAME")]
+        object: Option<String>,
+    },
+    /// List the changes that are open to a vote
     Approvals(P::VoteOptions),
     /// Vote for a change as one of your agencies
     Vote {
@@ -76,41 +81,35 @@ pub enum Command<P: Program> {
         #[command(flatten)]
         options: P::VoteOptions,
     },
-    /// Create, sign or check the recovery document of a group that has permanently lost its quorum
-    Recover {
-        #[command(flatten)]
-        args: recover::RecoverArgs,
-        #[command(flatten)]
-        options: P::NamespaceOptions,
-    },
-    /// Query nodes, vote and administer groups with the commands of FISCO's console
+    /// Restart a group that has permanently lost its quorum
+    ///
+    /// The command creates, signs or checks the recovery document, which then goes into spec.recovery of the Group.
+    Recover(recover::RecoverArgs),
+    /// Run the commands of FISCO's console
     #[command(after_help = console::ABOUT)]
-    Console {
+    Console(console::ConsoleArgs),
+    /// Issue and revoke bearer tokens for applications
+    #[command(subcommand)]
+    Token(token::Command<P::FoundingOptions>),
+    /// Move the state of another chain or group into a new group
+    #[command(subcommand)]
+    State(state::Command),
+    /// Back up, list, verify and restore the nodes' ledgers
+    Backup {
+        #[command(subcommand)]
+        args: backup::Command,
         #[command(flatten)]
-        args: console::ConsoleArgs,
-        #[command(flatten)]
-        options: P::NamespaceOptions,
+        options: P::NodeOptions,
     },
-    /// Issue and revoke the bearer tokens with which applications use a group
-    #[command(subcommand)]
-    Token(token::Command<P::NamespaceOptions, P::FoundingOptions>),
-    /// Move the state of another chain, or of a group, into a new group
-    #[command(subcommand)]
-    State(state::Command<P::NamespaceOptions>),
-    /// Check the database servers that hold the nodes' ledgers
+    /// Check the external databases that hold the nodes' ledgers
     Store {
         #[command(subcommand)]
         args: store::Command,
         #[command(flatten)]
         options: P::NodeOptions,
     },
-    /// Deploy a token bridge, deposit, withdraw, and follow transfers
-    Bridge {
-        #[command(flatten)]
-        args: bridge::Options,
-        #[command(flatten)]
-        options: P::NamespaceOptions,
-    },
+    /// Deploy and use a token bridge to another chain
+    Bridge(bridge::Options),
 }
 
 impl<P: Program> Command<P> {
@@ -122,39 +121,38 @@ impl<P: Program> Command<P> {
                 founding::run(&open(Selection::Founding(command.common())).await?, command, format).await
             }
             Self::Status { watch, wide } => show_status(program, *watch, *wide, format).await,
-            Self::Doctor => diagnose(program, format).await,
+            Self::Doctor { object } => diagnose(program, object.as_deref(), format).await,
             Self::Approvals(options) => {
                 vote::show(&StatusClient::new(open(Selection::Vote(options)).await?), format).await
             }
             Self::Vote { args, options } => {
                 vote::run(&StatusClient::new(open(Selection::Vote(options)).await?), args, format).await
             }
-            Self::Recover { args, options } => {
-                recover::run(&*open(Selection::Namespace(options)).await?, args, format).await
+            Self::Recover(args) => recover::run(&*open(Selection::Namespace).await?, args, format).await,
+            Self::Console(args) => {
+                return console::run(open(Selection::Namespace).await?, args, format).await;
             }
-            Self::Console { args, options } => {
-                return console::run(open(Selection::Namespace(options)).await?, args, format).await;
-            }
-            Self::Token(token::Command::Create { args, options }) => {
-                token::create(&*open(Selection::Namespace(options)).await?, args, format).await
+            Self::Token(token::Command::Create(args)) => {
+                token::create(&*open(Selection::Namespace).await?, args, format).await
             }
             Self::Token(token::Command::Revoke { args, common }) => {
                 token::revoke(&*open(Selection::Founding(common)).await?, args, common, format).await
             }
-            Self::State(state::Command::Import(args)) => state::import(args, format),
-            Self::State(state::Command::Export { args, options }) => {
-                state::export(&*open(Selection::Namespace(options)).await?, args, format).await
+            Self::State(state::Command::Convert(args)) => state::convert(args, format),
+            Self::State(state::Command::Export(args)) => {
+                state::export(&*open(Selection::Namespace).await?, args, format).await
             }
-            Self::State(state::Command::Load { args, options }) => {
-                state::load(&*open(Selection::Namespace(options)).await?, args, format).await
+            Self::State(state::Command::Load(args)) => {
+                state::load(&*open(Selection::Namespace).await?, args, format).await
+            }
+            Self::Backup { args, options } => {
+                Box::pin(backup::run(&*open(Selection::Node(options)).await?, args, format)).await
             }
             Self::Store {
                 args: store::Command::Verify(args),
                 options,
             } => store::verify(&*open(Selection::Node(options)).await?, args, format).await,
-            Self::Bridge { args, options } => {
-                Box::pin(bridge::run(open(Selection::Namespace(options)).await?, args, format)).await
-            }
+            Self::Bridge(args) => Box::pin(bridge::run(open(Selection::Namespace).await?, args, format)).await,
         };
         is_success.map(ExitStatus::from)
     }
@@ -187,20 +185,27 @@ async fn show_status(program: &impl Program, watch: bool, wide: bool, format: Fo
     }
 }
 
-/// Prints the findings of `doctor`, and returns false if one of them is a problem.
-async fn diagnose(program: &impl Program, format: Format) -> anyhow::Result<bool> {
-    let mut findings = vec![];
-    let mut nodes = 0;
+/// Prints the findings of `doctor`, or only those about `object`. Returns false if one of them is a problem.
+async fn diagnose(program: &impl Program, object: Option<&str>, format: Format) -> anyhow::Result<bool> {
+    let mut namespaces = vec![];
     for client in program.open_all().await? {
         let observation = client.observe().await?;
-        let status = NamespaceStatus::of(&observation);
-        nodes += status.own_nodes().count();
-        findings.extend(doctor::examine(client.backend(), &observation, &status).await?);
+        let mut status = NamespaceStatus::of(&observation);
+        let mut findings = doctor::examine(client.backend(), &observation, &status).await?;
         findings.extend(doctor::hsm::test_keys(client.backend(), &observation, &status).await);
+        status.findings = findings;
+        namespaces.push(status);
     }
-    let otherwise = match nodes {
-        0 => program.without_nodes()?,
-        _ => format!("{nodes} nodes examined; nothing is wrong"),
+    let examined = match (render::own_nodes(&namespaces).count(), object) {
+        (0, _) => return doctor::show(&namespaces, object, &program.without_nodes()?, format),
+        (_, Some(object)) => object.to_owned(),
+        (1, None) => "1 node".to_owned(),
+        (nodes, None) => format!("{nodes} nodes"),
     };
-    doctor::show(findings, &otherwise, format)
+    let suspended = render::own_nodes(&namespaces).filter(|it| it.state == NodeHealth::Suspended);
+    let suspended: String = suspended
+        .map(|it| format!("\n{} is stopped on request (suspended)", it.name))
+        .collect();
+    let otherwise = format!("{examined} examined; nothing is wrong{suspended}");
+    doctor::show(&namespaces, object, &otherwise, format)
 }

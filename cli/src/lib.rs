@@ -27,12 +27,14 @@
 //! - `backup` backs up and restores ledgers, and `store` verifies external databases.
 //! - `console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect with.
 //! - `token` issues and revokes the bearer tokens with which other applications connect.
-//! - `genesis` reads other nodes' genesis files, and `import` generates manifests from FISCO's node folders.
+//! - `import` generates manifests from FISCO's node folders, and accounts from other nodes' genesis files.
+//! - `lifecycle` has the shared parts of `restart` and `stop`.
 //! - `bridge` operates token bridges, and `privacy` creates keys, ciphertexts and signatures for the privacy contracts.
 //!
 //! Shared utilities:
 //!
-//! - `terminal` formats output, and `manual` provides help examples, shell completion and man pages.
+//! - `terminal` formats output, and `manual` provides the help, shell completion, man pages and the reference in the book.
+//! - `group_arg` resolves a group that is given by its name or its number, and `node_arg` a node.
 //! - `metrics` parses a node's metrics, and `yaml_text` edits YAML while preserving its comments.
 //! - `phrase` computes and parses the fingerprints that agencies compare by telephone.
 //! - `key_file` reads and writes private keys, and `paths` finds the state directory and manifest files.
@@ -49,12 +51,14 @@ pub mod command;
 pub mod console;
 pub mod doctor;
 pub mod founding;
-pub mod genesis;
+pub mod group_arg;
 pub mod import;
 mod key_file;
+pub mod lifecycle;
 pub mod logs;
 pub mod manual;
 pub mod metrics;
+pub mod node_arg;
 mod outcome;
 pub mod paths;
 pub mod phrase;

@@ -2,7 +2,6 @@
 
 use std::process::ExitCode;
 
-use crate::logs::printable_lines;
 use crate::terminal::output;
 
 /// The exit code for an invalid command line, which is the same one that clap uses.
@@ -40,8 +39,7 @@ pub fn run_to_exit_code(command: impl Future<Output = anyhow::Result<ExitStatus>
 }
 
 fn report(error: &anyhow::Error) -> ExitCode {
-    // An error can quote a node or another agency's file, which must not control the terminal.
-    output::line_to_stderr(&format!("althing: {}", printable_lines(&describe_error(error))));
+    output::error(describe_error(error));
     ExitCode::FAILURE
 }
 

@@ -1,4 +1,4 @@
-//! `althing privacy`: creates keys, ciphertexts and signatures for the privacy contracts (docs/privacy.md), without
+//! `althing privacy`: creates keys, ciphertexts and signatures for the privacy contracts (docs/add-ons/privacy.md), without
 //! contacting a node.
 //!
 //! Each secret is stored in a file with one line, which holds its kind and its bytes in hex. Secrets are never printed,

@@ -2,6 +2,7 @@
 //! The command only prints the document and installs nothing.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -31,7 +32,7 @@ const FILE_BYTES_MAX: u64 = 4 * RECOVERY_BYTES_MAX as u64;
 /// The arguments of the `recover` command.
 #[derive(Debug, Default, Args)]
 pub struct RecoverArgs {
-    /// The Group that lost its quorum
+    /// The group that has lost its quorum, by name or number
     group: String,
     /// The sealers with which the group restarts: a comma-separated list of Node names or nodeIDs
     #[arg(
@@ -123,9 +124,7 @@ async fn newest_survivor(
             "Node {name} runs and may have the newest block, but it does not answer ({error:#}). Wait for it or \
              restart it; --force gives up any blocks that only this node has"
         );
-        output::line_to_stderr(&format!(
-            "warning: Node {name} runs and may have the newest block: {error:#}"
-        ));
+        output::warning(format!("Node {name} runs and may have the newest block: {error:#}"));
     }
     Ok(newest)
 }
@@ -219,7 +218,7 @@ async fn prepare(
         let objections = objections(&status, &document, context.survivor.1.governance.fault_model());
         ensure!(options.force || objections.is_empty(), "{}", objections.join("\n"));
         for objection in objections {
-            output::line_to_stderr(&format!("warning: overridden by --force: {objection}"));
+            output::warning(format!("overridden by --force: {objection}"));
         }
     }
     for agency in &options.agencies {
@@ -230,8 +229,8 @@ async fn prepare(
     if !document.incarnations.is_empty() {
         let time = jiff::Timestamp::from_millisecond(view.now.unix_ms.try_into()?)?;
         output::line_to_stderr(&format!(
-            "lost: every transaction of the group that was acknowledged after {time}, which is the time of block {}. Their hashes have no \
-             receipt here, and their senders may send them again",
+            "lost: every transaction of the group that was acknowledged after {time}, which is the time of block {}. These transactions \
+             have no receipts in the recovered ledger, and their senders may send them again",
             document.height
         ));
     }
@@ -289,7 +288,7 @@ fn objections(status: &NamespaceStatus, document: &Recovery, fault_model: FaultM
     let has_quorum = |group: &GroupState| group.live.len() >= group.quorum && !group.stalled;
     if status.group(id).is_some_and(has_quorum) {
         objections.push(format!(
-            "group {id} needs no recovery: a quorum of its sealers is live. Change its sealers by vote (docs/operations/changes.md); \
+            "group {id} needs no recovery: a quorum of its sealers is live. Change its sealers by vote (docs/guides/members.md); \
              if it is stalled all the same, add --force"
         ));
     }
@@ -315,7 +314,7 @@ fn objections(status: &NamespaceStatus, document: &Recovery, fault_model: FaultM
         if let Some(saved) = saved.filter(|saved| *saved > document.height) {
             objections.push(format!(
                 "the backups of Node {} reach block {saved}, and this recovery would give up all after block {}. Give the node an empty \
-                 disk again, so that it restores them (docs/operations/ledger-backups.md); to give them up, add --force",
+                 disk again, so that it restores them (docs/guides/disaster-recovery.md); to give them up, add --force",
                 node.name, document.height
             ));
         }
@@ -345,8 +344,9 @@ fn lack_of_voters(status: &NamespaceStatus, document: &Recovery, fault_model: Fa
     }
     Some(format!(
         "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} doctor says why). A node that has lost its votes \
-         abstains after a recovery too, unless the document has its incarnation: create it with --restored, and --incarnation for the nodes of others. \
-         If it will vote by then, add --force",
+         abstains after a recovery too, unless the document lists its incarnation (an id in `status -o json`): create the document with \
+         --restored for your nodes, and --incarnation for those of other agencies. If these sealers will be able to vote when the recovery \
+         takes effect, add --force",
         quorum,
         named.len(),
         non_voters.join(", "),
@@ -356,8 +356,15 @@ fn lack_of_voters(status: &NamespaceStatus, document: &Recovery, fault_model: Fa
 
 impl RecoveryContext {
     async fn fetch(backend: &dyn Backend, options: &RecoverArgs) -> anyhow::Result<Self> {
-        let group = GroupName::new(options.group.clone())?;
-        let index = backend.inventory()?.index;
+        let inventory = backend.inventory()?;
+        // A group whose manifest is missing still runs under its name.
+        let running = inventory.running.iter().flat_map(|it| &it.groups);
+        let mut groups: BTreeMap<_, _> = running.map(|(id, name)| (name, *id)).collect();
+        groups.extend(inventory.groups.iter().map(|(name, id)| (name, id.get())));
+        let group = crate::group_arg::find(&options.group, groups.iter().map(|(name, id)| (*name, id)))?
+            .0
+            .clone();
+        let index = inventory.index;
         let survivor = newest_survivor(backend, &group, !options.needs_safety_checks()).await?;
         let survivor = survivor.with_context(|| {
             format!(
@@ -429,7 +436,7 @@ impl RecoveryContext {
             (None, Err(_)) => {
                 let names: Vec<_> = self.index.nodes.keys().map(NodeName::as_str).collect();
                 bail!(
-                    "--sealers {text}: no Node of {} and no nodeID of 128 hex digits; the Nodes here are {}",
+                    "--sealers {text}: this is neither a Node of {} nor a nodeID of 128 hex digits; the Nodes here are {}",
                     self.index.namespace,
                     names.join(", ")
                 )
@@ -514,7 +521,8 @@ impl RecoveryReport {
     /// Describes the quorum-recovery document and the signatures that it still needs.
     fn summary(&self) -> String {
         let lacks = match self.needed.saturating_sub(self.signed) {
-            0 => "enough: it counts as soon as the nodes have it, in spec.recovery of the Group of every agency"
+            0 => "enough: the recovery takes effect once the nodes have it, so every agency must put the document into spec.recovery of its \
+                Group"
                 .to_owned(),
             missing => {
                 format!("weight {missing} is missing: let another agency sign it with --document FILE --as AGENCY")

@@ -1,7 +1,7 @@
 //! Decides what a group needs in order to produce blocks again after its namespace was restored. This module performs no
 //! I/O.
 //!
-//! Sealers (validators) with new disks abstain until the committee signs a recovery document. `kubectl althing restore
+//! Sealers (validators) with new disks abstain until the committee signs a recovery document. `kubectl althing namespace restore
 //! --recover` signs it only if nobody can have a later block: every member is in this namespace, and has opened its ledger.
 
 use althing_crds::v1alpha1::MemberRole;

@@ -19,9 +19,9 @@ use crate::terminal::output::{self, Format};
 pub struct VerifyArgs {
     /// The node [default: each that has an external database]
     node: Option<String>,
-    /// The group's number [default: each group of the node]
-    #[arg(long, value_name = "NUMBER")]
-    group: Option<u32>,
+    /// The group, by name or number [default: each group of the node]
+    #[arg(long, value_name = "GROUP")]
+    group: Option<String>,
     #[command(flatten)]
     scratch: Scratch,
 }
@@ -29,8 +29,8 @@ pub struct VerifyArgs {
 /// The option `--scratch` of the commands that verify a ledger by rebuilding it.
 #[derive(Debug, Default, Args)]
 pub struct Scratch {
-    /// A folder of the node's machine with room for one ledger [default: that of the group's data]
-    #[arg(long, value_name = "FOLDER")]
+    /// A folder on the node's machine with room for a temporary copy of one ledger [default: the folder of the group's data]
+    #[arg(long, value_name = "DIR")]
     scratch: Option<PathBuf>,
 }
 
@@ -43,6 +43,17 @@ impl Scratch {
     }
 }
 
+/// Returns the `--group` argument to pass to `althing-node`, which knows groups only by their numbers.
+pub(crate) fn group_argument(backend: &dyn Backend, wanted: Option<&str>) -> anyhow::Result<Option<String>> {
+    let argument = |wanted| {
+        Ok(format!(
+            "--group={}",
+            crate::group_arg::number(wanted, &backend.inventory()?)?
+        ))
+    };
+    wanted.map(argument).transpose()
+}
+
 /// Returns the names of the configured nodes that `is_wanted` selects, including stopped ones.
 pub(crate) fn nodes_with(
     backend: &dyn Backend,
@@ -52,7 +63,7 @@ pub(crate) fn nodes_with(
     ensure!(
         !nodes.is_empty(),
         "no node has been started here; run {} -f DIR first. A node with spec.backup then restores its ledgers by itself \
-         (docs/operations/ledger-backups.md)",
+         (docs/guides/disaster-recovery.md)",
         backend.platform().apply_command()
     );
     Ok(nodes.into_iter().filter(is_wanted).map(|it| it.name).collect())
@@ -70,15 +81,14 @@ pub async fn verify(backend: &dyn Backend, args: &VerifyArgs, format: Format) ->
         "no node has an external database; spec.storage.engine gives it one"
     );
     if let Some(wanted) = &args.node {
-        let names = nodes.iter().map(NodeName::as_str).collect::<Vec<_>>().join(", ");
-        nodes.retain(|node| node.as_str() == wanted);
-        ensure!(
-            !nodes.is_empty(),
-            "{wanted} is no node with an external database; there are: {names}"
-        );
+        nodes = vec![crate::node_arg::find(
+            wanted,
+            "with an external database",
+            nodes.iter(),
+        )?];
     }
     let mut arguments = vec!["verify-store".to_owned()];
-    arguments.extend(args.group.map(|group| format!("--group={group}")));
+    arguments.extend(group_argument(backend, args.group.as_deref())?);
     arguments.extend(args.scratch.argument()?);
     run_on_nodes(backend, &nodes, arguments, "verifying the database of", format).await
 }
@@ -107,6 +117,9 @@ pub(crate) async fn run_on_nodes(
             // error.
             Format::Json => drop(reports.insert(node.as_str(), serde_json::from_str::<Value>(&report).ok())),
         }
+        if !is_intact {
+            output::error(format!("{doing} {node} has failed"));
+        }
     }
     if format == Format::Json {
         output::json(&reports)?;
@@ -116,6 +129,6 @@ pub(crate) async fn run_on_nodes(
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Check every row of an external database against the certified headers; the node may run meanwhile
+    /// Check every row of an external database against the block headers that the sealers signed; the node may run meanwhile
     Verify(VerifyArgs),
 }

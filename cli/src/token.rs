@@ -1,4 +1,4 @@
-//! The command `token`, which issues and revokes an agency's own bearer tokens (docs/tokens.md).
+//! The command `token`, which issues and revokes an agency's own bearer tokens (docs/guides/tokens.md).
 //!
 //! Issuing a token only signs it, and stores nothing. Revoking one edits the Agency's manifest, so that the revocation
 //! reaches all nodes, survives their restarts, and is not undone by GitOps.
@@ -16,7 +16,7 @@ use althing_types::tokens::{NAME_BYTES_MAX, Revocation, Rights, Role, is_name};
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
 use jiff::tz::TimeZone;
-use jiff::{Span, SpanRelativeTo, Timestamp};
+use jiff::{SignedDuration, Span, SpanRelativeTo, Timestamp};
 use serde_json::json;
 
 use crate::backend::Backend;
@@ -32,14 +32,9 @@ const INPUT_BYTES_MAX: u64 = 32 << 10;
 
 // A doc comment here would replace the description of the command in its help.
 #[derive(Debug, Subcommand)]
-pub enum Command<N: Args, F: Args> {
+pub enum Command<F: Args> {
     /// Print a new token, which the nodes of one agency accept until it expires
-    Create {
-        #[command(flatten)]
-        args: CreateArgs,
-        #[command(flatten)]
-        options: N,
-    },
+    Create(CreateArgs),
     /// Add a token to the revoked ones in your Agency's manifest, and apply it
     Revoke {
         #[command(flatten)]
@@ -65,8 +60,8 @@ pub struct CreateArgs {
     #[arg(long = "group", value_name = "GROUP")]
     groups: Vec<String>,
     /// The token's lifetime, such as 90m, 12h or 30d; at most 366d
-    #[arg(long, value_name = "DURATION", default_value = "30d")]
-    expires_in: Span,
+    #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = lifetime)]
+    expires_in: SignedDuration,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -111,8 +106,8 @@ pub async fn create(backend: &dyn Backend, args: &CreateArgs, format: Format) ->
         return output::json(&report).map(|()| true);
     }
     output::line_to_stderr(&format!(
-        "The nodes of {agency} accept this token until {}, for groups that are open or whose permission read names agency/{agency}. \
-         It is not stored anywhere. To revoke it, give token revoke {id}",
+        "The nodes of {agency} accept this token until {}, for groups that everybody may read, or whose `read` permission names \
+         agency/{agency}. The token is not stored anywhere. To revoke it, use the command token revoke {id}",
         content.expires.strftime("%Y-%m-%d %H:%M UTC")
     ));
     output::text(&format!("{token}\n")).map(|()| true)
@@ -135,10 +130,6 @@ fn content(
         "the subject {} is revoked; choose another, or remove it from spec.tokens.revoked of Agency {agency}",
         args.subject
     );
-    let lifetime = args.expires_in.to_duration(SpanRelativeTo::days_are_24_hours()).ok();
-    let lifetime = lifetime.filter(|it| (1..=DAYS_MAX * 86_400).contains(&it.as_secs()));
-    let lifetime =
-        lifetime.with_context(|| format!("--expires-in: accepted are 1s to {DAYS_MAX}d, in units of up to weeks"))?;
     let groups = args.groups.iter().map(|group| group_id(manifests, group));
     let groups = groups.collect::<anyhow::Result<BTreeSet<GroupId>>>()?;
     Ok(AgencyToken {
@@ -151,9 +142,17 @@ fn content(
             },
             groups: Some(groups).filter(|groups| !groups.is_empty()),
         },
-        expires: Timestamp::from_second(now.as_second() + lifetime.as_secs())?,
+        expires: Timestamp::from_second(now.as_second() + args.expires_in.as_secs())?,
         nonce,
     })
+}
+
+/// Parses the value of `--expires-in`, for a token or an invitation.
+pub(crate) fn lifetime(text: &str) -> Result<SignedDuration, String> {
+    let span = text.parse::<Span>().ok();
+    let lifetime = span.and_then(|it| it.to_duration(SpanRelativeTo::days_are_24_hours()).ok());
+    let lifetime = lifetime.filter(|it| (1..=DAYS_MAX * 86_400).contains(&it.as_secs()));
+    lifetime.ok_or_else(|| format!("accepted are 1s to {DAYS_MAX}d, in units of up to weeks"))
 }
 
 /// Runs `token revoke`.
@@ -168,12 +167,13 @@ pub async fn revoke<F: Args>(
     format: Format,
 ) -> anyhow::Result<bool> {
     let applied = backend.applied().await?;
-    let before = Folder::load(&common.dir, applied.namespace.clone())?;
+    let dir = common.folder(backend.source());
+    let before = Folder::load(&dir, applied.namespace.clone())?;
     let manifests = before.manifests()?;
     ensure!(
         !manifests.agencies.is_empty(),
-        "{} has no Agency; give --dir the folder that has your manifests",
-        common.dir.display()
+        "{} has no Agency; give -f the folder that has your manifests",
+        dir.display()
     );
     let agency = own_agency(&manifests, args.agency.as_deref())?;
     let text = match args.tokens.as_str() {
@@ -188,11 +188,9 @@ pub async fn revoke<F: Args>(
     let mut folder = before.clone();
     folder.set(("Agency", &agency), &["spec", "tokens", "revoked"], json!(list))?;
     folder.manifests().context("nothing was changed")?;
-    let written = folder.save(&before, &common.dir)?;
+    let written = folder.save(&before, &dir)?;
     if !common.no_apply {
-        backend
-            .apply(&common.dir, &[folder.get("Agency", &agency)?], false)
-            .await?;
+        backend.apply(&dir, &[folder.get("Agency", &agency)?], false).await?;
     }
     doubt.iter().for_each(|doubt| output::line_to_stderr(doubt));
     if format == Format::Json {
@@ -279,10 +277,7 @@ fn own_agency(manifests: &NamespaceManifests, wanted: Option<&str>) -> anyhow::R
 
 /// Returns the id of the group with this name or number.
 fn group_id(manifests: &NamespaceManifests, wanted: &str) -> anyhow::Result<GroupId> {
-    let mut groups = manifests.groups.iter();
-    let found = groups.find(|(name, group)| name.as_str() == wanted || group.spec.group_id.to_string() == wanted);
-    let names: Vec<&str> = manifests.groups.keys().map(|name| name.as_str()).collect();
-    let (_, group) = found.with_context(|| format!("--group: found {wanted:?}; accepted: {}", names.join(", ")))?;
+    let (_, group) = crate::group_arg::in_manifests(wanted, manifests)?;
     Ok(GroupId::try_from(u32::try_from(group.spec.group_id)?)?)
 }
 
@@ -315,7 +310,8 @@ mod tests {
         let mut group = examples::group();
         group.spec.group_id = 7;
         manifests.groups.insert(GroupName::new("main").unwrap(), group);
-        let line = Line::try_parse_from(["create"].into_iter().chain(line.split(' '))).unwrap();
+        let line = Line::try_parse_from(["create"].into_iter().chain(line.split(' ')));
+        let line = line.map_err(|error| error.to_string())?;
         content(&manifests, &line.args, NOW, 1).map_err(|error| error.to_string())
     }
 
@@ -332,7 +328,7 @@ mod tests {
     fn token_that_no_node_would_accept_is_refused() {
         for (line, why) in [
             ("shop --as b", "one of your agencies: a"),
-            ("shop --group 1", "accepted: main"),
+            ("shop --group 1", "the groups are: main (7)"),
             ("shop --expires-in 367d", "1s to 366d"),
             ("shop --expires-in 0s", "1s to 366d"),
             ("thief", "is revoked"),

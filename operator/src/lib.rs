@@ -33,7 +33,7 @@
 //! - `genesis` and `accounts` build a group's genesis. `node_files` renders a node's files, and `sdk` those for an
 //!   application.
 //! - `verification` schedules the trial restores of ledger backups.
-//! - `status` has the objects' conditions, and `severity` classifies them for `doctor` and `why`.
+//! - `status` has the objects' conditions, and `severity` classifies them for `doctor` and `status`.
 //! - `quantity` compares Kubernetes resource quantities.
 //! - `disk` decides when a node's disk needs more space.
 //! - `edge` has the traits and the reconciliation round of a synchronous edge.

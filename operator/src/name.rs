@@ -13,6 +13,23 @@ use serde::{Deserialize, Serialize};
 
 pub use althing_crds::NAME_BYTES_MAX;
 
+/// Returns the one of `known` that `wanted` most probably is a misspelling of, or `None` if none is close. Case is ignored.
+pub fn nearest<N: fmt::Display>(wanted: &str, known: impl IntoIterator<Item = N>) -> Option<N> {
+    // A long name may be mistyped in more places than a short one.
+    let limit = (wanted.chars().count() / 3).max(1);
+    let wanted = wanted.to_lowercase();
+    let distance = |name: &N| strsim::damerau_levenshtein(&wanted, &name.to_string().to_lowercase());
+    known
+        .into_iter()
+        .filter(|name| distance(name) <= limit)
+        .min_by_key(distance)
+}
+
+/// Returns a text such as ` (did you mean image?)` for the [`nearest`] of `known`, or an empty text if none is close.
+pub fn suggestion<N: fmt::Display>(wanted: &str, known: impl IntoIterator<Item = N>) -> String {
+    nearest(wanted, known).map_or_else(String::new, |name| format!(" (did you mean {name}?)"))
+}
+
 /// The error for a string that is not a valid name of an object or a namespace.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error(

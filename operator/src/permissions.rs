@@ -20,7 +20,8 @@ type Accounts = BTreeMap<AgencyName, Address>;
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
     #[error(
-        "the governance account of Agency {agency} is not known yet; add the Agency, or write its account (0x…) for its name. Known agencies: {known}"
+        "the governance account of Agency {agency} is not known yet; add the Agency, or write its account (0x…) instead of its name. Known \
+         agencies: {known}"
     )]
     UnknownAgency { agency: String, known: String },
     #[error(transparent)]

@@ -1,4 +1,4 @@
-//! Classifies status conditions as healthy, a warning or a problem. The commands `doctor` and `why` both use this, so
+//! Classifies status conditions as healthy, a warning or a problem. The commands `doctor` and `status` both use this, so
 //! that their findings cannot contradict a status.
 
 use crate::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};

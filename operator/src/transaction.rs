@@ -1,4 +1,4 @@
-//! Builds and signs transactions in FISCO's format (docs/transactions.md). The format works in both editions, and the
+//! Builds and signs transactions in FISCO's format (docs/reference/json-rpc.md). The format works in both editions, and the
 //! key determines the hash and signature algorithms (ADR 0027).
 
 use alloy_primitives::{Bytes, TxKind, U256, hex};

@@ -34,7 +34,7 @@ pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value]) -
             api.patch(name, &params, &Patch::Apply(object)).await.map_err(|error| {
                 let kind = &kind.kind;
                 let why = describe_api_error(&error);
-                anyhow!("apply {kind}/{name}: {why}. The folder is written; correct the cause, and repeat this command")
+                anyhow!("apply {kind}/{name}: {why}. The files in the folder have already been written; correct the cause, and repeat this command")
             })?;
         }
     }

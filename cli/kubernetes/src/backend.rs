@@ -245,7 +245,7 @@ impl ClusterBackend {
             return Ok(answer);
         }
         self.exchange(node, Endpoint::RpcAsAdmin, path, request).await.context(
-            "the permission read, sdk_allowlist or limit_req refuses this client, so it asks as an administrator",
+            "ask the node as an administrator, because the permission read, sdk_allowlist or limit_req refuses this client",
         )
     }
 
@@ -283,9 +283,9 @@ impl ClusterBackend {
         let snapshot = self.snapshot();
         let identity = snapshot.manifests.rpc_identity(node);
         let trust = match self.purpose {
-            Purpose::Inspection | Purpose::SharedWeb => {
-                Err(anyhow!("no status has the certificate authority of Node {node}"))
-            }
+            Purpose::Inspection | Purpose::SharedWeb => Err(anyhow!(
+                "the CA certificate needed to verify Node {node} is not in any object's status"
+            )),
             Purpose::Command | Purpose::Web => self.certificate_file(&identity, names::TRUST_FILE).await,
         };
         let trust = trust.or_else(|error| published_trust(&snapshot.manifests, node).ok_or(error));
@@ -359,13 +359,16 @@ impl Backend for ClusterBackend {
             });
             Some(RunningNode {
                 agency: AgencyName::new(&*node.spec.agency).ok()?,
-                end_point: format!("{}.{}.svc:{port}", names::node(&name), self.namespace),
+                end_point: reports::rpc_address(&self.namespace, &name, port),
                 name,
                 groups: groups.collect(),
             })
         });
         Ok(Inventory {
             index: index(manifests),
+            groups: (manifests.groups.iter())
+                .filter_map(|(name, it)| Some((name.clone(), group_id(it)?)))
+                .collect(),
             edition: manifests
                 .consortiums
                 .keys()

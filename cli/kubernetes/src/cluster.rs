@@ -47,7 +47,6 @@ impl Cluster {
 }
 
 impl Program for Cluster {
-    type NamespaceOptions = NoOptions;
     type FoundingOptions = NoOptions;
     type VoteOptions = NoOptions;
     type NodeOptions = NoOptions;

@@ -40,7 +40,7 @@ pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
         agreed: agreed
             .filter_map(|(name, group)| Some((name.clone(), group.spec.agreed.clone()?)))
             .collect(),
-        remedy: "kubectl althing why says what its nodes lack",
+        remedy: "kubectl althing doctor says what its nodes lack",
     }
 }
 

@@ -14,15 +14,15 @@
 //! - `shared_console` runs the shared web console in its pod, and `token_use` decides when that presents its token.
 //! - `apply` applies manifests, and `exec` runs the node's program in its pod.
 //! - `doctor` adds the checks of Kubernetes resources, and `warnings` detects a missing operator.
-//! - `why`, `backup`, `bundle`, `logs` and `sdk` implement the commands of those names. `why` and the backup of keys
-//!   exist only in this program.
+//! - `bundle`, `logs` and `sdk` implement the commands of those names, and `lifecycle` implements `restart` and `stop`.
+//! - `backup` implements `namespace backup`, `restore` and `rehearse`, which exist only in this program. `wait` paces their polling.
 //! - `shared_console` runs in the pod of a shared web console. It connects to nodes directly, and reads no Secret.
 //!
 //! # Access to the cluster
 //!
-//! Only `init`, the invitation commands, `bundle import`, `restore` and `sdk` write Kubernetes objects.
+//! Only `init`, the invitation commands, `bundle import`, `restart`, `stop`, `namespace restore` and `sdk` write Kubernetes objects.
 //!
-//! Only `backup` and `restore` read all private keys. `vote`, `recover` and `console` sign with the governance key of
+//! Only the `namespace` commands read all private keys. `vote`, `recover` and `console` sign with the governance key of
 //! the agency that votes, and `console` administers groups with the admin key of a node's agency. `sdk` copies the key
 //! of an agency's applications.
 
@@ -36,6 +36,7 @@ mod doctor;
 mod exec;
 mod extras;
 mod index;
+mod lifecycle;
 mod logs;
 mod program;
 mod reports;
@@ -50,7 +51,7 @@ mod target;
 mod testing;
 mod token_use;
 mod tunnels;
+mod wait;
 mod warnings;
-mod why;
 
 pub use program::main;

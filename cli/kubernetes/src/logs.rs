@@ -2,8 +2,9 @@
 
 use std::pin::pin;
 
-use althing_cli::logs::{LogsArgs, printable_lines};
+use althing_cli::logs::LogsArgs;
 use althing_cli::terminal::output;
+use althing_cli::terminal::output::printable_lines;
 use althing_kubernetes::lower::CONTAINER;
 use althing_kubernetes::names;
 use althing_operator::name::NodeName;

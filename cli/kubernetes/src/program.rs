@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 use std::sync::Arc;
 
+use althing_cli::lifecycle::{LifecycleArgs, Request};
 use althing_cli::logs::LogsArgs;
 use althing_cli::manual::{self, GLOBAL_OPTIONS};
 use althing_cli::status::{Platform, StatusClient};
@@ -13,18 +14,11 @@ use clap::{Parser, Subcommand};
 use crate::backend::{ClusterBackend, Purpose};
 use crate::cluster::Cluster;
 use crate::target::Target;
-use crate::why::{self, WhyArgs};
-use crate::{backup, bundle, logs, sdk, shared_console};
+use crate::{backup, bundle, lifecycle, logs, sdk, shared_console};
 
 /// Manage consortium ledgers on a Kubernetes cluster.
 #[derive(Parser)]
-#[command(
-    name = "kubectl althing",
-    bin_name = "kubectl althing",
-    version,
-    about,
-    arg_required_else_help = true
-)]
+#[command(name = "kubectl althing", bin_name = "kubectl althing", version, about)]
 struct Cli {
     /// Output format
     #[arg(short, long, global = true, help_heading = GLOBAL_OPTIONS, value_enum, default_value_t = Format::Table)]
@@ -41,24 +35,27 @@ struct Cli {
 enum Command {
     #[command(flatten)]
     Shared(althing_cli::command::Command<Cluster>),
-    /// Explain why an object is not ready; without an argument, explain every object that has a problem
-    Why(WhyArgs),
+    /// Restart or start one node, if its groups keep their quorums
+    Restart(LifecycleArgs),
+    /// Stop one node, if its groups keep their quorums
+    ///
+    /// The command sets spec.suspend of the Node, and restart removes it.
+    Stop(LifecycleArgs),
     /// Print the log of a node
     Logs(LogsArgs),
-    /// Serve the web console on this machine, with your rights on the cluster, and open it in a browser
+    /// Open the web console in a browser, with your rights on the cluster
     Web(althing_web::WebArgs),
     /// Serve the shared web console; the operator runs this in its pod
     #[command(hide = true)]
     SharedConsole,
-    /// Copy the certificates, key and config.toml that FISCO's SDKs connect with, to a folder or another namespace
+    /// Write the certificates and settings for FISCO's SDKs
     Sdk(sdk::Options),
-    /// Export, inspect, compare and import bundles: the public facts that agencies exchange
+    /// Exchange certificates and addresses with other agencies as files
     #[command(subcommand)]
     Bundle(bundle::Command),
-    /// Write the keys, certificates and records of a namespace to an encrypted file; or back up, list or verify its ledgers
-    Backup(backup::BackupArgs),
-    /// Restore the keys and records of a namespace from its backup target or from a file; no key in use is overwritten
-    Restore(backup::RestoreArgs),
+    /// Back up a namespace's keys, and restore a lost namespace
+    #[command(subcommand)]
+    Namespace(backup::Command),
 }
 
 /// Runs the program with the arguments of the process.
@@ -77,10 +74,10 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
             return althing_web::serve(StatusClient::new(Arc::new(backend)), args, target.selectors()).await;
         }
         Command::SharedConsole => return Box::pin(shared_console::run()).await,
-        Command::Why(args) => why::run(target, args, output).await,
+        Command::Restart(args) => Box::pin(lifecycle::run(target, Request::Restart, args, output)).await,
+        Command::Stop(args) => Box::pin(lifecycle::run(target, Request::Stop, args, output)).await,
         Command::Logs(args) => logs::run(target, args).await,
-        Command::Backup(options) => backup::backup(target, options, output).await,
-        Command::Restore(options) => Box::pin(backup::restore(target, options, output)).await,
+        Command::Namespace(command) => backup::run(target, command, output).await,
         Command::Sdk(options) => sdk::run(target, options, output).await,
         Command::Bundle(command) => bundle::run(target, command, output).await,
     };
@@ -92,7 +89,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_command_has_an_example_that_it_accepts() {
+    fn reference_page_is_current() {
+        assert_eq!(manual::check_reference::<Cli>(Platform::Cluster), None);
+    }
+
+    #[test]
+    fn every_command_has_a_heading_and_an_example_that_it_accepts() {
         assert_eq!(manual::faults::<Cli>(Platform::Cluster), [""; 0]);
     }
 }

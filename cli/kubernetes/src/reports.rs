@@ -105,9 +105,13 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
         };
         Some((group_id(group)?, known))
     });
+    let placement = endpoints(snapshot);
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
         let answer = answers.get(name)?;
-        Some((name.clone(), own_node(snapshot, name, node, answer)))
+        Some((
+            name.clone(),
+            own_node(snapshot, name, node, placement.get(name), answer),
+        ))
     });
     let is_forbidden = |answer: &Answer| matches!(answer.report, Err(Unreachable::Forbidden(_)));
     let forbidden = answers.values().any(is_forbidden).then_some(Gap::PortForward);
@@ -140,7 +144,18 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
     }
 }
 
-fn own_node(snapshot: &NamespaceSnapshot, name: &NodeName, node: &Node, answer: &Answer) -> OwnNode {
+/// Returns the `host:port` at which pods reach the JSON-RPC listener of `node`.
+pub(crate) fn rpc_address(namespace: &althing_operator::name::Namespace, node: &NodeName, port: u16) -> String {
+    format!("{}.{namespace}.svc:{port}", althing_kubernetes::names::node(node))
+}
+
+fn own_node(
+    snapshot: &NamespaceSnapshot,
+    name: &NodeName,
+    node: &Node,
+    endpoint: Option<&althing_operator::plan::Endpoint>,
+    answer: &Answer,
+) -> OwnNode {
     let names = node.status.iter().flat_map(|status| &status.groups);
     let groups = names.filter_map(|name| group_id(snapshot.manifests.groups.get(name.as_str())?));
     let state = match (&answer.report, snapshot.pods.get(name)) {
@@ -158,7 +173,15 @@ fn own_node(snapshot: &NamespaceSnapshot, name: &NodeName, node: &Node, answer: 
             .find_map(|group| group.not_ready.clone())
             .filter(|_| state == NodeHealth::Running),
         pid: None,
-        listeners: Listeners::default(),
+        listeners: Listeners {
+            rpc_in_cluster: endpoint.map(|it| {
+                format!(
+                    "https://{}",
+                    rpc_address(&snapshot.manifests.namespace, name, it.ports.rpc)
+                )
+            }),
+            ..Listeners::default()
+        },
         groups: groups.collect(),
     }
 }

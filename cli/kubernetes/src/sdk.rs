@@ -69,8 +69,8 @@ pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> a
     if let Some(out) = &options.out {
         folder.write(out, format)?;
         if options.sdk.peers.is_empty() {
-            output::line_to_stderr(
-                "althing: these are cluster IPs; outside the cluster, name the address of a load balancer with --peer",
+            output::warning(
+                "these are cluster IPs; outside the cluster, name the address of a load balancer with --peer",
             );
         }
     }
@@ -91,8 +91,8 @@ pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> a
         );
         folder.report(&destination, sdk::MOUNT_PATH, &steps, format)?;
         if there != here && !admits(&snapshot.manifests, agency, there) {
-            output::line_to_stderr(&format!(
-                "althing: no node of {agency} admits namespace {there} yet; add it to spec.rpc.clientNamespaces of the Nodes, or to \
+            output::warning(format!(
+                "no node of {agency} admits namespace {there} yet; add it to spec.rpc.clientNamespaces of the Nodes, or to \
                  spec.local.service.clientNamespaces of one of their Groups"
             ));
         }
@@ -114,7 +114,7 @@ async fn copy(
     let mut secret = found.unwrap_or_default();
     ensure!(
         is_new || secret.annotations().get(SOURCE_ANNOTATION) == Some(&source),
-        "{destination} is no copy of {source}; nothing was changed. Choose another name with --secret"
+        "{destination} already exists and is no copy of {source}; nothing was changed. Choose another name with --secret"
     );
     let changes = folder.changes(destination, sdk::MOUNT_PATH, &secrets::texts(&secret))?;
     let changes = changes

@@ -32,6 +32,9 @@ node-3  agency-a  ready  1      sealer  7       0    0      2027-02-19
 GROUP  NAME     PROTOCOL  LEADER  LIVE    HEIGHT  VERDICT
 1      group-1  PBFT      node-3  4 of 4  7       healthy
 
+GROUP  CHAIN ID  URL
+1      -         https://node-0.trade.svc:8545/group/1
+
 OBJECT            STATE  CERT UNTIL  GENESIS
 Consortium/trade  Ready  -           -
 Agency/agency-a   Ready  -           -
@@ -113,7 +116,7 @@ fn problems_follow_their_object_and_unknowns_come_last() {
     assert!(text.contains("\nNode/node-1       Stalled  2027-02-19"), "{text}");
     assert!(text.contains(wanted), "{text}");
     assert!(text.contains("\n? node-1: its pod does not run\n"), "{text}");
-    assert!(text.ends_with("kubectl althing why -n trade explains the problems\n"));
+    assert!(text.ends_with("kubectl althing doctor -n trade explains the problems\n"));
 }
 
 #[test]

@@ -77,7 +77,7 @@ impl Target {
     /// given.
     pub(crate) async fn connect_to_one(&self) -> anyhow::Result<(Client, Namespace)> {
         let (client, Scope::Namespace(name)) = self.connect().await? else {
-            bail!("an agency acts in its namespace; name it with -n");
+            bail!("this command works in only one namespace; name it with -n");
         };
         Ok((client, Namespace::new(name)?))
     }

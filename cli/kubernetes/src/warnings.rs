@@ -1,4 +1,4 @@
-//! The warnings that `status` and `why` print to standard error beside their results.
+//! The warnings that `status` prints to standard error beside its results.
 //!
 //! They report that recorded statuses may be outdated because no operator is working on the namespace, and point out
 //! risks on objects that are otherwise `Ready`.
@@ -24,7 +24,7 @@ use crate::snapshot::{NamespaceSnapshot, describe_api_error};
 /// 15 s, and the remainder allows for clock skew on this machine.
 const LEASE_AGE_MAX: SignedDuration = SignedDuration::from_secs(25);
 
-const UNCHECKED: &str = "the age of the conditions is not known: neither the operator's Lease nor a node can be read";
+const UNCHECKED: &str = "the status conditions may be out of date: neither the operator's Lease nor a node can be read";
 
 /// The state of the operator that is responsible for a namespace.
 pub(crate) enum OperatorStatus {
@@ -66,7 +66,7 @@ pub(crate) async fn print(client: &Client, all: &[NamespaceSnapshot], statuses: 
             .map(|(object, it)| format!("{object}: {}", it.message))
             .chain(outdated)
         {
-            output::line_to_stderr(&format!("warning: {namespace}: {warning}"));
+            output::warning(format!("{namespace}: {warning}"));
         }
     }
     is_current
@@ -85,7 +85,7 @@ pub(crate) async fn operator(client: &Client, namespace: &str) -> OperatorStatus
     let named = data.remove(namespace_claim::KEY).unwrap_or_default();
     let refusal = data.get(namespace_claim::REFUSAL).map(|why| printable(why));
     let no_namespace = OperatorStatus::Absent(format!(
-        "nothing is repaired: ConfigMap {} names {named:?}, which is no namespace",
+        "no operator manages this namespace, so nothing is repaired: ConfigMap {} names {named:?}, which is no namespace",
         namespace_claim::NAME
     ));
     let Ok(home) = Namespace::new(named.trim()) else {
@@ -115,7 +115,7 @@ fn absence(lease: &Lease, now: Timestamp) -> Option<String> {
         None => "the last one was stopped".to_owned(),
     };
     Some(format!(
-        "no operator has worked here since {since}: conditions are as old as that, and nothing is repaired"
+        "no operator has worked here since {since}: the status conditions date from then, and nothing is repaired"
     ))
 }
 
@@ -160,7 +160,7 @@ pub(crate) fn unhealthy_conditions(manifests: &NamespaceManifests, object: &Obje
 }
 
 /// Returns the status conditions of all objects that have the severity of a warning. For an object that also has a
-/// problem, conditions with the status `Unknown` are left out, because `why` already explains that object.
+/// problem, conditions with the status `Unknown` are left out, because `doctor` already explains that object.
 pub(crate) fn notes(manifests: &NamespaceManifests) -> Vec<(ObjectRef, Condition)> {
     let of_object = |(object, _): (ObjectRef, _)| {
         let mut all = unhealthy_conditions(manifests, &object);

@@ -14,6 +14,7 @@ use althing_operator::name::{AgencyName, GroupName, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 use althing_operator::plan::Ports;
+use althing_operator::status::ObjectRef;
 use althing_types::backup::{KEY_FILE, SECRET_FOLDER};
 use althing_types::genesis::Genesis;
 use anyhow::{Context, bail};
@@ -38,6 +39,11 @@ impl Backend for LocalBackend {
         Ports::FIRST.p2p.saturating_add(offset)
     }
 
+    fn source(&self) -> Option<std::path::PathBuf> {
+        let recorded = || crate::state::last_source(&self.local, &self.namespace);
+        self.source.clone().or_else(recorded)
+    }
+
     fn inventory(&self) -> anyhow::Result<Inventory> {
         let nodes = self.local.processes(&self.namespace)?;
         let mut groups = nodes.iter().flat_map(|node| &node.process.groups);
@@ -52,7 +58,15 @@ impl Backend for LocalBackend {
             end_point: format!("127.0.0.1:{}", process.ports.rpc),
             groups: process.groups.into_iter().map(|it| (it.id.get(), it.name)).collect(),
         });
+        let groups = self.local.statuses(&self.namespace)?.into_iter().filter_map(|status| {
+            let ObjectRef::Group(name) = status.object else {
+                return None;
+            };
+            let id = self.recorded_genesis(&name)?.group_id;
+            Some((name, id))
+        });
         Ok(Inventory {
+            groups: groups.collect(),
             index: read_index(&self.local, &self.namespace)?,
             edition,
             configured: configured_nodes(&self.local.layout().nodes(&self.namespace))?,
@@ -153,7 +167,7 @@ impl Backend for LocalBackend {
 
     fn applied(&self) -> Pending<'_, NamespaceManifests> {
         Box::pin(async move {
-            let Some(source) = up::last_source(&self.local, &self.namespace).filter(|it| it.exists()) else {
+            let Some(source) = crate::state::last_source(&self.local, &self.namespace).filter(|it| it.exists()) else {
                 return Ok(NamespaceManifests::new(self.namespace.clone()));
             };
             let found = up::read(&source)?.namespaces.remove(&self.namespace);
@@ -177,7 +191,7 @@ impl Backend for LocalBackend {
 }
 
 /// Lists the nodes that have a directory in `folder`, sorted by name. Stopped nodes are included.
-fn configured_nodes(folder: &Path) -> anyhow::Result<Vec<ConfiguredNode>> {
+pub(crate) fn configured_nodes(folder: &Path) -> anyhow::Result<Vec<ConfiguredNode>> {
     if !folder.exists() {
         return Ok(vec![]);
     }

@@ -23,9 +23,9 @@ use crate::{state, up};
 /// working on a folder of manifests.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
+    /// Write the public data of your agencies and nodes to standard output, as manifests for other agencies
     ///
-    /// Works like `kubectl althing bundle export`, on the facts that `althing up` has signed. With --for or --group, the signed genesis
+    /// Works like `kubectl althing bundle export`, on the data that `althing up` has signed. With --for or --group, the signed genesis
     /// hashes of the selected groups are included.
     Export {
         #[command(flatten)]
@@ -53,63 +53,63 @@ pub(crate) enum Command {
     },
 }
 
-/// The arguments that select the folder of manifests and the namespace for a `bundle` subcommand.
+/// The argument that selects the folder of manifests for a `bundle` subcommand.
 #[derive(Debug, Args)]
 pub(crate) struct FolderArgs {
-    /// The folder of manifests that is given to `althing up`
-    #[arg(short = 'f', long = "folder", value_name = "DIR")]
-    folder: PathBuf,
-    /// The namespace [default: the only one of the folder]
-    #[arg(short, long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
+    /// The folder of manifests [default: that of the last up]
+    #[arg(short = 'f', long, value_name = "DIR")]
+    manifests: Option<PathBuf>,
+}
+
+impl FolderArgs {
+    fn folder(&self, global: &GlobalArgs) -> anyhow::Result<PathBuf> {
+        let last = || state::required_source(&LocalView::new(&state::directory(global)?));
+        self.manifests.clone().map_or_else(last, Ok)
+    }
 }
 
 /// Runs a `bundle` subcommand. Returns `false` if the bundle (a file of agencies' certificates and addresses) is
 /// incomplete, invalid or refused.
 pub(crate) fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool> {
     match command {
-        Command::Export { args, location } => export(global, location, args),
+        Command::Export { args, location } => export(global, &location.folder(global)?, args),
         Command::Inspect(args) => inspect::run(args, global.output),
-        Command::Diff { args, location } => compare(global, location, args),
-        Command::Import { args, location } => import(global, location, args),
+        Command::Diff { args, location } => compare(global, &location.folder(global)?, args),
+        Command::Import { args, location } => import(global, &location.folder(global)?, args),
     }
 }
 
 /// Exports a bundle (a file of agencies' certificates and addresses) to standard output. Returns `false` if some data
 /// had to be omitted.
-fn export(global: &GlobalArgs, location: &FolderArgs, args: &ExportArgs) -> anyhow::Result<bool> {
+fn export(global: &GlobalArgs, location: &Path, args: &ExportArgs) -> anyhow::Result<bool> {
     let (local, known) = read_manifests(global, location)?;
     export::check_names(&known, args)?;
     let mut notes = vec![];
     let genesis = read_genesis_documents(&local, &known, args, &mut notes);
     let documents = export::documents(&known, args, &genesis, &mut notes);
-    let origin = format!("namespace {} of {}", known.namespace, location.folder.display());
+    let origin = format!("namespace {} of {}", known.namespace, location.display());
     export::write(&documents, &notes, &origin, global.output)
 }
 
 /// Prints the changes that importing a bundle (a file of agencies' certificates and addresses) would make. Returns
 /// `false` if any object would be refused.
-fn compare(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
+fn compare(global: &GlobalArgs, location: &Path, args: &ImportArgs) -> anyhow::Result<bool> {
     let (_, known) = read_manifests(global, location)?;
     plan_import(&known, args)?.print_diff(global.output)
 }
 
 /// Imports a bundle (a file of agencies' certificates and addresses) into the folder of manifests. If any object is
 /// refused, writes nothing and returns `false`.
-fn import(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyhow::Result<bool> {
+fn import(global: &GlobalArgs, location: &Path, args: &ImportArgs) -> anyhow::Result<bool> {
     ensure!(
-        location.folder.is_dir(),
-        "--folder {}: it is no folder; a bundle becomes files beside the manifests that are there",
-        location.folder.display()
+        location.is_dir(),
+        "-f {}: it is not a folder; name the folder of your manifests, into which the bundle's files are written",
+        location.display()
     );
     let (_, known) = read_manifests(global, location)?;
     let plan = plan_import(&known, args)?;
     if plan.is_accepted() {
-        let files = files(
-            &location.folder,
-            &known.namespace,
-            &plan.documents_to_write(&known.namespace),
-        )?;
+        let files = files(location, &known.namespace, &plan.documents_to_write(&known.namespace))?;
         for (path, text) in &files {
             replace(path, text)?;
         }
@@ -117,24 +117,15 @@ fn import(global: &GlobalArgs, location: &FolderArgs, args: &ImportArgs) -> anyh
     plan.print_result(global.output)
 }
 
-/// Reads the selected namespace's manifests from the folder, and attaches the statuses that `althing up` last recorded.
-fn read_manifests(global: &GlobalArgs, location: &FolderArgs) -> anyhow::Result<(LocalView, NamespaceManifests)> {
+/// Reads the manifests from the folder, and attaches the statuses that `althing up` last recorded.
+fn read_manifests(global: &GlobalArgs, location: &Path) -> anyhow::Result<(LocalView, NamespaceManifests)> {
     let local = LocalView::new(&state::directory(global)?);
-    let mut all = up::read(&location.folder)?.namespaces;
-    let names: Vec<_> = all.keys().map(Namespace::to_string).collect();
-    let namespace = match (&location.namespace, names.as_slice()) {
-        (Some(args), _) => args.clone(),
-        (None, [only]) => only.clone(),
-        (None, _) => bail!("which namespace? -n one of {}", names.join(", ")),
-    };
-    let namespace = Namespace::new(namespace)?;
-    let mut known = all.remove(&namespace).with_context(|| {
-        format!(
-            "no manifest of {} is in namespace {namespace}; there are: {}",
-            location.folder.display(),
-            names.join(", ")
-        )
-    })?;
+    let all = up::read(location)?.namespaces;
+    let mut known = all
+        .into_values()
+        .next()
+        .with_context(|| format!("{} declares no object", location.display()))?;
+    let namespace = known.namespace.clone();
     status::attach(&mut known, &local.statuses(&namespace)?);
     Ok((local, known))
 }
@@ -150,9 +141,11 @@ fn read_genesis_documents(
         match local.genesis(&known.namespace, name) {
             Ok(Some(genesis)) => drop(found.insert(name.clone(), genesis.document)),
             Ok(None) => notes.push(format!(
-                "Group/{name} goes without its genesis document: it is not recorded here yet"
+                "Group/{name} is exported without its genesis document: it is not recorded here yet"
             )),
-            Err(error) => notes.push(format!("Group/{name} goes without its genesis document: {error}")),
+            Err(error) => notes.push(format!(
+                "Group/{name} is exported without its genesis document: {error}"
+            )),
         }
     }
     found
@@ -165,10 +158,10 @@ fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::
     for document in written {
         let path = folder.join(file_of(document));
         if let Some(containing_file) =
-            containing_file(folder, namespace, document)?.filter(|containing_file| *containing_file != path)
+            containing_file(folder, document)?.filter(|containing_file| *containing_file != path)
         {
             bail!(
-                "{} is in {}; import keeps it in {}: take it out there first. Nothing was written",
+                "{} is in {}; import keeps it in {}, so remove it from the former file first. Nothing was written",
                 document.object(),
                 containing_file.display(),
                 path.display()
@@ -180,10 +173,7 @@ fn files(folder: &Path, namespace: &Namespace, written: &[Document]) -> anyhow::
         };
         let mut value = document.value.clone();
         value["metadata"]["namespace"] = Value::from(namespace.as_str());
-        let mut kept: Vec<_> = kept
-            .into_iter()
-            .filter(|one| !is_same(one, namespace, document))
-            .collect();
+        let mut kept: Vec<_> = kept.into_iter().filter(|one| !is_same(one, document)).collect();
         kept.push(value);
         all.insert(path, kept);
     }
@@ -202,17 +192,15 @@ fn file_of(document: &Document) -> String {
     }
 }
 
-/// Returns whether the manifest `one` declares the object that `document` becomes in `namespace`.
-fn is_same(one: &Value, namespace: &Namespace, document: &Document) -> bool {
-    one["metadata"]["namespace"].as_str().unwrap_or(up::DEFAULT_NAMESPACE) == namespace.as_str()
-        && one["kind"] == document.kind.kind.as_str()
-        && one["metadata"]["name"] == document.name.as_str()
+/// Returns whether the manifest `one` declares the same object as `document`.
+fn is_same(one: &Value, document: &Document) -> bool {
+    one["kind"] == document.kind.kind.as_str() && one["metadata"]["name"] == document.name.as_str()
 }
 
 /// Returns the file in `folder` that already declares the object, if any.
-fn containing_file(folder: &Path, namespace: &Namespace, document: &Document) -> anyhow::Result<Option<PathBuf>> {
+fn containing_file(folder: &Path, document: &Document) -> anyhow::Result<Option<PathBuf>> {
     for path in manifest_files(folder)? {
-        if documents(&path)?.iter().any(|one| is_same(one, namespace, document)) {
+        if documents(&path)?.iter().any(|one| is_same(one, document)) {
             return Ok(Some(path));
         }
     }
@@ -243,7 +231,7 @@ mod tests {
     use althing_cli::phrase::Phrase;
     use althing_cli::terminal::output::Format;
 
-    fn fixture() -> (tempfile::TempDir, GlobalArgs, FolderArgs, PathBuf) {
+    fn fixture() -> (tempfile::TempDir, GlobalArgs, PathBuf, PathBuf) {
         let folder = tempfile::tempdir().unwrap();
         let manifests = folder.path().join("trade");
         fs::create_dir(&manifests).unwrap();
@@ -263,10 +251,7 @@ mod tests {
             state: Some(folder.path().join("state")),
             output: Format::Json,
         };
-        let location = FolderArgs {
-            folder: manifests,
-            namespace: None,
-        };
+        let location = manifests;
         (folder, global, location, bundle)
     }
 
@@ -292,7 +277,7 @@ mod tests {
             import(&global, &location, &args).unwrap()
         };
         assert!(!imports(&genuine, &[]) && !imports(&forged, &phrases));
-        assert_eq!(fs::read_dir(&location.folder).unwrap().count(), 1);
+        assert_eq!(fs::read_dir(&location).unwrap().count(), 1);
         assert!(imports(&genuine, &phrases) && imports(&genuine, &[]));
         // The manifest has not been applied, so no status has recorded its key yet.
         assert!(!imports(&forged, &[]));
@@ -302,35 +287,17 @@ mod tests {
     fn import_writes_a_file_that_up_reads() {
         let (_folder, global, location, bundle) = fixture();
         assert!(import(&global, &location, &import_of(&bundle)).unwrap());
-        let read = up::read(&location.folder).unwrap();
+        let read = up::read(&location).unwrap();
         let found = read.namespaces.values().next().unwrap();
         assert!(found.agencies["agency-a"].spec.external.is_some());
         assert_eq!(found.nodes.len(), 4);
-        assert!(location.folder.join("from-agency-a.yaml").is_file());
+        assert!(location.join("from-agency-a.yaml").is_file());
         // A bundle that has fewer objects takes none away, and importing again changes nothing.
-        let before = fs::read_to_string(location.folder.join("from-agency-a.yaml")).unwrap();
+        let before = fs::read_to_string(location.join("from-agency-a.yaml")).unwrap();
         let agency_only = documents(&bundle).unwrap().remove(0);
         fs::write(&bundle, agency_only.to_string()).unwrap();
         assert!(import(&global, &location, &import_of(&bundle)).unwrap());
-        assert_eq!(
-            fs::read_to_string(location.folder.join("from-agency-a.yaml")).unwrap(),
-            before
-        );
-    }
-
-    #[test]
-    fn import_keeps_the_objects_of_other_namespaces() {
-        let (_folder, global, mut location, bundle) = fixture();
-        let own = fs::read_to_string(location.folder.join("trade.yaml")).unwrap();
-        let other = own.replace("{name: trade}", "{name: trade, namespace: other}");
-        fs::write(location.folder.join("other.yaml"), other).unwrap();
-        for namespace in ["default", "other"] {
-            location.namespace = Some(namespace.to_owned());
-            assert!(import(&global, &location, &import_of(&bundle)).unwrap());
-        }
-        let namespaces = up::read(&location.folder).unwrap().namespaces;
-        let nodes: Vec<_> = namespaces.values().map(|it| it.nodes.len()).collect();
-        assert_eq!(nodes, [4, 4]);
+        assert_eq!(fs::read_to_string(location.join("from-agency-a.yaml")).unwrap(), before);
     }
 
     #[test]
@@ -339,7 +306,7 @@ mod tests {
         let text = fs::read_to_string(&bundle).unwrap();
         fs::write(&bundle, text.replace("node-1-p2p", "elsewhere")).unwrap();
         assert!(!import(&global, &location, &import_of(&bundle)).unwrap());
-        assert_eq!(fs::read_dir(&location.folder).unwrap().count(), 1);
+        assert_eq!(fs::read_dir(&location).unwrap().count(), 1);
     }
 
     #[test]
@@ -350,12 +317,12 @@ mod tests {
             .as_object_mut()
             .unwrap()
             .remove("attestation");
-        fs::write(location.folder.join("mine.yaml"), agency.to_string()).unwrap();
+        fs::write(location.join("mine.yaml"), agency.to_string()).unwrap();
         let refused = import(&global, &location, &import_of(&bundle)).unwrap_err().to_string();
         assert!(
             refused.contains("Agency/agency-a is in") && refused.contains("mine.yaml"),
             "{refused}"
         );
-        assert!(!location.folder.join("from-agency-a.yaml").exists());
+        assert!(!location.join("from-agency-a.yaml").exists());
     }
 }

@@ -50,6 +50,18 @@ pub(crate) async fn fetch_reports(
     Ok(all)
 }
 
+/// Queries the running nodes for their statuses and for the governance state of their groups, as input for a plan.
+pub(crate) async fn fetch_all(
+    view: &LocalView,
+    namespace: &Namespace,
+) -> anyhow::Result<althing_local_edge::LocalReports> {
+    Ok(althing_local_edge::LocalReports {
+        chains: fetch_chains(view, namespace).await?,
+        nodes: fetch_reports(view, namespace).await?,
+        ..Default::default()
+    })
+}
+
 /// Submits the agencies' transactions to the first node of each group that accepts them. Does not wait for a block.
 pub(crate) async fn submit(view: &LocalView, namespace: &Namespace, acts: &[Act]) -> anyhow::Result<()> {
     for ((_, agency), acts) in by_account(acts) {

@@ -107,10 +107,15 @@ fn summary(report: &Report, directory: &Path) -> String {
         String::new()
     } else {
         let nodes = report.stores.join(", ");
-        format!("The databases of {nodes} are left. New nodes refuse them: drop them, or name empty ones\n")
+        format!(
+            "The databases of {nodes} are left. New nodes refuse a database that holds another node's data, so drop these databases or \
+         configure empty ones\n"
+        )
     };
     let agents = report.agents.map(|it| format!(" and {it} agents")).unwrap_or_default();
-    format!("{} nodes{agents} stopped; {rest}\n{stores}", report.stopped.len())
+    let count = report.stopped.len();
+    let plural = if count == 1 { "" } else { "s" };
+    format!("{count} node{plural}{agents} stopped; {rest}\n{stores}")
 }
 
 /// Returns a warning for each deployed bridge whose agent keys would be deleted with the state directory. Bridges are

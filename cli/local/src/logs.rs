@@ -5,12 +5,11 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use althing_cli::logs::{LogsArgs, printable_lines};
+use althing_cli::logs::LogsArgs;
 use althing_cli::terminal::output;
+use althing_cli::terminal::output::printable_lines;
 use althing_local_edge::LocalView;
-use althing_operator::name::NodeName;
-use anyhow::{Context, bail};
-use clap::Args;
+use anyhow::Context;
 
 use crate::args::GlobalArgs;
 use crate::doctor::log::{files, written_last};
@@ -22,36 +21,25 @@ const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// bytes at its end.
 const TAIL_BYTES: u64 = 16 << 20;
 
-#[derive(Debug, Args)]
-pub(crate) struct Options {
-    #[command(flatten)]
-    logs: LogsArgs,
-    /// The namespace of the node [default: the only one]
-    #[arg(short, long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
-}
-
 /// Prints the last lines of a node's log and, with `--follow`, new lines as they appear. The node need not be running.
-pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+pub(crate) async fn run(global: &GlobalArgs, options: &LogsArgs) -> anyhow::Result<bool> {
     let view = LocalView::new(&state::directory(global)?);
-    let namespace = state::namespace(&view, options.namespace.as_deref())?;
+    let namespace = state::namespace(&view)?;
     let layout = view.layout();
-    let node = NodeName::new(&*options.logs.node)?;
+    let configured = crate::backend::configured_nodes(&layout.nodes(&namespace))?;
+    let node = althing_cli::node_arg::find(&options.node, "that has run here", configured.iter().map(|it| &it.name))?;
     let folder = layout.node(&namespace, &node);
     let captured = layout.output(&namespace, &node);
-    if !folder.is_dir() {
-        bail!("no node {node} has run in {namespace}; althing status lists the nodes");
-    }
     let latest = written_last(&folder, &captured);
     let mut tails: Vec<_> = files(&folder, &captured).map(Tail::at_end).collect();
     let mut text = String::new();
     for tail in &mut tails {
         let read = tail.read()?;
         if tail.file == latest {
-            text = last_lines(&read, options.logs.tail as usize);
+            text = last_lines(&read, options.tail as usize);
         }
     }
-    while output::is_read(&printable_lines(&text))? && options.logs.follow {
+    while output::is_read(&printable_lines(&text))? && options.follow {
         tokio::time::sleep(POLL_INTERVAL).await;
         text = tails.iter_mut().map(Tail::read).collect::<anyhow::Result<_>>()?;
     }

@@ -1,6 +1,6 @@
 //! The program `althing`, which runs consortium ledgers as processes on this machine.
 //!
-//! Keys, configuration and data are kept in a *state directory*. This crate implements the backend of `althing-cli`
+//! Keys, configuration and data are kept in a *state directory*, which holds one consortium. This crate implements the backend of `althing-cli`
 //! over that directory, and adds the commands that exist only outside Kubernetes, such as `up` and `down`. No operator
 //! runs in the background, so manifests are reconciled only while a command runs.
 //!
@@ -39,12 +39,12 @@ mod up;
 use std::process::ExitCode;
 
 use althing_cli::command::{Program as _, Selection};
+use althing_cli::lifecycle::Request;
 use althing_cli::status::{Platform, StatusClient};
-use althing_cli::{ExitStatus, backup, genesis, import, manual, privacy, run_to_exit_code};
+use althing_cli::{ExitStatus, import, manual, privacy, run_to_exit_code};
 use clap::{Parser, Subcommand};
 
 use crate::args::GlobalArgs;
-use crate::program::{NamespaceOptions, NodeOptions};
 
 /// Run consortium ledgers on this machine.
 #[derive(Debug, Parser)]
@@ -52,8 +52,7 @@ use crate::program::{NamespaceOptions, NodeOptions};
     name = "althing",
     version,
     about,
-    arg_required_else_help = true,
-    after_help = "On a Kubernetes cluster: kubectl althing, which is the program kubectl-althing"
+    after_help = "For the options of a command, run althing COMMAND --help. On a Kubernetes cluster, use kubectl althing."
 )]
 struct Cli {
     #[command(flatten)]
@@ -69,45 +68,29 @@ enum Command {
     Up(up::Options),
     /// Stop every node, keeping keys and data
     Down(down::Options),
+    /// Restart or start one node, if its groups keep their quorums
+    Restart(up::lifecycle::Options),
+    /// Stop one node, if its groups keep their quorums
+    ///
+    /// The node stays stopped until restart or up starts it.
+    Stop(up::lifecycle::Options),
     #[command(flatten)]
     Shared(althing_cli::command::Command<GlobalArgs>),
     /// Print the log of a node
-    Logs(logs::Options),
-    /// Write the certificates, key and config.toml that FISCO's SDKs connect with
+    Logs(althing_cli::logs::LogsArgs),
+    /// Write the certificates and settings for FISCO's SDKs
     Sdk(sdk::Options),
-    /// Export, inspect, compare and import bundles: the public facts that agencies exchange
+    /// Exchange certificates and addresses with other agencies as files
     #[command(subcommand)]
     Bundle(bundle::Command),
-    /// Back the nodes' ledgers up now, or list or verify their backups
-    Backup {
-        #[command(subcommand)]
-        args: Option<backup::Command>,
-        #[command(flatten)]
-        options: NodeOptions,
-    },
-    /// Replace the ledgers of stopped nodes with their backups; the former files are moved aside
-    Restore {
-        #[command(flatten)]
-        args: backup::RestoreOptions,
-        #[command(flatten)]
-        options: NodeOptions,
-    },
-    /// Make keys, ciphertexts and anonymous signatures for the privacy contracts (not audited)
+    /// Make keys and signatures for the privacy contracts (not audited)
     #[command(subcommand)]
     Privacy(privacy::Command),
-    /// Write parts of a Group's genesis from the files of other Ethereum nodes
-    #[command(subcommand)]
-    Genesis(genesis::Command),
-    /// Write manifests from the files of another ledger
+    /// Write manifests or accounts from the files of another ledger
     #[command(subcommand)]
     Import(import::Command),
-    /// Serve the web console on this machine, and open it in a browser
-    Web {
-        #[command(flatten)]
-        args: althing_web::WebArgs,
-        #[command(flatten)]
-        options: NamespaceOptions,
-    },
+    /// Open the web console in a browser
+    Web(althing_web::WebArgs),
 }
 
 fn main() -> ExitCode {
@@ -119,8 +102,8 @@ async fn run(global: &GlobalArgs, command: Command) -> anyhow::Result<ExitStatus
     let format = global.output;
     let is_success = match command {
         Command::Shared(command) => return Box::pin(command.run(global, format)).await,
-        Command::Web { args, options } => {
-            let client = StatusClient::new(global.open(Selection::Namespace(&options)).await?);
+        Command::Web(args) => {
+            let client = StatusClient::new(global.open(Selection::Namespace).await?);
             return althing_web::serve(client, &args, global.selectors()).await;
         }
         Command::Up(options) => up::run(global, &options).await,
@@ -128,19 +111,9 @@ async fn run(global: &GlobalArgs, command: Command) -> anyhow::Result<ExitStatus
         Command::Logs(options) => logs::run(global, &options).await,
         Command::Sdk(options) => sdk::run(global, &options),
         Command::Bundle(command) => bundle::run(global, &command),
-        Command::Backup { args, options } => {
-            backup::run(
-                &*global.open(Selection::Node(&options)).await?,
-                &args.unwrap_or_default(),
-                format,
-            )
-            .await
-        }
-        Command::Restore { args, options } => {
-            backup::restore(&*global.open(Selection::Node(&options)).await?, &args, format).await
-        }
+        Command::Restart(options) => up::lifecycle::run(global, Request::Restart, &options).await,
+        Command::Stop(options) => up::lifecycle::run(global, Request::Stop, &options).await,
         Command::Privacy(command) => privacy::run(&command, format),
-        Command::Genesis(command) => genesis::run(&command, format),
         Command::Import(command) => import::run(&command, format),
     };
     is_success.map(ExitStatus::from)
@@ -151,7 +124,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_command_has_an_example_that_it_accepts() {
+    fn reference_page_is_current() {
+        assert_eq!(manual::check_reference::<Cli>(Platform::Machine), None);
+    }
+
+    #[test]
+    fn every_command_has_a_heading_and_an_example_that_it_accepts() {
         assert_eq!(manual::faults::<Cli>(Platform::Machine), [""; 0]);
     }
 }

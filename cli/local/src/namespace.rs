@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use althing_bridge_types::STATUS_PATH;
-use althing_cli::backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile};
+use althing_cli::backend::{ABI_FILE_BYTES_MAX, ABI_FILES_MAX, AbiFile, Backend as _};
 use althing_cli::describe_error;
 use althing_cli::paths::manifest_files;
 use althing_cli::status::{
@@ -46,7 +46,7 @@ pub(crate) struct LocalBackend {
     pub(crate) local: LocalView,
     pub(crate) namespace: Namespace,
     /// The path of the manifests to use instead of those of the last `up`, if the user has given one.
-    source: Option<PathBuf>,
+    pub(crate) source: Option<PathBuf>,
     /// The path of the `althing-node` executable, if it was given with `--node-binary`.
     pub(crate) node_binary: Option<PathBuf>,
     /// The settings and the time limit for applying manifests. Only the commands that create or join a consortium, such
@@ -58,11 +58,10 @@ pub(crate) struct LocalBackend {
 }
 
 impl LocalBackend {
-    /// Opens the named namespace of the state directory, or its only namespace if `namespace` is `None`. Fails if there
-    /// is no such namespace or the choice is ambiguous.
-    pub(crate) fn open(global: &GlobalArgs, namespace: Option<&str>) -> anyhow::Result<Self> {
+    /// Opens the consortium in the state directory. Fails if none has been started there.
+    pub(crate) fn open(global: &GlobalArgs) -> anyhow::Result<Self> {
         let local = LocalView::new(&state::directory(global)?);
-        let namespace = state::namespace(&local, namespace)?;
+        let namespace = state::namespace(&local)?;
         Self::new(local, namespace)
     }
 
@@ -85,11 +84,6 @@ impl LocalBackend {
         source.map(up::read).transpose()?;
         let source = source.map(Path::to_owned);
         Ok(Self { source, ..self })
-    }
-
-    pub(crate) fn source(&self) -> Option<PathBuf> {
-        let recorded = || up::last_source(&self.local, &self.namespace);
-        self.source.clone().or_else(recorded)
     }
 
     /// Returns the namespace's manifests from `source`. The result is cached until a file changes, because validating
@@ -190,7 +184,7 @@ impl LocalBackend {
         let declared = match &source {
             Some(source) => self.declared(source),
             None => Err(Gap::Manifests(
-                "no folder is recorded; run althing up -f DIR".to_owned(),
+                "no folder of manifests is recorded; run althing up -f DIR".to_owned(),
             )),
         };
         let mut index = read_index(&self.local, &self.namespace)?;
@@ -240,6 +234,7 @@ impl LocalBackend {
                     SocketAddr::new(p2p_ip(node).unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST)), ports.p2p).to_string(),
                 ),
                 rpc: Some(format!("http://127.0.0.1:{}", ports.rpc)),
+                rpc_in_cluster: None,
                 metrics: Some(format!("http://127.0.0.1:{}/metrics", ports.metrics)),
             },
             groups: process.groups.iter().map(|group| group.id).collect(),

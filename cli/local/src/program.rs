@@ -1,4 +1,4 @@
-//! The options that `althing` adds to the shared commands, and how they select a namespace of the state directory.
+//! The options that `althing` adds to the shared commands, and how the state directory is opened for them.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use althing_cli::founding::Common;
 use althing_cli::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use althing_cli::terminal::output::{self, Format};
 use althing_local_edge::{LocalSettings, LocalView};
+use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::Namespace;
 use clap::Args;
 
@@ -18,57 +19,54 @@ use crate::namespace::{self, LocalBackend};
 use crate::{binary, state, up};
 
 #[derive(Debug, Args)]
-pub(crate) struct NamespaceOptions {
-    /// The namespace [default: the only one]
-    #[arg(short, long, value_name = "NAMESPACE", global = true)]
-    namespace: Option<String>,
-}
-
-#[derive(Debug, Args)]
 pub(crate) struct VoteOptions {
-    #[command(flatten)]
-    namespace: NamespaceOptions,
-    /// The manifests to read proposed governance changes from [default: those of the last up]
-    #[arg(short, long, value_name = "DIR")]
-    file: Option<PathBuf>,
+    /// The manifests to read proposed changes from [default: those of the last up]
+    #[arg(short = 'f', long, value_name = "DIR")]
+    manifests: Option<PathBuf>,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct NodeOptions {
-    #[command(flatten)]
-    namespace: NamespaceOptions,
-    /// The node's binary [default: beside this program, else on PATH]
+    /// The program althing-node [default: beside this program, else on PATH]
     #[arg(long, value_name = "FILE", env = "ALTHING_NODE_BINARY", global = true)]
-    node_binary: Option<PathBuf>,
+    pub(crate) node_binary: Option<PathBuf>,
 }
 
+/// The options of the commands that can start the first nodes of a state directory.
 #[derive(Debug, Args)]
-pub(crate) struct FoundingOptions {
-    /// The namespace [default: the only one of the folder, else default]
-    #[arg(short, long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
-    /// The node's binary [default: beside this program, else on PATH]
-    #[arg(long, value_name = "FILE", env = "ALTHING_NODE_BINARY")]
-    node_binary: Option<PathBuf>,
+pub(crate) struct StartOptions {
+    #[command(flatten)]
+    node: NodeOptions,
     /// Add this offset to all ports; it cannot change after the first node is created
     #[arg(long, value_name = "N", env = "ALTHING_PORT_OFFSET", default_value_t = 0)]
     port_offset: u16,
 }
 
+impl StartOptions {
+    /// Returns the settings for running nodes. Fails if the state directory or the node's program cannot be found.
+    pub(crate) fn settings(&self, global: &GlobalArgs) -> anyhow::Result<LocalSettings> {
+        Ok(LocalSettings {
+            port_offset: self.port_offset,
+            ..LocalSettings::new(
+                state::directory(global)?,
+                binary::find(self.node.node_binary.as_deref())?,
+            )
+        })
+    }
+}
+
 impl Program for GlobalArgs {
-    type NamespaceOptions = NamespaceOptions;
-    type FoundingOptions = FoundingOptions;
+    type FoundingOptions = StartOptions;
     type VoteOptions = VoteOptions;
     type NodeOptions = NodeOptions;
 
     async fn open(&self, selection: Selection<'_, Self>) -> anyhow::Result<Arc<dyn Backend>> {
-        let open = |options: &NamespaceOptions| LocalBackend::open(self, options.namespace.as_deref());
         Ok(Arc::new(match selection {
-            Selection::Namespace(options) => open(options)?,
+            Selection::Namespace => LocalBackend::open(self)?,
             Selection::Founding(common) => open_for_founding(self, common)?,
-            Selection::Vote(options) => open(&options.namespace)?.with_manifests(options.file.as_deref())?,
+            Selection::Vote(options) => LocalBackend::open(self)?.with_manifests(options.manifests.as_deref())?,
             Selection::Node(options) => {
-                let mut backend = open(&options.namespace)?;
+                let mut backend = LocalBackend::open(self)?;
                 backend.node_binary.clone_from(&options.node_binary);
                 backend
             }
@@ -83,7 +81,7 @@ impl Program for GlobalArgs {
         let directory = state::directory(self)?;
         if format == Format::Table && LocalView::new(&directory).nodes()?.is_empty() {
             let advice = if render::own_nodes(statuses).any(|node| node.state == NodeHealth::Suspended) {
-                "to resume, remove spec.suspend and run"
+                "to resume, remove any spec.suspend from the manifests and run"
             } else {
                 "start some with"
             };
@@ -105,17 +103,20 @@ impl Program for GlobalArgs {
 
 /// Opens the backend for a command that creates or joins a consortium. It uses the namespace of the command's folder of
 /// manifests, which need not exist in the state directory yet.
-fn open_for_founding(global: &GlobalArgs, common: &Common<FoundingOptions>) -> anyhow::Result<LocalBackend> {
-    let options = &common.options;
-    let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
-    settings.port_offset = options.port_offset;
-    let declared = up::read(&common.dir).unwrap_or_default().namespaces;
-    let namespace = match (&options.namespace, Vec::from_iter(declared.keys()).as_slice()) {
-        (Some(name), _) => Namespace::new(name.clone())?,
-        (None, [only]) => (*only).clone(),
-        (None, _) => Namespace::new("default")?,
+fn open_for_founding(global: &GlobalArgs, common: &Common<StartOptions>) -> anyhow::Result<LocalBackend> {
+    let settings = common.options.settings(global)?;
+    let view = LocalView::new(&settings.state);
+    let folder = common.folder(state::required_source(&view).ok());
+    let declared = up::read(&folder).unwrap_or_default().namespaces;
+    let declared = match declared.into_values().next() {
+        Some(manifests) => manifests,
+        None => NamespaceManifests::new(Namespace::new(up::DEFAULT_NAMESPACE)?),
     };
-    let mut backend = LocalBackend::new(LocalView::new(&settings.state), namespace)?;
+    if !common.no_apply {
+        state::check_same_consortium(&view, &declared, &folder)?;
+    }
+    let namespace = declared.namespace;
+    let mut backend = LocalBackend::new(view, namespace)?;
     backend.apply = Some((settings, Duration::from_secs(common.timeout)));
     Ok(backend)
 }

@@ -26,14 +26,11 @@ pub(crate) struct Options {
     /// The folder to write; run the command again to renew it
     #[arg(long, value_name = "DIR")]
     out: PathBuf,
-    /// The namespace of the agency [default: the only one]
-    #[arg(short, long, value_name = "NAMESPACE")]
-    namespace: Option<String>,
 }
 
 pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let local = LocalView::new(&state::directory(global)?);
-    let namespace = state::namespace(&local, options.namespace.as_deref())?;
+    let namespace = state::namespace(&local)?;
     let agency = &options.sdk.agency;
     let known = local.voters(&namespace)?;
     let names: Vec<_> = known.iter().map(|it| it.as_str()).collect();

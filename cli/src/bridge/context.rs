@@ -102,7 +102,7 @@ impl BridgeContext {
             let names: Vec<_> = manifests.bridges.keys().map(ToString::to_string).collect();
             ensure!(
                 !names.is_empty(),
-                "{namespace} has no Bridge; docs/bridge.md shows how to declare one"
+                "{namespace} has no Bridge; docs/add-ons/bridge.md shows how to declare one"
             );
             bail!("name a Bridge of {namespace} with --bridge: {}", names.join(", "));
         };

@@ -66,7 +66,7 @@ enum Command {
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
     },
-    /// Print a transaction of the agencies' Safe, which they then sign without their agents
+    /// Print a proposed transaction of the agencies' Safe (multisig contract), for the agencies to sign by hand
     Propose {
         #[command(subcommand)]
         action: proposal::Action,
@@ -142,8 +142,8 @@ async fn deploy(
     let threshold = usize::from(settings.threshold);
     let count = settings.signers.len();
     if threshold * 2 <= count {
-        output::line_to_stderr(&format!(
-            "warning: {threshold} of the {count} agencies, which is no majority, can take all tokens"
+        output::warning(format!(
+            "the threshold lets {threshold} of the {count} agencies, which is no majority, take all tokens of the bridge"
         ));
     }
     let deployed = althing_bridge::deploy(

@@ -1,5 +1,5 @@
 //! The commands `bridge propose`, `sign` and `execute`, with which the agencies operate their Safes without agents
-//! (docs/operations/bridge-emergency.md).
+//! (docs/add-ons/bridge-emergency.md).
 //!
 //! They read as little as they can, and do not verify the contracts, so they work when those are in a state that agents
 //! refuse. Only a cancellation, a refund and a change need both chains.
@@ -362,7 +362,7 @@ async fn refundable(
     let cancelled = Hook::cancelledCall { id: message.id() };
     ensure!(
         client.call(deployment.sides[side].hook, &cancelled, last_final).await?,
-        "no final block of {side} has cancelled the {} with nonce {nonce}, so it could be paid twice",
+        "no final block of {side} has cancelled the {} with nonce {nonce}, so it could be paid twice: delivered and also refunded",
         origin.transfer()
     );
     Ok(message)
@@ -441,7 +441,7 @@ async fn check_resumable(context: &BridgeContext) -> anyhow::Result<()> {
         Side::BOTH
             .iter()
             .all(|side| accepted.admits(&bridge.settings[*side].founding)),
-        "its first signers or their threshold are not those that your manifest accepts (docs/bridge.md)"
+        "the bridge's first signers or their threshold, as set at deployment, are not those that your manifest accepts (docs/add-ons/bridge.md)"
     );
     Ok(())
 }

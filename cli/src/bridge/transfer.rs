@@ -62,7 +62,7 @@ pub(super) async fn begin(
     if origin == Side::Foreign {
         approve(&bridge, &key, units)
             .await
-            .context("approve the lock for the amount")?;
+            .context("allow the bridge's lock contract to take the tokens (ERC-20 approve)")?;
     }
     let client = &context.clients[origin];
     let call = bridge.deployment.transfer(origin, recipient, units);
@@ -144,8 +144,8 @@ pub(super) async fn show(context: &BridgeContext, hash: B256, format: Format) ->
 
 fn advice(program: &str, hash: B256) -> String {
     format!(
-        "If it stays so, `{program} doctor` says why. Once it is signed, you can deliver it yourself: \
-         {program} bridge deliver {hash} --key FILE"
+        "If the transfer makes no progress, `{program} doctor` says why. Once it is signed, you can deliver it yourself: {program} bridge \
+         deliver {hash} --key FILE"
     )
 }
 

@@ -10,10 +10,10 @@ use crate::phrase::Phrase;
 #[derive(Debug, Args)]
 pub struct ExportArgs {
     /// Export only these agencies and their nodes [default: all of your agencies]
-    #[arg(long = "agency", value_name = "NAME")]
+    #[arg(long = "agency", value_name = "AGENCY")]
     pub agencies: Vec<String>,
-    /// Also export this Group; may be given several times
-    #[arg(long = "group", value_name = "NAME")]
+    /// Also export this group, by name or number; may be given several times
+    #[arg(long = "group", value_name = "GROUP")]
     pub groups: Vec<String>,
     /// The receiving agency; include the signed genesis hashes of only the groups in which it takes part
     #[arg(long = "for", value_name = "AGENCY")]
@@ -46,7 +46,7 @@ pub struct ImportArgs {
     /// The bundle file, or - for standard input
     #[arg(value_name = "FILE")]
     pub file: PathBuf,
-    /// Accept this Group although none of your agencies or nodes is in it yet; may be given several times
+    /// Accept this group, by name or number, although none of your agencies or nodes is in it yet; may be given several times
     #[arg(long = "join", value_name = "GROUP")]
     pub joins: Vec<String>,
     /// The 35-digit phrase that an agency read out to you; give one for each agency that is new to you

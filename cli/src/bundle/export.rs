@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::args::ExportArgs;
 use super::facts::{external_agency, external_node, unknown_address};
+use crate::group_arg;
 use crate::terminal::output::{self, Format};
 
 /// The text by which a PEM private key is recognised. Manifests exported for other agencies must never contain it.
@@ -46,9 +47,7 @@ pub fn write(documents: &[Value], notes: &[String], origin: &str, output: Format
         !text.contains(PRIVATE_KEY_MARKER),
         "the export contains a private key; nothing is written"
     );
-    notes
-        .iter()
-        .for_each(|note| output::line_to_stderr(&format!("althing: {note}")));
+    notes.iter().for_each(output::warning);
     output::text(&text)?;
     Ok(notes.is_empty())
 }
@@ -61,13 +60,11 @@ pub fn check_names(manifests: &NamespaceManifests, args: &ExportArgs) -> anyhow:
             agency.with_context(|| format!("--agency {name}: there is no such Agency in {}", manifests.namespace))?;
         ensure!(
             agency.spec.external.is_none(),
-            "--agency {name}: it is external; only own facts are exported"
+            "--agency {name}: it is external; you can export only the agencies that run in this namespace"
         );
     }
     for name in &args.groups {
-        let group = manifests.groups.get(name.as_str());
-        let group =
-            group.with_context(|| format!("--group {name}: there is no such Group in {}", manifests.namespace))?;
+        let (_, group) = group_arg::in_manifests(name, manifests)?;
         if let Some(recipient) = &args.recipient {
             ensure!(
                 takes_part(manifests, group, recipient),
@@ -144,7 +141,9 @@ pub fn signed_groups<'a>(
 ) -> impl Iterator<Item = (&'a GroupName, &'a Group)> + use<'a> {
     manifests.groups.iter().filter(move |(name, group)| {
         let recipient = args.recipient.as_deref();
-        args.groups.iter().any(|selected| selected == name.as_str())
+        args.groups
+            .iter()
+            .any(|selected| group_arg::matches(selected, name, group.spec.group_id))
             || recipient.is_some_and(|recipient| takes_part(manifests, group, recipient))
     })
 }
@@ -177,7 +176,7 @@ pub fn documents(
             Ok(external) => {
                 if external.address.is_none() {
                     notes.push(format!(
-                        "Node/{name} goes without an address: {}",
+                        "Node/{name} is exported without an address: {}",
                         unknown_address(node)
                     ));
                 }
@@ -191,9 +190,9 @@ pub fn documents(
         }
     }
     for name in &args.groups {
-        let group = manifests.groups.get(name.as_str());
-        match group.and_then(pinned) {
-            Some(spec) => found.push(document("Group", name, spec)),
+        let group = group_arg::in_manifests(name, manifests).ok();
+        match group.and_then(|(name, group)| Some((name, pinned(group)?))) {
+            Some((name, spec)) => found.push(document("Group", name.as_str(), spec)),
             None => notes.push(format!("Group/{name} is left out: its genesis has no hash yet")),
         }
     }
@@ -418,7 +417,8 @@ mod tests {
         let mut notes = vec![];
         let documents = documents(&exporter.manifests, &everything(), &GenesisDocuments::new(), &mut notes);
         assert_eq!(documents.len(), 6, "it goes along without an address");
-        let expected = "Node/node-1 goes without an address: its agency signs the address; put that of the load balancer into spec.p2p.advertise";
+        let expected = "Node/node-1 is exported without an address: the load balancer's address is not exported automatically, \
+            because the agency has to sign it; put it into spec.p2p.advertise";
         assert_eq!(notes, [expected]);
     }
 

@@ -98,7 +98,7 @@ pub(super) fn unknown_address(node: &Node) -> &'static str {
     match node.spec.p2p.as_ref().and_then(|p2p| p2p.service_type()) {
         Some(ServiceType::NodePort) => "a NodePort has an address on every machine; say which in spec.p2p.advertise",
         Some(ServiceType::LoadBalancer) => {
-            "its agency signs the address; put that of the load balancer into spec.p2p.advertise"
+            "the load balancer's address is not exported automatically, because the agency has to sign it; put it into spec.p2p.advertise"
         }
         None | Some(ServiceType::ClusterIP) => "it has no listening address yet",
     }

@@ -84,7 +84,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     };
     report.add_fact("consortium", &agency.spec.consortium);
     let Some(external) = &agency.spec.external else {
-        report.add_problem("it has no spec.external: applied, it would become an own agency");
+        report.add_problem("it has no spec.external: if applied, it would become an own agency, run in your namespace");
         return report;
     };
     report.certificate(external.certificate.as_deref(), now);
@@ -122,7 +122,10 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         }
         if check_genesis(std::slice::from_ref(signed), key).is_ok() {
             let sequence = signed.attestation.sequence;
-            report.add_fact("", &format!("attestation holds, sequence {sequence}"));
+            report.add_fact(
+                "",
+                &format!("attestation holds (the agency's signature is valid), sequence {sequence}"),
+            );
         }
     }
     if let Err(hold) = check_genesis(&external.genesis, key) {
@@ -149,7 +152,7 @@ fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timesta
     };
     report.add_fact("agency", &node.spec.agency);
     let Some(external) = &node.spec.external else {
-        report.add_problem("it has no spec.external: applied, it would become an own node");
+        report.add_problem("it has no spec.external: if applied, it would become an own node, run in your namespace");
         return report;
     };
     report.add_fact("nodeID", external.node_id.as_deref().unwrap_or("none"));
@@ -182,7 +185,7 @@ fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timesta
     }
     if let Some(Err(error)) = issuer.map(|issuer| verify_issued_by(pem, issuer)) {
         report.add_problem(&format!(
-            "its certificate is not by Agency/{}: {error}",
+            "its certificate was not issued by Agency/{}: {error}",
             node.spec.agency
         ));
     }

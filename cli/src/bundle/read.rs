@@ -121,7 +121,7 @@ mod tests {
                 "apiVersion: v1\nkind: Namespace\nmetadata: {name: theirs}\n",
                 "holds no manifest",
             ),
-            ("x: [", "document 0"),
+            ("x: [", "bundle:1: not readable as YAML"),
         ] {
             let error = read(text).unwrap_err().to_string();
             assert!(error.contains(expected), "{text}: {error}");

@@ -8,18 +8,19 @@ use clap::Args;
 #[derive(Debug, Args)]
 pub struct ConsoleArgs {
     /// The node to send requests to [default: any that runs the group]
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NODE")]
     pub(super) node: Option<String>,
-    /// The initial group [default: the lowest group id of the nodes]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=32_767))]
-    pub(super) group: Option<u32>,
-    /// The agency that signs, with its governance account [default, except to deploy or call: the only one with a key here]
+    /// The group in which the console starts, by name or number [default: the one with the lowest number]
+    #[arg(long, value_name = "GROUP")]
+    pub(super) group: Option<String>,
+    /// The agency that signs, with its governance account [default: the only agency with a key here; deploying or calling a
+    /// contract has no default]
     #[arg(long = "as", value_name = "AGENCY")]
     pub(super) agency: Option<String>,
     /// The key file of the account that signs, in place of an agency's: PEM, DER or a keystore, whose passphrase comes from
     /// ALTHING_PASSPHRASE_FILE, ALTHING_PASSPHRASE or a prompt
     #[arg(long, value_name = "FILE", conflicts_with = "agency")]
-    pub(super) pem: Option<PathBuf>,
+    pub(super) key: Option<PathBuf>,
     /// Allow votes that give a committee seat to an account that no Agency has, such as a person's
     #[arg(long)]
     pub(super) allow_unverified_seat: bool,

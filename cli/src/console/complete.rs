@@ -78,7 +78,6 @@ fn candidates(kind: Kind, prefix: &str, words: &Completions, functions: Option<&
         Kind::Signer => known(&[&words.agencies, &words.stored]),
         Kind::Sql => with_prefix(SQL_WORDS.split(' ').map(str::to_owned), prefix),
         Kind::Value
-        | Kind::Grantee
         | Kind::Version
         | Kind::Table
         | Kind::KeyFile

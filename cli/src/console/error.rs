@@ -8,12 +8,12 @@ use super::codes;
 use super::contract::Function;
 use super::escape::plain;
 use super::parse::ParseError;
-use crate::logs::printable_lines;
 use crate::outcome::describe_error;
+use crate::terminal::output::printable_lines;
 use crate::vote::Unverified;
 
 /// Returns whether a JSON-RPC error object says that the node lacks a block or a state, which another member may have
-/// (docs/json-rpc.md, "History that a node lacks").
+/// (docs/reference/json-rpc.md, "History that a node lacks").
 pub fn is_missing_history(error: &ErrorObject) -> bool {
     error.code == i64::from(PRUNED) || matches!(error.data.as_str(), Some(NO_STATE | SYNCING))
 }

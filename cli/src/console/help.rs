@@ -83,6 +83,7 @@ fn value(row: &CommandSpec) -> Value {
 mod tests {
     use super::*;
     use crate::console::render;
+    use crate::manual::reference;
     use crate::terminal::output::Format;
 
     #[test]
@@ -93,6 +94,26 @@ mod tests {
             assert_eq!(text.lines().filter(line).count(), 1, "{}", row.name);
         }
         insta::assert_snapshot!(text);
+    }
+
+    #[test]
+    fn reference_page_is_current() {
+        let mut page = format!(
+            "# Console commands\n\nThese commands run in `althing console` and `kubectl althing console`, which [FISCO's console](../add-ons/fisco-console.md) explains.\n\
+             In the console, `help COMMAND` describes the parameters of a command.\n\n{}",
+            reference::notice()
+        );
+        for section in Section::ALL {
+            page += &format!(
+                "\n## {}\n\n| command | result or effect |\n| --- | --- |\n",
+                section.title()
+            );
+            for row in table::rows().filter(|row| row.section == section) {
+                let text = reference::escape(&format!("{}. {}", row.summary, row.details));
+                page += &format!("| `{}` | {} |\n", row.usage().replace('|', "\\|"), text.trim_end());
+            }
+        }
+        assert_eq!(reference::check("console-commands.md", &page), None);
     }
 
     #[test]

@@ -33,7 +33,7 @@ fn create_in(base: &Path) -> anyhow::Result<PathBuf> {
         .open(&file);
     opened.with_context(|| format!("make {}", file.display()))?;
     let narrowed = fs::set_permissions(&file, Permissions::from_mode(OWNER_ONLY));
-    narrowed.with_context(|| format!("keep {} to its owner", file.display()))?;
+    narrowed.with_context(|| format!("make {} readable by its owner only", file.display()))?;
     Ok(file)
 }
 

@@ -51,10 +51,7 @@ impl Prompt {
             Err(error) => Err(error),
         };
         let history = history.inspect_err(|error| {
-            output::line_to_stderr(&format!(
-                "althing: no history is kept: {}",
-                crate::outcome::describe_error(error)
-            ));
+            output::warning(format!("no history is kept: {}", crate::outcome::describe_error(error)));
         });
         Ok(Self {
             editor,
@@ -90,7 +87,7 @@ impl Prompt {
         if let (Ok(true), Some(file)) = (added, &self.history)
             && let Err(error) = self.editor.append_history(file)
         {
-            output::line_to_stderr(&format!("althing: the history cannot be kept: {error}"));
+            output::warning(format!("the history cannot be kept: {error}"));
             self.history = None;
         }
     }

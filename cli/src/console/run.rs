@@ -31,7 +31,7 @@ const LINE_MAX: usize = 1024 * 1024;
 /// reported through the exit status instead.
 pub async fn run(backend: Arc<dyn Backend>, options: &ConsoleArgs, format: Format) -> anyhow::Result<ExitStatus> {
     let mut session = Session::new(backend, options)?;
-    if let Some(file) = &options.pem {
+    if let Some(file) = &options.key {
         session.load_key(file)?;
     }
     let mut console = Console { session, format };
@@ -66,10 +66,7 @@ impl Console {
                 None => break,
                 Some(ExitStatus::Success) => {}
                 Some(status) => {
-                    output::line_to_stderr(&format!(
-                        "althing: line {} was not carried out; the rest was not read",
-                        index + 1
-                    ));
+                    output::error(format!("line {} was not carried out; the rest was not read", index + 1));
                     return Ok(status);
                 }
             }
@@ -124,7 +121,7 @@ impl Console {
         }
         output::text(&(text + "\n"))?;
         if let Some(note) = &reply.note {
-            output::line_to_stderr(&format!("note: {}", plain(note)));
+            output::note(plain(note));
         }
         Ok(if reply.is_refused {
             ExitStatus::Failure
@@ -137,7 +134,7 @@ impl Console {
     /// JSON, as in FISCO's console. Others go to standard error, unless the format is JSON.
     fn show_refusal(&self, refusal: &Refusal) -> anyhow::Result<ExitStatus> {
         match (self.format, refusal.code()) {
-            (Format::Table, None) => output::line_to_stderr(&format!("althing: {}", refusal.printable())),
+            (Format::Table, None) => output::error(refusal.printable()),
             _ => output::text(&(render::refusal(refusal) + "\n"))?,
         }
         Ok(match refusal {

@@ -17,7 +17,7 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
             Symptom::BackupFailed,
             printable(member.backup.as_ref()?.error.as_ref()?),
             format!(
-                "remove the cause; the node tries again by itself, or at once after {} backup now (docs/operations/ledger-backups.md)",
+                "remove the cause; the node tries again by itself, or at once after {} backup now (docs/guides/backup.md)",
                 status.platform.program()
             ),
         ))

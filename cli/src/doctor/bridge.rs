@@ -54,7 +54,7 @@ fn undeployed(platform: Platform, bridge: &BridgeState) -> Finding {
     let program = platform.program();
     let apply = platform.apply_command();
     let advice = format!(
-        "deploy them with {program} bridge deploy --bridge {} --key FILE (docs/bridge.md), then {apply}",
+        "deploy them with {program} bridge deploy --bridge {} --key FILE (docs/add-ons/bridge.md), then {apply}",
         bridge.name
     );
     let why = "the manifest has no spec.contracts, so no agent runs";
@@ -72,8 +72,8 @@ fn stopped(platform: Platform, bridge: &BridgeState, signer: &SignerState) -> Fi
     let mut why = why.unwrap_or("it was not started").to_owned();
     why.extend(signer.log.as_ref().map(|it| format!("; its log is {}", it.display())));
     let advice = match platform {
-        Platform::Machine => "althing up starts it; it reads all that it has missed from the chains",
-        Platform::Cluster => "check its pod; once it runs, it reads all that it has missed from the chains",
+        Platform::Machine => "althing up starts it; the agent then catches up with both chains",
+        Platform::Cluster => "check its pod; once the agent runs, it catches up with both chains",
     };
     Finding::problem(
         Subject::agents(&bridge.name, &[signer.agency.as_str()]),
@@ -111,7 +111,8 @@ fn differences(platform: Platform, bridge: &BridgeState) -> impl Iterator<Item =
         let needed = it.needed;
         let why = format!("on {}, {signed} of {needed} have signed: {}", it.side, it.summary);
         let advice = if it.is_signed() {
-            format!("it waits for an agent with coins to execute it; {program} bridge status lists the agents' accounts and coins")
+            format!("the change is signed, and waits for an agent with coins for gas to execute it; {program} bridge status lists the \
+                agents' accounts and coins")
         } else {
             "have the other agencies declare the same in their Bridges, or take your change back".to_owned()
         };

@@ -109,7 +109,7 @@ fn explains(status: &NamespaceStatus, cause: &Finding, effect: &Finding) -> bool
     }
 }
 
-fn group_of(status: &NamespaceStatus, subject: &Subject) -> Option<GroupId> {
+pub(super) fn group_of(status: &NamespaceStatus, subject: &Subject) -> Option<GroupId> {
     let mut groups = status.groups.iter();
     let group = match subject {
         Subject::Group(id) => return Some(*id),

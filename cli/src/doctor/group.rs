@@ -29,7 +29,7 @@ pub(super) fn examine(status: &NamespaceStatus, admissions: &[Admission]) -> Vec
 fn loading(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
     let progress = status.loading(group.id)?;
     let advice = format!(
-        "one agency runs {} state load FILE --group {}, or copies the file to snapshots/HASH in its backup target (docs/operations/moving-state.md)",
+        "one agency runs {} state load FILE --group {}, or copies the file to snapshots/HASH in its backup target (docs/guides/import-state.md)",
         status.platform.program(),
         group.id
     );
@@ -143,17 +143,22 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     };
     let steps = sealers.filter_map(|(node, member)| {
         let step = match member.height {
-            _ if node.state == NodeHealth::Suspended => &format!("is suspended: remove spec.suspend, then {}", status.platform.apply_command()),
+            _ if node.state == NodeHealth::Suspended => &format!("is suspended: {} starts it, unless a manifest has spec.suspend", status.platform.command(&status.namespace, &format!("restart {}", node.name))),
             _ if node.is_hidden() => "could not be asked",
             _ if !node.state.is_running() => match status.platform {
                 Platform::Machine => "is stopped: althing up starts it",
                 Platform::Cluster => "is stopped: see the finding about its pod",
             },
             _ if node.cannot_sign => "cannot sign with its key in the HSM: see the finding about it",
-            _ if member.is_below_checkpoint() && !member.halted => "is below its checkpoint, and does not vote until a peer supplies the missing blocks or a recovery gives them up (docs/operations/checkpoints.md)",
+            _ if member.is_below_checkpoint() && !member.halted => "is below its checkpoint (its ledger ends before that block), and does \
+                not vote until a peer supplies the missing blocks or a recovery gives them up (docs/guides/history.md)",
             _ if member.abstains && !awaited.is_empty() => return None,
-            _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a restore of its database, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits",
-            _ if member.abstains => &format!("has lost its votes, or is new: it abstains until a quorum of other sealers is up and, in a group that has begun, has committed a transaction that it submits. If it had a {storage}, put that back; if no quorum has one, see docs/operations/ledger-backups.md"),
+            _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a \
+                restore of its database, or is new: it abstains until a quorum of other sealers is up. If the group already has blocks, \
+                that quorum must also commit a transaction that the node sends by itself",
+            _ if member.abstains => &format!("has lost its votes, or is new: it abstains until a quorum of other sealers is up (if the \
+                group already has blocks, that quorum must also commit a transaction that the node sends by itself). If the node had a \
+                {storage}, put that back; if fewer sealers than a quorum still have theirs, see docs/guides/disaster-recovery.md"),
             _ if member.lacks_store() => "cannot write to its database: see the finding about it",
             Some(_) if !member.halted => return None,
             _ => "does not run the group: see the finding about it",
@@ -174,11 +179,11 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
             Platform::Cluster => "your nodes' pods",
         };
         steps = format!(
-            "check the addresses and firewalls between {here} and the other sealers, and that p2p.max_nodes_limit leaves each sealer a connection slot for each of the others\n"
+            "ask the agencies of the silent sealers to run doctor; if their nodes run, check the addresses and firewalls between {here} and the other sealers, and that p2p.max_nodes_limit leaves each sealer a connection slot for each of the others\n"
         );
     }
     steps += &format!(
-        "If too many are permanently lost, the committee can recover the group with the others: {} recover",
+        "If too many sealers are permanently lost, the committee can recover the group with the remaining ones: {} recover",
         status.platform.program()
     );
     let mut hosts = status.hosts(group.id);
@@ -229,7 +234,7 @@ pub(super) fn without_spare(status: &NamespaceStatus) -> impl Iterator<Item = Fi
         .iter()
         .filter(|it| it.height.is_some() && it.verdict == Verdict::AtRisk && it.faults_tolerated == 0);
     small.map(|group| {
-        let advice = "add sealers if it must continue while one is down";
+        let advice = "add sealers if the group must continue while a sealer is down";
         Finding::warning(
             Subject::Group(group.id),
             Symptom::NoSpareSealer,

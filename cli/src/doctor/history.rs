@@ -49,7 +49,8 @@ fn outdated_checkpoint(
         return None;
     }
     let why = format!(
-        "it trusts block {height}, whose sealers included {}; former sealers keep their keys, and could offer it a false chain if it loses its ledger",
+        "the node's checkpoint is block {height}, whose sealers included {}; former sealers keep their keys, and could offer the node a \
+         false chain if it loses its ledger",
         abridge_list(left.iter()).join(", ")
     );
     let remedy = match status.platform {
@@ -58,7 +59,7 @@ fn outdated_checkpoint(
             "a new checkpoint reaches the pod within two minutes, if the operator runs and a node of the agency is in sync"
         }
     };
-    let advice = format!("{remedy}; remove spec.local.checkpoint if the Group has it (docs/operations/checkpoints.md)");
+    let advice = format!("{remedy}; remove spec.local.checkpoint if the Group has it (docs/guides/history.md)");
     let location = Subject::member(&node.name, group.id);
     Some(Finding::warning(location, Symptom::CheckpointOutdated, why, advice))
 }
@@ -82,8 +83,10 @@ fn incomplete_archive(status: &NamespaceStatus, node: &NodeState, member: &Membe
     Some(Finding::warning(
         Subject::member(&node.name, member.group),
         Symptom::ArchiveIncomplete,
-        format!("its states begin at block {first}, and the setting does not rebuild a ledger that exists"),
-        "check that another member has all blocks, then give this node an empty ledger, so that it executes them (docs/operations/archive.md)",
+        format!(
+            "its states begin at block {first}, and making it an archive node does not restore the earlier states of an existing ledger"
+        ),
+        "check that another member has all blocks, then give this node an empty ledger, so that it executes them (docs/guides/history.md)",
     ))
 }
 
@@ -96,7 +99,7 @@ fn missing_states(status: &NamespaceStatus, group: &GroupState) -> Option<Findin
             Subject::Group(group.id),
             Symptom::OldStatesMissing,
             format!("your nodes have no states before block {first}, so calls, balances and traces at older blocks fail"),
-            "bring back a member that has them, or add a node with spec.storage.archive: true while a member still has all blocks (docs/operations/archive.md)",
+            "bring back a member that has them, or add a node with spec.storage.archive: true while a member still has all blocks (docs/guides/history.md)",
         )
     })
 }
@@ -119,8 +122,9 @@ fn lost_archive(status: &NamespaceStatus, group: &GroupState) -> Option<Finding>
         Finding::warning(
             Subject::Group(group.id),
             Symptom::NoArchiveNode,
-            format!("{what}, and the other members lose their old states with their disks"),
-            format!("bring it back, or set spec.storage.archive: true on a member that still has all states{dismissal} (docs/operations/archive.md)"),
+            format!("{what}, and any other member that loses its disk loses its old states for good"),
+            format!("bring an archive node back, or set spec.storage.archive: true on a member that still has all states{dismissal} \
+                (docs/guides/history.md)"),
         )
     })
 }

@@ -13,7 +13,7 @@ use crate::backend::Backend;
 use crate::status::{NamespaceStatus, Observation};
 
 const ADVICE: &str =
-    "repair the signer or the HSM, as the message says (docs/operations/hsm.md); nodes sign again by themselves";
+    "repair the signer or the HSM, as the message says (docs/guides/hsm.md); nodes sign again by themselves";
 
 /// Returns a finding for each node that reports that its key cannot sign.
 pub(super) fn reported(observation: &Observation) -> impl Iterator<Item = Finding> {

@@ -14,25 +14,22 @@ mod location;
 mod log;
 mod network;
 mod node;
+mod report;
 mod store;
 mod symptom;
 mod tolerance;
 mod undeclared;
 
-use std::io::{IsTerminal, stdout};
-
 use althing_operator::severity::Severity;
 use futures::{StreamExt, stream};
 
 use crate::backend::Backend;
-use crate::status::{NamespaceStatus, NodeState, Observation, Platform};
-use crate::terminal::output::{self, Format};
-use crate::terminal::paint::Painter;
-use crate::terminal::wrap::COLUMNS;
+use crate::status::{NamespaceStatus, NodeHealth, NodeState, Observation, Platform};
 
 pub use causes::{RootCause, by_cause};
 pub use finding::{Finding, UP};
 pub use location::{Location, Subject};
+pub(crate) use report::show;
 pub use symptom::Symptom;
 
 /// The number of nodes whose logs are read at the same time.
@@ -50,6 +47,17 @@ pub(crate) async fn examine(
         .map(|node| examine_node(backend, observation, status, node))
         .collect();
     findings.extend(stream::iter(nodes).buffered(CONCURRENCY).concat().await);
+    // A node that is alone because the others are suspended has no problem with its network.
+    if status.nodes.len() > 1
+        && status
+            .nodes
+            .iter()
+            .filter(|it| it.state != NodeHealth::Suspended)
+            .count()
+            == 1
+    {
+        findings.retain(|it| it.symptom != Symptom::NoPeers);
+    }
     findings.extend(group::partners_down(status));
     findings.extend(store::examine(status));
     findings.extend(backup::examine(status));
@@ -103,23 +111,6 @@ async fn examine_node(
         metrics,
         log: &log,
     })
-}
-
-/// Prints the findings with the problems first, or the line `otherwise` if there are none. Returns false if any finding
-/// is a problem.
-pub(crate) fn show(mut findings: Vec<Finding>, otherwise: &str, format: Format) -> anyhow::Result<bool> {
-    findings.sort_by_key(rank);
-    match format {
-        Format::Json => output::json(&findings)?,
-        Format::Table if findings.is_empty() => output::text(&format!("{otherwise}\n"))?,
-        Format::Table => {
-            // Piped output is not wrapped, so that `grep` can match whole sentences.
-            let width = if stdout().is_terminal() { COLUMNS } else { usize::MAX };
-            let texts = findings.iter().map(|it| it.text(width, Painter::for_stdout()));
-            output::text(&texts.collect::<Vec<_>>().join("\n"))?;
-        }
-    }
-    Ok(findings.iter().all(|finding| finding.severity != Severity::Problem))
 }
 
 #[cfg(test)]

@@ -66,7 +66,7 @@ fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
         ),
         "not_yet_valid" => (
             "a certificate of the peer is not valid yet",
-            "set the clocks: one of the two is wrong",
+            "check the clocks of both machines: one of them is wrong",
         ),
         "wrong_usage" => (
             "the peer showed a certificate that is not one of a node",
@@ -101,8 +101,9 @@ fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
             "something else dials the p2p port, or the peer is damaged; see the log for its address",
         ),
         "limit" => (
-            "a limit is reached: peers, or handshakes at once",
-            "if the log names the number of peers and so many are wanted, raise p2p.max_nodes_limit in the Node's spec.settings; else look at the address that it names",
+            "a limit is reached, on the number of peers or of simultaneous handshakes",
+            "if the log names the limit on peers and you need more peers, raise p2p.max_nodes_limit in the Node's spec.settings; otherwise \
+             find out what connects from the address in the log",
         ),
         "penalty" => (
             "the peer sent malformed or false messages, and was kept out for a while",
@@ -113,7 +114,7 @@ fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
             "nodes of the two editions never connect: take the peer's address out, or check cryptography in the manifest of its Consortium",
         ),
         "other_curve" => (
-            "the peer's key is on the curve of the other edition, though its agency is of this one",
+            "the peer's key is on the curve of the other edition (standard or SM), although its agency uses the same edition as this node",
             "have the peer's certificate issued for a key of this edition: a new key makes it a new node",
         ),
         "key_off_curve" => (
@@ -125,8 +126,8 @@ fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
             "the peer's certificate or its program is damaged: have the certificate issued again by its agency",
         ),
         "wrong_identifier" => (
-            "the peer signs handshakes with SM2 under the identifier of certificates",
-            "its TLS does not follow RFC 8998, section 3.2.1: it is no node of this program",
+            "the peer signs handshakes with SM2 under the identifier of certificates, instead of the SM2 identifier for TLS 1.3",
+            "the peer is not an Althing node, because its TLS does not follow RFC 8998, section 3.2.1; see the log for its address",
         ),
         "unsupported_algorithm" => (
             "a certificate of the peer is signed with an algorithm that this edition does not have",

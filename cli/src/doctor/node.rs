@@ -10,7 +10,8 @@ use crate::status::{DiskForecast, GroupState, MemberState, NamespaceStatus, Node
 
 /// The text appended to any advice to discard a ledger. Unless its backups are moved aside too, the node would restore
 /// the same ledger from them.
-const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too (docs/operations/ledger-backups.md)";
+const BACKUPS_ASIDE: &str = "with spec.backup, move the group's backups aside too, or the node restores the same ledger again \
+    (docs/guides/backup.md)";
 /// The name of the gauge that shows how far the median clock of a group's nodes is ahead of the node's clock, in
 /// milliseconds.
 const CLOCK_OFFSET: &str = "althing_clock_offset_milliseconds";
@@ -69,7 +70,7 @@ fn silent(evidence: &NodeEvidence<'_>) -> Option<Finding> {
     }
     let why = node.unreachable.as_ref().map(|it| it.message());
     let finding = |why: &str, restart: String| {
-        let advice = format!("it may still be opening its data; if it stays so, {restart}");
+        let advice = format!("the node may still be opening its data; if it still does not answer later, {restart}");
         Finding::problem(
             Subject::node(&node.name),
             Symptom::Silent { pid: node.pid },
@@ -151,8 +152,8 @@ fn not_ready(evidence: &NodeEvidence<'_>) -> Option<Finding> {
     let advice = if status.groups.iter().any(|group| reaches_no_quorum(node, group)) {
         "start the sealers that are not connected, or check the addresses and firewalls between them and this node"
     } else {
-        "see the findings about its groups; if there are none, run doctor again: the height of a node that catches up must rise. \
-         If the reason stays the same, do as it says"
+        "see the findings about its groups; if there are none, run doctor again: if the node is only catching up, its block height must \
+         rise. If the reason from /readyz stays the same, act on that reason"
     };
     Some(Finding::problem(
         Subject::node(&node.name),
@@ -179,7 +180,7 @@ fn forks(node: &str, metrics: &[Sample]) -> Vec<Finding> {
             Subject::member(node, group),
             Symptom::Forked { height: height as u64 },
             format!("two different blocks are certified at that height; data/group{group}/fork-{height}.json holds both certificates"),
-            "stop the clients, call the other agencies and follow docs/operations/fork.md\n\
+            "stop the clients, call the other agencies and follow docs/guides/quorum-recovery.md\n\
              until then remove no node and no data: the nodes of the other branch may be honest",
         )
     });
@@ -195,8 +196,9 @@ fn block_time_ahead(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec<Fi
             Finding::warning(
                 Subject::member(&evidence.node.name, sample.label("group")),
                 Symptom::BlockTimeAhead { seconds: ahead as u64 },
-                "the sealers' clocks were ahead when it was made, or this one is behind; block time never goes back",
-                "set the clocks. Blocks continue. Until the clocks have reached the block time, contracts see nearly the same time; with Aura, blocks and their time advance at half the rate",
+                "the sealers' clocks were ahead when the block was made, or this machine's clock is behind; block time never goes back",
+                "set the clocks. The group keeps making blocks. Until the clocks have reached the last block's time, block.timestamp hardly \
+                 advances; with Aura, blocks and their time advance at half the rate",
             )
         })
     });
@@ -224,15 +226,18 @@ fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
             Some(HaltCause::DiskFull | HaltCause::DiskReadOnly) => format!("make room on the disk, and the group resumes by itself; or make it writable, then {restart}; the data are sound, leave them where they are"),
             Some(HaltCause::Format) => "run the version of althing-node that wrote the ledger, or a newer one; the data are sound, leave them where they are".to_owned(),
             Some(HaltCause::ProtocolVersion) => format!("install the release that the group's sealers run, and run {apply}; the data are sound, leave them where they are"),
-            Some(HaltCause::Configuration) => format!("remove the cause, and the group resumes by itself; if it does not, {restart}. The data are sound: move them only as the message or its page says"),
-            Some(HaltCause::Checkpoint) => format!("ask other members which chain is right. If the checkpoint or recovery is wrong, correct or remove spec.local.checkpoint or spec.recovery. If the ledger is wrong, give the node an empty disk, and an empty database if it uses one; {BACKUPS_ASIDE}. Either way it needs a restart: {restart} (docs/operations/checkpoints.md)"),
+            Some(HaltCause::Configuration) => format!("remove the cause, and the group resumes by itself; if it does not, {restart}. The \
+                data are sound: move them only if the message, or the page that it cites, says so"),
+            Some(HaltCause::Checkpoint) => format!("ask other members which chain is right. If the checkpoint or recovery is wrong, correct or remove spec.local.checkpoint or spec.recovery. If the ledger is wrong, give the node an empty disk, and an empty database if it uses one; {BACKUPS_ASIDE}. Either way it needs a restart: {restart} (docs/guides/history.md)"),
             Some(HaltCause::TooManyOpenFiles | HaltCause::Locked) => format!("remove the cause, and the group resumes by itself; if it does not, {restart}. The data are sound, leave them where they are"),
             Some(HaltCause::KeyUnavailable) => format!("correct spec.encryption or its Secrets and run {apply}, or bring Vault back; the group then starts by itself. The data are sound, leave them where they are"),
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
             Some(HaltCause::StoreRefused) => store::refused(evidence.status.platform),
             Some(HaltCause::Fenced) => store::fenced(evidence.status.platform, node, group),
-            _ if evidence.status.platform == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups continue. If the data are damaged, see docs/operations/lost.md"),
-            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; other groups continue. Where the data are damaged keep data/group{group} for examination and move it away first: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
+            _ if evidence.status.platform == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups continue. If the data are damaged, see docs/guides/disaster-recovery.md"),
+            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; \
+                other groups continue. If the data are damaged, keep data/group{group} for examination and move it away before the \
+                restart: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
         };
         Finding::problem(Subject::member(&evidence.node.name, group), Symptom::Halted, why, advice)
     });
@@ -261,17 +266,17 @@ fn recovery_refused(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
                 format!(", from conf/group.{group}.recovery too"),
                 format!("stop the node and move data/group{group} away"),
             ),
-            Platform::Cluster => (String::new(), "give it an empty volume (docs/operations/lost.md)".to_owned()),
+            Platform::Cluster => (String::new(), "give it an empty volume (docs/guides/disaster-recovery.md)".to_owned()),
         };
         Finding::problem(
             Subject::member(&evidence.node.name, group),
             Symptom::RecoveryRefused,
             why,
             format!(
-                "ask the other agencies which recovery the group resumed with, if any: {program} recover GROUP --recorded prints it there. Put that \
-                 document into spec.recovery of the Group, and remove any other{copy}. Where this node has \
-                 continued without it, {discard}: it fetches the ledger again; {BACKUPS_ASIDE}. Before the group has \
-                 continued, check the document with {program} recover GROUP --document FILE"
+                "ask the other agencies which recovery the group resumed with, if any: {program} recover GROUP --recorded prints it there. \
+                 Put that document into spec.recovery of the Group, and remove any other{copy}. If this node has added blocks without that \
+                 recovery, {discard}: it fetches the ledger again; {BACKUPS_ASIDE}. If the group has not resumed yet, check the document \
+                 with {program} recover GROUP --document FILE"
             ),
         )
     });
@@ -288,12 +293,12 @@ fn clock_skew(node: &str, metrics: &[Sample]) -> Option<Finding> {
     let (direction, cost) = if worst.value > 0.0 {
         (
             "behind",
-            "with more than 15 s it rejects their blocks as being from the future",
+            "at a difference of more than 15 s, it rejects the other nodes' blocks as being from the future",
         )
     } else {
         (
             "ahead of",
-            "with more than 15 s they refuse the blocks that it proposes",
+            "at a difference of more than 15 s, the other nodes refuse the blocks that it proposes",
         )
     };
     Some(Finding::problem(
@@ -314,7 +319,7 @@ fn disk_runs_out(node: &str, metrics: &[Sample]) -> Option<Finding> {
         Subject::node(node),
         Symptom::DiskRunsOut,
         format!("at the present rate it lasts {disk}"),
-        "enlarge the disk, on a cluster by spec.storage.size of the Node, or set spec.storage.retention (docs/operations/pruning.md)",
+        "enlarge the disk, on a cluster by spec.storage.size of the Node, or set spec.storage.retention (docs/guides/history.md)",
     ))
 }
 
@@ -370,7 +375,7 @@ mod tests {
     #[test]
     fn advice_for_an_unready_node_follows_its_connections_and_not_its_words() {
         let mut case = NodeFixture::new("", &[]);
-        let reason = "it is at block 8 of 1184 (docs/operations/pruning.md)";
+        let reason = "it is at block 8 of 1184 (docs/guides/history.md)";
         case.status.nodes[0].not_ready = Some(reason.to_owned());
         case.status.nodes[0].groups[0].message = Some(reason.to_owned());
         assert!(

@@ -16,11 +16,13 @@ pub(super) const UNAVAILABLE: &str = "bring the database server back, free space
 pub(super) fn refused(platform: Platform) -> String {
     let arrives = platform.secret_delivery();
     format!(
-        "correct the Secret or the server as the message says; {arrives}. Keep the node's data, and its database if that is its own. If the database is a deleted node's, name an empty one"
+        "correct the Secret or the server as the message says; {arrives}. Keep the node's data, and keep the database if it belongs to this \
+         node. If it belongs to a deleted node, put an empty database into the Secret instead"
     )
 }
 
-const FENCED: &str = "find the other process that has this node's key and database. If that one is to continue, stop this one for good. Otherwise end it";
+const FENCED: &str = "find the other process that has this node's key and database. If the other process is to continue, stop this node for \
+    good. Otherwise end the other process";
 
 /// Returns the advice for a node that is locked out of its external database because another process has taken the
 /// database over.
@@ -29,7 +31,7 @@ pub(super) fn fenced(platform: Platform, node: &NodeState, group: impl Display) 
     match platform {
         // A restart alone does not help, because the disk records that the node was replaced.
         Platform::Machine => {
-            format!("{FENCED}, stop this one{kill}, move its data/group{group} away and run althing up")
+            format!("{FENCED}, stop this node{kill}, move its data/group{group} away and run althing up")
         }
         Platform::Cluster => format!(
             "{FENCED}, then kubectl -n {} delete pod {}-0",
@@ -80,7 +82,7 @@ fn of_member(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -
             location,
             Symptom::StoreSlow,
             why,
-            "every vote and block waits for it: check the server's disks, its standbys and the network link to it",
+            "every vote and block waits for the database: check the server's disks, its standbys and the network link to it",
         ),
         StoreState::TakingOver => Finding::warning(
             location,
@@ -111,11 +113,11 @@ fn shared(status: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
             Subject::Group(group.id),
             Symptom::SealersShareStore { count: nodes.len() },
             format!(
-                "{} stop with it, and the group can lose {}",
+                "{} all stop if that server fails, and the number of failed sealers that the group tolerates is {}",
                 nodes.join(", "),
                 group.faults_tolerated
             ),
-            "give the sealers servers of their own (docs/operations/storage-on-kubernetes.md#change-the-server)",
+            "give the sealers servers of their own (docs/guides/databases.md)",
         )
     });
     found.collect()
@@ -155,7 +157,7 @@ mod tests {
         assert_eq!(findings(&[("a", "one", StoreState::Ready)]), []);
         for (state, severity, advice) in [
             (StoreState::Unreachable, Severity::Problem, "by itself"),
-            (StoreState::Refused, Severity::Problem, "althing up passes"),
+            (StoreState::Refused, Severity::Problem, "run althing up to pass"),
             (
                 StoreState::Fenced,
                 Severity::Problem,
@@ -174,7 +176,10 @@ mod tests {
     fn server_is_reported_when_it_has_more_sealers_than_may_fail() {
         let beside = |other, server, state| findings(&[("a", "one", StoreState::Ready), (other, server, state)]);
         let [found] = beside("b", "one", StoreState::Ready).try_into().unwrap();
-        assert_eq!(found.why, "a, b stop with it, and the group can lose 1");
+        assert_eq!(
+            found.why,
+            "a, b all stop if that server fails, and the number of failed sealers that the group tolerates is 1"
+        );
         assert_eq!(beside("b", "two", StoreState::Ready), []);
         assert_eq!(beside("b", "one", StoreState::MovedOut), []);
         assert_eq!(beside("c", "one", StoreState::Ready), []);

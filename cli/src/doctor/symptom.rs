@@ -64,7 +64,7 @@ pub enum Symptom {
     Rejoining,
     #[error("the node was removed from the group")]
     Removed,
-    #[error("runs on {}, and the manifests do not say so", nodes.join(", "))]
+    #[error("runs on {}, but the manifests do not declare it there", nodes.join(", "))]
     Undeclared { nodes: Vec<String> },
     #[error("the node is a member of the group, and does not run it")]
     MemberLacksGroup,
@@ -102,7 +102,7 @@ pub enum Symptom {
     VolumeFilling,
     #[error("its disk will be full within two weeks")]
     DiskRunsOut,
-    #[error("the folder may not be written")]
+    #[error("permission to write to the folder is denied")]
     FolderForbidden,
     #[error("the folder cannot be written")]
     FolderUnwritable,
@@ -188,7 +188,7 @@ pub enum Symptom {
     NoOperator,
     #[error("may have no operator")]
     OperatorUnknown,
-    #[error("nothing is repaired")]
+    #[error("its operator repairs nothing")]
     OperatorRefuses,
     #[error("its peers, clock and disk were not examined")]
     Unexamined,

@@ -48,7 +48,7 @@ fn finding(group: &GroupState) -> Option<Finding> {
     // The value replaces the whole list, so it repeats the powers that are accepted already.
     let entries: Vec<_> = unaccepted(tolerance, &[]).iter().map(yaml).collect();
     let advice = format!(
-        "{}\nTo accept it instead, set spec.local.acceptedPowers of the Group to [{}] (docs/tolerance.md)",
+        "{}\nTo accept it instead, set spec.local.acceptedPowers of the Group to [{}] (docs/concepts/trust.md)",
         advice.join("\n"),
         entries.join(", ")
     );

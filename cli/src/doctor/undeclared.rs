@@ -19,12 +19,15 @@ pub(super) fn examine(status: &NamespaceStatus, group: &GroupState) -> Vec<Findi
         Finding::warning(
             Subject::Group(id),
             Symptom::Undeclared { nodes: unnamed },
-            "it was made by generateGroup, its genesis was copied there, or its Group was taken out; rolling restarts do not protect its quorum",
+            "the group was made by generateGroup, or its genesis file was copied to these nodes, or its Group manifest was removed; rolling \
+             restarts do not protect its quorum",
             if group.declared {
-                "name them in spec.agreed.members of the Group (docs/operations/changes.md), or vote them out; do not stop the group on a sealer".to_owned()
+                "name these nodes in spec.agreed.members of the Group (docs/guides/members.md), or vote them out; do not stop the group on \
+                 a sealer".to_owned()
             } else {
                 format!(
-                    "put its Group back if it had one; a new Group needs another groupId. To end it, on each of them: {program} console stopGroup NODE {id}, then removeGroup NODE {id}"
+                    "restore the group's Group manifest if it had one; a new Group needs another groupId. To remove the group instead, run \
+                     for each of these nodes: {program} console stopGroup NODE {id}, then removeGroup NODE {id}"
                 )
             },
         )
@@ -38,8 +41,9 @@ pub(super) fn examine(status: &NamespaceStatus, group: &GroupState) -> Vec<Findi
         Finding::problem(
             Subject::member(&node.name, id),
             Symptom::MemberLacksGroup,
-            format!("it was voted in and has no conf/group.{id}.genesis, or the group was stopped there"),
-            format!("if it was stopped: {program} console startGroup {} {id}, after recoverGroup if it was removed. Else name it in spec.agreed.members of the Group and run {apply}, or vote it out", node.name),
+            format!("the node was voted into the group but has no conf/group.{id}.genesis, or the group was stopped there"),
+            format!("if the group was stopped, run {program} console startGroup {} {id} (after recoverGroup, if it was removed). Otherwise \
+                name the node in spec.agreed.members of the Group and run {apply}, or vote it out", node.name),
         )
     });
     runs.into_iter().chain(lacking).collect()

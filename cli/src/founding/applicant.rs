@@ -19,8 +19,7 @@ use super::view::{View, owner_of};
 use crate::bundle::export::document;
 use crate::phrase::Phrase;
 
-const CONSORTIUM: &str =
-    "The chain. Its key is with the registrar, whose phrase covers the certificates that you trust here.";
+const CONSORTIUM: &str = "The consortium. The registrar keeps the chain key, and its verification phrase confirms the chain certificates listed here.";
 
 /// Checks an invitation to join a consortium, and returns the manifest folder extended by the invited agency's
 /// manifests and the existing members' public identity data. If the folder already has the agency's manifests, they are
@@ -41,7 +40,8 @@ pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground
         terms.spec["agreed"].is_null()
             && terms.spec["local"].is_null()
             && terms.spec["consortium"] == terms.consortium.as_str(),
-        "the Group of the invitation has spec.agreed, spec.local or another consortium; you write these yourself"
+        "the Group of the invitation has spec.agreed, spec.local or another consortium; an invitation must not set these for you, so ask \
+         the registrar for a new one"
     );
     let mut folder = view.folder.clone();
     if view.known.consortiums.is_empty() {
@@ -127,7 +127,8 @@ fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result
             && trusted == Some(&terms.trust.certificates)
             && group["spec"]["genesis"]["timestamp"] == terms.spec["genesis"]["timestamp"]
             && group["spec"]["genesis"]["hash"] == terms.spec["genesis"]["hash"],
-        "the folder answers an invitation with another chain certificate or genesis; join this one with a new folder and namespace"
+        "the folder was made for an invitation with another chain certificate or genesis; answer this invitation with a new folder and \
+         namespace"
     );
     // The folder stays as it is, and may come from an altered invitation. The phrase would then vouch for terms that are not in force.
     let shared = |spec: &Value| {
@@ -140,8 +141,8 @@ fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result
         consortium.spec.revocations == terms.revocations
             && issuing == terms.trust.issuing.as_ref()
             && shared(&group["spec"]) == shared(&terms.spec),
-        "the folder has other terms than this invitation; make revocations and trust.issuing of Consortium/{name}, and the fields of \
-         Group/{} beside genesis, agreed and local, equal to the invitation's, or join with a new folder and namespace",
+        "the folder has other terms than this invitation; make revocations and trust.issuing of Consortium/{name}, and all fields of \
+         Group/{} except genesis, agreed and local, equal to the invitation's, or join with a new folder and namespace",
         terms.group
     );
     let own = view.own_nodes();
@@ -157,8 +158,8 @@ fn check_repeated(view: &View, terms: &Terms, to: &AgencyName) -> anyhow::Result
     });
     if let Some((field, kept, offered)) = difference("spec", &kept, &offered) {
         anyhow::bail!(
-            "{field} is {offered} in the invitation and, apart from your own entries, {kept} in {}. If you agree, correct it there, delete \
-             the recorded genesis as docs/operations/start.md says, and repeat this command",
+            "{field} is {offered} in the invitation and, apart from your own entries, {kept} in {}. If you agree with the invitation, \
+             correct that file, delete the recorded genesis as docs/guides/found.md says, and repeat this command",
             view.folder.file_of("Group", terms.group.as_str())?
         );
     }
@@ -188,7 +189,7 @@ pub(super) fn phrases_of_members(view: &View, registrar: &AgencyName) -> anyhow:
     }
     ensure!(
         all.iter().any(|(name, _)| name == registrar),
-        "the file is from {registrar}, whose facts are not in the invitation"
+        "the file is from {registrar}, whose Agency manifest is not in the invitation"
     );
     Ok(all)
 }
@@ -308,7 +309,7 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
     let certificate = inspect::first(&welcome.certificate)?;
     ensure!(
         certificate.key() == Some(request.key()),
-        "the welcome answers another application than yours: its certificate is over another key"
+        "the welcome answers another application than yours: its certificate is for another key"
     );
     let mut folder = view.folder.clone();
     // The command is being repeated. The certificate and the facts may have been renewed since, and must not be rolled
@@ -328,7 +329,7 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
             && roots
                 .into_iter()
                 .any(|root| inspect::verify_issued_by(&welcome.certificate, root).is_ok()),
-        "the certificate in the welcome is not under the chain certificate of the invitation, or is not valid now"
+        "the certificate in the welcome was not issued by the chain certificate of the invitation, or is not valid now"
     );
     let facts = view.checked_facts(&welcome.objects)?;
     for (name, member) in &facts.agencies {

@@ -53,7 +53,9 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
             .filter_map(|it| it.spec.external.as_ref()?.node_id.as_ref())
             .collect();
         let groups = view.known.groups.iter();
-        let groups = groups.filter(|(group, _)| args.group.as_ref().is_none_or(|it| it == *group));
+        let groups = groups.filter(|(name, group)| {
+            (args.group.as_ref()).is_none_or(|wanted| crate::group_arg::matches(wanted, name, group.spec.group_id))
+        });
         let requests = groups.filter_map(|(group, object)| {
             let found = signed.iter().find(|it| it.group == group.as_str());
             // If the votes of the other committee members were enough, the request has passed and is no longer
@@ -86,8 +88,8 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
     }
     received?;
     bail!(
-        "no request of {name} has arrived. Its nodes pass it on once it has run `accept`; if they cannot connect, `bundle import` its \
-         `bundle export --group GROUP`"
+        "no request of {name} has arrived. Its nodes pass it on once it has run `accept`; if they cannot connect, have it run `bundle \
+         export --group GROUP`, and give that file to `bundle import`"
     )
 }
 
@@ -100,8 +102,9 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
     match &args.phrase {
         Some(phrase) => ensure!(
             expected == *phrase,
-            "the phrase is not that of the {name} that asks. Check that it is not your own phrase, or the application \
-             phrase of {name}, which is only for `admit`. If {name} read it out from its phrase.txt, somebody else has its name"
+            "the phrase is not that of the {name} that asks to join. Check that it is not your own phrase, or the application phrase of \
+             {name}, which is only for `admit`. If {name} read it out from its phrase.txt, the request comes from somebody else who uses \
+             that name"
         ),
         // The registrar's signature is not enough: it could certify a key of its own under any name.
         None => ensure!(
@@ -158,7 +161,8 @@ pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow:
         };
         if let Some(later) = declared.into_iter().find(is_later) {
             bail!(
-                "the request of {name} is older than your entry {later} in spec.agreed.{list}; it must ask again with the next number"
+                "the request of {name} is older than your entry {later} in spec.agreed.{list}; {name} must ask again with the next change \
+                 number"
             );
         }
         folder.merge(group, &["spec", "agreed", list], key, &entries)?;

@@ -5,7 +5,7 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NameError, NodeName};
+use althing_operator::name::{AgencyName, ConsortiumName, NameError, NodeName};
 use clap::{Args, Subcommand};
 
 use crate::phrase::Phrase;
@@ -16,14 +16,16 @@ use crate::phrase::Phrase;
 pub enum Command<P: Args> {
     /// Write and apply the manifests of a new consortium
     ///
-    /// With one agency, the group waits as a draft for the agency that you invite. With several, they all run here and the group starts.
+    /// With one agency, the group stays a draft until a second agency, which you invite, has joined. With several agencies, they
+    /// all run here and the group starts at once.
+    #[command(mut_arg("manifests", new_folder))]
     Init {
         #[command(flatten)]
         args: InitArgs,
         #[command(flatten)]
         common: Common<P>,
     },
-    /// As the holder of the root CA key, write an invitation for another agency
+    /// Write an invitation for another agency (only the registrar can)
     Invite {
         #[command(flatten)]
         args: InviteArgs,
@@ -31,6 +33,7 @@ pub enum Command<P: Args> {
         common: Common<P>,
     },
     /// Answer an invitation: make your keys, and write an application
+    #[command(mut_arg("manifests", new_folder))]
     Join {
         #[command(flatten)]
         args: JoinArgs,
@@ -76,17 +79,25 @@ impl<P: Args> Command<P> {
 
 #[derive(Debug, Args)]
 pub struct Common<P: Args> {
-    /// Your folder of manifests, for Git
-    #[arg(long, value_name = "DIR", default_value = "manifests")]
-    pub dir: PathBuf,
+    /// Your folder of manifests, which the command edits [default: on one machine that of the last up, otherwise manifests]
+    #[arg(short = 'f', long, value_name = "DIR")]
+    manifests: Option<PathBuf>,
     /// Only write the folder; repeat the command when it has been applied
     #[arg(long)]
-    pub(crate) no_apply: bool,
+    pub no_apply: bool,
     /// How long to wait, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 180)]
     pub timeout: u64,
     #[command(flatten)]
     pub options: P,
+}
+
+impl<P: Args> Common<P> {
+    /// Returns the folder of manifests. `last` is the folder that was applied last, if the platform records it.
+    pub fn folder(&self, last: Option<PathBuf>) -> PathBuf {
+        let last = last.filter(|it| it.is_dir());
+        self.manifests.clone().or(last).unwrap_or_else(|| "manifests".into())
+    }
 }
 
 #[derive(Debug, Args)]
@@ -95,7 +106,7 @@ pub(super) struct InitArgs {
     #[arg(value_name = "CONSORTIUM", default_value = "trade", value_parser = name::<ConsortiumName>)]
     pub(super) consortium: ConsortiumName,
     /// Your agency, or several with commas
-    #[arg(long = "agency", value_name = "NAME", value_delimiter = ',', value_parser = name::<AgencyName>,
+    #[arg(long = "agency", value_name = "AGENCY", value_delimiter = ',', value_parser = name::<AgencyName>,
           default_value = "agency-a,agency-b,agency-c,agency-d")]
     pub(super) agencies: Vec<AgencyName>,
     /// The chain id [default: a random one]
@@ -113,10 +124,12 @@ pub(super) struct InitArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct NodeArgs {
-    /// The number of an agency's nodes, or their names with commas [default: 2; 1 beside three or more other sealers, or a member with one node]
+    /// The number of an agency's nodes, or their names with commas [default: 2, but 1 if the group has three or more other
+    /// sealers, or if an existing member has only one node]
     #[arg(long, value_name = "N")]
     pub(super) nodes: Option<Nodes>,
-    /// HOST or HOST:PORT at which other agencies reach a node; {node} stands for its name [default: only this cluster or machine does]
+    /// HOST or HOST:PORT at which other agencies reach a node; {node} stands for its name [default: the nodes are reachable
+    /// only within this cluster or machine]
     #[arg(long, value_name = "HOST")]
     pub(super) advertise: Option<String>,
     /// The size of each node's volume on a cluster, such as 100Gi
@@ -147,12 +160,12 @@ pub(super) struct InviteArgs {
     /// The name that the invited agency will have
     #[arg(value_name = "AGENCY", value_parser = name::<AgencyName>)]
     pub(super) agency: AgencyName,
-    /// The group that the invited agency is to join [default: the only one]
-    #[arg(long, value_name = "NAME", value_parser = name::<GroupName>)]
-    pub(super) group: Option<GroupName>,
-    /// The days for which the invitation is valid
-    #[arg(long, value_name = "N", default_value_t = 7, value_parser = clap::value_parser!(u16).range(1..=365))]
-    pub(super) days: u16,
+    /// The group that the invited agency is to join, by name or number [default: the only one]
+    #[arg(long, value_name = "GROUP")]
+    pub(super) group: Option<String>,
+    /// How long the invitation is valid, such as 12h or 14d; at most 366d
+    #[arg(long, value_name = "DURATION", default_value = "7d", value_parser = crate::token::lifetime)]
+    pub(super) expires_in: jiff::SignedDuration,
     /// The file to write [default: AGENCY-invitation.yaml]
     #[arg(long, value_name = "FILE")]
     pub(super) out: Option<PathBuf>,
@@ -163,7 +176,7 @@ pub(super) struct JoinArgs {
     #[arg(value_name = "INVITATION", help = "The file that the registrar sent")]
     pub(super) file: PathBuf,
     /// Refuse an invitation for another agency than this one
-    #[arg(long, value_name = "NAME", value_parser = name::<AgencyName>)]
+    #[arg(long, value_name = "AGENCY", value_parser = name::<AgencyName>)]
     pub(super) agency: Option<AgencyName>,
     /// The 35-digit phrase that a member read out to you, if you have called already; may be given several times
     #[arg(long = "phrase", value_name = "DIGITS")]
@@ -207,9 +220,9 @@ pub(super) struct ApproveArgs {
     /// The 35-digit phrase that the new agency read out to you; not needed if you have admitted or imported it
     #[arg(long, value_name = "DIGITS")]
     pub(super) phrase: Option<Phrase>,
-    /// The group that the new agency joins [default: the only one that it asks for]
-    #[arg(long, value_name = "NAME", value_parser = name::<GroupName>)]
-    pub(super) group: Option<GroupName>,
+    /// The group that the new agency joins, by name or number [default: the only one that it asks for]
+    #[arg(long, value_name = "GROUP")]
+    pub(super) group: Option<String>,
     /// Let the new agency have more sealers than you have nodes, or a voting weight above 1
     #[arg(long)]
     pub(super) allow_more: bool,
@@ -217,4 +230,11 @@ pub(super) struct ApproveArgs {
 
 fn name<N: TryFrom<String, Error = NameError>>(text: &str) -> Result<N, NameError> {
     N::try_from(text.to_owned())
+}
+
+/// Changes `--manifests` for the commands that begin a folder. They must not default to the folder of another consortium.
+fn new_folder(argument: clap::Arg) -> clap::Arg {
+    argument
+        .default_value("manifests")
+        .help("The folder of manifests to write; keep it in Git")
 }

@@ -150,7 +150,7 @@ impl Folder {
             .located()
             .find(|(_, _, it)| it["kind"] == kind && name_of(it) == name);
         let (file, at, object) = found.with_context(|| {
-            format!("{kind}/{name} is not in the folder; give --dir the folder that has your manifests")
+            format!("{kind}/{name} is not in the folder; give -f the folder that has your manifests")
         })?;
         Ok((file.clone(), at, object))
     }
@@ -231,7 +231,7 @@ impl Folder {
             if self.get(object.0, object.1).is_ok() {
                 self.set(object, &["spec", "external"], spec["external"].clone())?;
             } else {
-                let comment = format!("Public facts that {agency} has signed. An edit breaks the signature.");
+                let comment = format!("Public data that {agency} has signed. An edit breaks the signature.");
                 self.add(&format!("from-{agency}.yaml"), &comment, object, spec)?;
             }
         }

@@ -18,11 +18,11 @@ const DAY_SECONDS: i64 = 86_400;
 const CONSORTIUM: &str = "The chain. This namespace is its registrar: it keeps the chain key, which gives no vote.\n\
     `admit` lists each agency that it certifies in spec.registrar.admit.";
 const AGENCY: &str =
-    "Your company. Its keys are made where this is applied and never leave: back them up (docs/operations/backup.md).";
+    "Your company. Its keys are made where this is applied and never leave: back them up (docs/guides/backup.md).";
 const NODE: &str =
     "One of your nodes. Other agencies dial spec.p2p.advertise. All fields: docs/reference/manifests.md.";
 pub(super) const GROUP: &str = "A ledger. spec.genesis is the same for all members and never changes.\n\
-    spec.agreed lists the changes that you vote for (docs/operations/changes.md).";
+    spec.agreed lists the changes that you vote for (docs/guides/members.md).";
 
 /// The platform on which new nodes will run, and the default peer-to-peer port of the first node.
 pub(super) type Ground = (Platform, u16);
@@ -53,7 +53,8 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
         );
         ensure!(
             !args.alone || !folder.files.contains_key(&format!("{FIRST_GROUP}.{DRAFT}")),
-            "--alone differs from the folder; rename {FIRST_GROUP}.{DRAFT} to {FIRST_GROUP}.yaml, and repeat this command"
+            "--alone differs from the folder, whose group is a draft that waits for a second founder; rename {FIRST_GROUP}.{DRAFT} to \
+             {FIRST_GROUP}.yaml, and repeat this command"
         );
         check_node_options(&folder, &args.agencies, &args.nodes, ground)?;
         return Ok(folder);

@@ -16,7 +16,7 @@ use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use althing_operator::pki::{Request, request};
 use althing_types::GroupId;
 use anyhow::{Context, bail, ensure};
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::args::{AdmitArgs, InviteArgs};
@@ -94,18 +94,29 @@ pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<Gro
     let agency = &args.agency;
     ensure!(
         !view.known.agencies.contains_key(agency),
-        "{agency} is in the consortium already; a member needs no invitation for a further group (docs/operations/changes.md)"
+        "{agency} is in the consortium already; a member needs no invitation for a further group (docs/guides/members.md)"
     );
-    let drafts = view
+    let mut groups: Vec<_> = view
+        .known
+        .groups
+        .iter()
+        .map(|(name, it)| (name.clone(), it.spec.group_id))
+        .collect();
+    for name in view
         .folder
         .with_ending(DRAFT)
-        .filter_map(|(name, _)| GroupName::new(name).ok());
-    let groups: Vec<_> = view.known.groups.keys().cloned().chain(drafts).collect();
+        .filter_map(|(name, _)| GroupName::new(name).ok())
+    {
+        let number = draft(view, &name)?.and_then(|it| it["spec"]["groupId"].as_i64());
+        groups.push((name, number.unwrap_or_default().try_into()?));
+    }
     let group = match (&args.group, groups.as_slice()) {
-        (Some(group), all) if all.contains(group) => group.clone(),
-        (None, [only]) => only.clone(),
-        (_, all) => {
-            let names: Vec<_> = all.iter().map(GroupName::as_str).collect();
+        (Some(wanted), all) => crate::group_arg::find(wanted, all.iter().map(|(name, id)| (name, id)))?
+            .0
+            .clone(),
+        (None, [(only, _)]) => only.clone(),
+        (None, all) => {
+            let names: Vec<_> = all.iter().map(|(name, _)| name.as_str()).collect();
             bail!("which group? --group one of {}", names.join(", "))
         }
     };
@@ -114,8 +125,8 @@ pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<Gro
         let is_open = |it: &Invitation| it.to != *agency && it.terms.group == group && view.now <= it.expires;
         if let Some(Invitation { to, .. }) = invitations(view).find(is_open) {
             bail!(
-                "{group} is founded by two agencies, and {to} is invited to that. Admit {to} first, and then invite {agency}, which joins \
-                 by vote; or withdraw the invitation by deleting {to}.{INVITED} from the folder"
+                "{group} is founded by two agencies, and {to} is already invited as the second founder. Admit {to} first, and then invite \
+                 {agency}, which joins by vote; or withdraw the invitation by deleting {to}.{INVITED} from the folder"
             );
         }
     }
@@ -216,11 +227,12 @@ pub(super) fn invitation(view: &View, args: &InviteArgs, group: &GroupName) -> a
         return Ok(open);
     }
     let objects = [own_facts(view, group)?, facts_of_others(view, group)?].concat();
-    check_as_applicant(view, &objects).context("`join` would refuse the facts that the invitation passes on")?;
+    check_as_applicant(view, &objects)
+        .context("`join` would refuse the members' manifests that this invitation would contain")?;
     Ok(Invitation {
         from: view.own_agency()?.0.clone(),
         to: args.agency.clone(),
-        expires: Timestamp::from_second(view.now.as_second())? + SignedDuration::from_hours(24 * i64::from(args.days)),
+        expires: Timestamp::from_second(view.now.as_second())? + args.expires_in,
         terms,
         objects,
     })
@@ -331,7 +343,7 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
             .filter_map(|it| it.status.as_ref()?.node_id.as_deref());
         ensure!(
             !view.known.nodes.contains_key(node) && !ids.any(|it| it.eq_ignore_ascii_case(id)),
-            "another agency has the name or the key of Node/{node}; {name} needs another node"
+            "another agency has the name or the key of Node/{node}; {name} must apply with a node of another name and key"
         );
     }
     let mut folder = view.folder.clone();
@@ -349,7 +361,7 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
     let mut signed = agency.spec.external.iter().flat_map(|it| &it.genesis);
     ensure!(
         signed.any(|it| it.group == group.as_str() && it.hash == hash),
-        "{name} has not signed the genesis of {group} that you have, {hash}. Compare the two manifests; docs/operations/start.md says how to correct one"
+        "{name} has not signed the genesis of {group} that you have, {hash}. Compare the two manifests; docs/guides/found.md says how to correct one"
     );
     Ok((folder, invitation))
 }

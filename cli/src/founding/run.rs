@@ -24,8 +24,9 @@ use super::view::View;
 use super::{applicant, approve, registrar, tolerance};
 use crate::backend::Backend;
 use crate::phrase::Phrase;
-use crate::status::{Approval, Platform, StatusClient};
+use crate::status::{Approval, Platform, StatusClient, render};
 use crate::terminal::output::{self, Format};
+use crate::terminal::paint::Painter;
 use crate::terminal::progress::Progress;
 use crate::terminal::wrap::{WIDTH, wrap};
 use crate::yaml_text::documents;
@@ -43,6 +44,8 @@ pub struct Report {
     /// The files in the manifest folder that the command created or changed.
     written: Vec<PathBuf>,
     notes: Vec<String>,
+    /// The URL and chain id of each group, once the command has started the groups.
+    groups: Vec<render::Endpoint>,
     /// The file that the user must send to the other agency, if the command wrote one.
     send: Option<PathBuf>,
     /// The verification phrase (key fingerprint) that the user must read out to the other agency, if any.
@@ -84,7 +87,9 @@ pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, form
     let phrase = report.phrase.iter().map(|it| format!("{label}: {it}"));
     // Not wrapped, so that a command can be copied.
     let next = report.next.iter().map(|it| format!("Next, {it}"));
-    let lines = notes.chain(phrase).chain([String::new()]).chain(next);
+    let groups = render::endpoint_table(&report.groups, Painter::for_stdout());
+    let groups = (!groups.is_empty()).then(|| format!("\n{}", groups.trim_end()));
+    let lines = notes.chain(phrase).chain(groups).chain([String::new()]).chain(next);
     output::text(&lines.map(|line| line + "\n").collect::<String>()).map(|()| true)
 }
 
@@ -95,9 +100,10 @@ pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, form
 /// Fails if a check refuses the input, if the manifests cannot be written or applied, or if a wait exceeds `--timeout`.
 pub async fn carry_out<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>) -> anyhow::Result<Report> {
     let common = command.common();
+    let dir = common.folder(backend.source());
     let mut session = Session {
         backend,
-        dir: &common.dir,
+        dir: &dir,
         applies: !common.no_apply,
         timeout: Duration::from_secs(common.timeout),
         senders: vec![],
@@ -113,10 +119,10 @@ pub async fn carry_out<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>
     };
     if let Err(error) = done {
         let NotApplied(why) = error.downcast()?;
-        session.note(format!("The rest waits: {why}."));
+        session.note(format!("The rest waits until the manifests are applied: {why}."));
         session.next(
             "you",
-            format!("have {} applied, and repeat this command", common.dir.display()),
+            format!("have {} applied, and repeat this command", dir.display()),
         );
     }
     Ok(session.report)
@@ -191,7 +197,7 @@ impl Session<'_> {
                 let seconds = self.timeout.as_secs();
                 let program = self.backend.platform().program();
                 break Err(anyhow::anyhow!(
-                    "after {seconds} s this is still waited for: {why}. `{program} doctor` may say why; repeat this command to continue"
+                    "timed out after {seconds} s: {why}. `{program} doctor` may say why; repeat this command to continue"
                 ));
             }
             progress.waiting_since(started, &format!("waiting: {why}"));
@@ -229,7 +235,7 @@ impl Session<'_> {
         let full = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path));
         ensure!(
             std::path::absolute(&path)?.parent().map(full).transpose()? != Some(full(self.dir)?),
-            "{} would lie among the manifests; give --out a file outside {}",
+            "{} would be written into the folder of manifests; give --out a file outside {}",
             path.display(),
             self.dir.display()
         );
@@ -261,16 +267,19 @@ impl Session<'_> {
     /// Formats a command line to suggest to the user: the program's name, `words`, and the options for this namespace
     /// and folder.
     fn command(&self, view: &View, words: &str) -> String {
-        let program = self.backend.platform().program();
-        let namespace = &view.known.namespace;
-        format!("{program} {words} -n {namespace} --dir {}", self.dir.display())
+        let words = format!("{words} -f {}", self.dir.display());
+        self.backend.platform().command(&view.known.namespace, &words)
     }
 
     fn status_command(&self, view: &View) -> String {
-        match self.backend.platform() {
-            Platform::Machine => "althing status".to_owned(),
-            Platform::Cluster => format!("kubectl althing status -n {}", view.known.namespace),
-        }
+        self.backend.platform().command(&view.known.namespace, "status")
+    }
+
+    /// Adds the URL and chain id of each running group to the report. They are left out if the nodes cannot be queried.
+    async fn note_endpoints(&mut self) {
+        let client = StatusClient::new(Arc::clone(self.backend));
+        let statuses = Vec::from_iter(Box::pin(client.fetch()).await);
+        self.report.groups = render::endpoints(&statuses);
     }
 
     async fn init(&mut self, args: &InitArgs) -> anyhow::Result<()> {
@@ -289,6 +298,7 @@ impl Session<'_> {
         let view = self.until_running(group).await?;
         if group.is_some() {
             self.note(format!("{FIRST_GROUP} runs."));
+            self.note_endpoints().await;
             self.report.notes.extend(tolerance::at_start(&view, FIRST_GROUP));
             self.next("you", self.status_command(&view));
             self.next("you, to add another company", self.command(&view, "invite AGENCY"));
@@ -352,7 +362,8 @@ impl Session<'_> {
         let allowed = applicant::nodes_allowed(&invitation);
         if asked > allowed {
             self.note(format!(
-                "Warning: you have {asked} nodes, and a member has only {allowed}. It may have to agree with --allow-more."
+                "warning: you have {asked} nodes, and a member has only {allowed}. That member may have to pass --allow-more to admit or \
+                 approve you."
             ));
         }
         let (name, agency) = view.own_agency()?;
@@ -378,7 +389,7 @@ impl Session<'_> {
         }
         self.next(
             &invitation.from,
-            format!("[kubectl] althing admit {file} --phrase \"PHRASE OF {name}\""),
+            format!("[kubectl] althing admit {file} --phrase \"APPLICATION PHRASE OF {name}\""),
         );
         Ok(())
     }
@@ -425,6 +436,7 @@ impl Session<'_> {
         let view = self.until_running(is_founder.then_some(group.as_str())).await?;
         if is_founder {
             self.note(format!("{group} runs."));
+            self.note_endpoints().await;
             self.report
                 .notes
                 .extend(tolerance::founding_terms(&view, group.as_str()));
@@ -500,11 +512,13 @@ impl Session<'_> {
                 }
                 None => return Ok(open().flat_map(|it| it.missing.clone()).collect()),
                 // The operator may cast the same vote at this moment, so after a failure the state is read again.
-                Some((approval, voter)) => match vote::cast(&client, &status, approval, voter, false).await {
-                    Ok(_) if started.elapsed() < self.timeout => continue,
-                    Ok(_) => format!("the vote on {} is the last that was cast", approval.subject),
-                    Err(error) => describe_error(&error),
-                },
+                Some((approval, voter)) => {
+                    match vote::cast(&client, &status, approval, &vote::Voter::agency(&status, voter)?, false).await {
+                        Ok(_) if started.elapsed() < self.timeout => continue,
+                        Ok(_) => format!("the time ran out after the vote on {}", approval.subject),
+                        Err(error) => describe_error(&error),
+                    }
+                }
             };
             if started.elapsed() >= self.timeout {
                 bail!("the votes are not cast: {why}; repeat this command to continue");

@@ -138,7 +138,7 @@ impl View {
                 .get("Consortium", name.as_str())
                 .map(|_| (*name, *consortium)),
             [] => bail!(
-                "neither the folder nor namespace {namespace} has a Consortium; check --dir and -n, or begin with `init` or `join`"
+                "neither the folder nor namespace {namespace} has a Consortium; check the folder and the namespace, or begin with `init` or `join`"
             ),
             _ => bail!("namespace {namespace} has several Consortiums; invitations need a namespace with one"),
         }
@@ -204,8 +204,8 @@ impl View {
         let told = (!all.is_empty()).then(|| format!("Other agencies will dial {}.", all.join(", ")));
         let warning = (!local.is_empty()).then(|| {
             format!(
-                "Warning: no other machine or cluster reaches {} there. If a partner runs elsewhere, repeat your `init` or `join` with \
-                 --advertise HOST, which names the fields to set.",
+                "warning: no other machine or cluster reaches {} at the advertised address. If a partner runs elsewhere, repeat your `init` \
+                 or `join` with --advertise HOST; the command then tells you which fields to set.",
                 local.join(", ")
             )
         });
@@ -228,7 +228,7 @@ impl View {
         };
         ensure!(
             objects.iter().all(is_fact),
-            "the file holds other objects than the public facts of agencies and nodes"
+            "the file holds other objects than Agencies and Nodes with public data (spec.external)"
         );
         parse(objects, "the file", &self.known.namespace)
     }

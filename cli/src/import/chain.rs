@@ -245,7 +245,9 @@ fn local_settings(genesis: &Genesis, members: &[Member<'_>], lost: &mut Vec<Stri
         read.lost.iter().cloned().for_each(&mut note);
         let mut config = read.value.clone();
         if let Err(conflict) = ChainSettings::from(genesis).check_group(&config) {
-            note(format!("the pause and the expiration get their defaults: {conflict}"));
+            note(format!(
+                "the minimum time between blocks and the expiration of pending transactions get their defaults: {conflict}"
+            ));
             config.min_block_generation_ms = default.min_block_generation_ms;
             config.tx_pool.expiration_seconds = default.tx_pool.expiration_seconds;
         }

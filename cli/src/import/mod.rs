@@ -6,7 +6,10 @@
 //! ```
 //!
 //! The command reads only configuration files and certificates, never a private key or a ledger.
+//!
+//! The module `accounts` has the other subcommand, `import accounts`.
 
+mod accounts;
 mod chain;
 mod render;
 mod scan;
@@ -36,22 +39,34 @@ pub enum Command {
         #[arg(value_name = "DIR")]
         folder: PathBuf,
         /// The folder for the manifests, which must be new or empty
-        #[arg(long, value_name = "DIR", default_value = "manifests")]
+        #[arg(short = 'f', long = "manifests", value_name = "DIR", default_value = "manifests")]
         out: PathBuf,
         /// The name of the consortium and its namespace
         #[arg(long, default_value = "fisco")]
         name: String,
     },
+    /// Print spec.genesis.accounts from a genesis file of geth or Besu, or a chain specification of Parity
+    Accounts {
+        /// The JSON file; - is the standard input
+        file: PathBuf,
+    },
 }
 
-/// Runs `althing import fisco`, which writes the manifests and prints a summary. Returns `true` on success.
+/// Runs a subcommand of `althing import`, and returns `true` on success.
 ///
 /// # Errors
 ///
-/// Fails if the nodes' files cannot be read or converted, or if the output folder is not empty or not writable.
+/// Fails if the input cannot be read or converted, or if the result cannot be written.
 pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
-    let Command::Fisco { folder, out, name } = command;
-    let name = ConsortiumName::new(name.as_str()).context("--name")?;
+    match command {
+        Command::Fisco { folder, out, name } => fisco(folder, out, name, format),
+        Command::Accounts { file } => accounts::run(file, format),
+    }
+}
+
+/// Writes the manifests for the FISCO nodes below `folder` into `out`, and prints a summary.
+fn fisco(folder: &Path, out: &Path, name: &str, format: Format) -> anyhow::Result<bool> {
+    let name = ConsortiumName::new(name).context("--name")?;
     let found = scan::scan(folder)?;
     let chain = Chain::of(&found)?;
     let files = render::files(&chain, name.as_str());
@@ -64,7 +79,7 @@ pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
     write(out, &files)?;
     let warnings: Vec<_> = found.warnings.iter().chain(&chain.warnings).collect();
     for warning in &warnings {
-        output::line_to_stderr(&format!("warning: {}", render::escaped(warning)));
+        output::warning(render::escaped(warning));
     }
     let agencies = chain.agencies.len();
     let nodes = chain.nodes.len();
@@ -85,7 +100,7 @@ pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
 /// Writes the manifests into the folder `out`, which must be new or empty. `althing up` reads a whole folder, so any
 /// existing files would be mixed with them.
 fn write(out: &Path, files: &[SourceFile]) -> anyhow::Result<()> {
-    let remedy = "name a new or empty folder with --out";
+    let remedy = "name a new or empty folder with -f";
     let listed = fs::create_dir_all(out).and_then(|()| fs::read_dir(out));
     let mut listed = listed.map_err(|error| anyhow!("{}: {error}; {remedy}", out.display()))?;
     ensure!(

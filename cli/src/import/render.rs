@@ -55,9 +55,9 @@ fn consortium(chain: &Chain<'_>, name: &str) -> String {
     let id = chain.config.id;
     let edition = chain.config.cryptography;
     format!(
-        "# Written by `althing import fisco`. See docs/coming-from-fisco.md.
+        "# Written by `althing import fisco`. See docs/add-ons/fisco.md.
 # {NOT_CONVERTED}
-# This namespace holds the keys of all agencies. docs/operations/start.md gives each its own.
+# This namespace holds the keys of all agencies. docs/guides/found.md gives each its own.
 {head}  # With the old id, anybody can send the old ledger's transactions again here. Choose another, or give the applications new accounts.
   # It cannot change after the first start.
   chainId: {id}

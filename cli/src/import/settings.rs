@@ -36,16 +36,16 @@ pub(super) fn node(file: &str, text: &str) -> anyhow::Result<Converted<NodeConfi
         ("chain", "id" | "sm_crypto") | ("log", "level" | "max_log_file_size") => None,
         ("secure", _) if is_setting("network_security", key) => None,
         _ if is_setting(section, key) => None,
-        ("chain", "sm_crypto_channel" | "rsa_crypto_channel") => {
-            Some("the channel has standard TLS in both editions; althing sdk writes the certificates")
-        }
+        ("chain", "sm_crypto_channel" | "rsa_crypto_channel") => Some(
+            "the SDK channel port uses standard TLS, even with SM cryptography; althing sdk writes the certificates",
+        ),
         ("certificate_blacklist" | "crl", _) => Some("nodes get new nodeIDs; list those in spec.p2p.deny"),
         ("certificate_whitelist" | "cal", _) => Some("nodes get new nodeIDs; list those in spec.p2p.allow"),
         ("storage_security" | "data_secure", _) => {
             Some("name a Secret with a key, or a key in Vault, in spec.encryption")
         }
         ("network_security" | "secure", "crypto_provider") => {
-            Some("keys are in files or Secrets, never in a hardware module")
+            Some("keys are in files or Secrets by default; for a hardware module, see docs/guides/hsm.md")
         }
         ("rpc", "disable_dynamic_group") => Some("only the agency's administrators can change groups"),
         ("group" | "network_security" | "secure", _) | ("log", "log_path") => Some("the operator places the files"),
@@ -170,7 +170,7 @@ fn substitute(section: &str, key: &str, found: &str, accepted: &str) -> Option<S
             Some("there is no rPBFT; the group gets PBFT, in which all sealers vote".to_owned())
         }
         ("storage", "type") => {
-            Some("the node gets RocksDB; for PostgreSQL or MongoDB, see docs/operations/storage.md".to_owned())
+            Some("the node gets RocksDB; for PostgreSQL or MongoDB, see docs/guides/databases.md".to_owned())
         }
         ("chain" | "group" | "flow_control" | "network_security" | "secure", _) => None,
         _ => (is_number || section == "log").then(|| format!("accepted is {accepted}, so the default applies")),

@@ -1,6 +1,8 @@
-//! Adds usage examples, shell completion and man pages to the command lines of `althing` and `kubectl althing`.
+//! Adds headings, usage examples, shell completion and man pages to the command lines of `althing` and `kubectl althing`.
 
 mod examples;
+mod headings;
+pub(crate) mod reference;
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -13,7 +15,7 @@ use crate::describe_error;
 use crate::status::Platform;
 use crate::terminal::output;
 
-/// The heading under which `--help` lists the options that all commands share.
+/// The heading under which a command's `--help` lists the options that all commands share.
 pub const GLOBAL_OPTIONS: &str = "Global options";
 /// The hidden first argument with which the script `kubectl_complete-althing` requests completions from the program.
 const COMPLETE: &str = "__complete";
@@ -31,6 +33,13 @@ pub fn parse<P: Parser>(platform: Platform) -> P {
         let words: Vec<_> = words.iter().map(|word| word.to_string_lossy().into_owned()).collect();
         end(output::text(&candidates(program, &words)));
     }
+    // clap's own setting for this has no effect if a variable such as ALTHING_STATE supplies an option.
+    if arguments.len() <= 1 {
+        end(program.print_help().or_else(|error| match error.kind() {
+            std::io::ErrorKind::BrokenPipe => Ok(()),
+            _ => Err(error.into()),
+        }));
+    }
     let matches = program.clone().get_matches_from(arguments);
     match matches.subcommand() {
         Some(("completion", matches)) => end(completion(as_file(program, platform), matches)),
@@ -41,7 +50,7 @@ pub fn parse<P: Parser>(platform: Platform) -> P {
 
 fn end(outcome: anyhow::Result<()>) -> ! {
     if let Err(error) = &outcome {
-        output::line_to_stderr(&format!("althing: {}", describe_error(error)));
+        output::error(describe_error(error));
     }
     std::process::exit(i32::from(outcome.is_err()))
 }
@@ -93,15 +102,20 @@ fn candidates(mut program: Command, words: &[String]) -> String {
     format!("{found}:{}\n", if found.is_empty() { 0 } else { 4 })
 }
 
-/// Adds the `completion` and `man` subcommands to a program, and examples to the help of every command.
+/// Adds the `completion` and `man` subcommands to a program, headings to its help, and examples to the help of every command.
 fn documented(program: Command, platform: Platform) -> Command {
-    let shell = Arg::new("SHELL").required(true).value_parser(value_parser!(Shell));
-    let folder = Arg::new("DIR").required(true).value_parser(value_parser!(PathBuf));
-    let completion =
-        Command::new("completion").about("Print the script that completes commands and options in a shell");
+    let shell = Arg::new("SHELL")
+        .required(true)
+        .value_parser(value_parser!(Shell))
+        .help("The shell");
+    let folder = Arg::new("DIR")
+        .required(true)
+        .value_parser(value_parser!(PathBuf))
+        .help("The folder to write");
+    let completion = Command::new("completion").about("Print the completion script for a shell");
     let man = Command::new("man").about("Write a man page for each command into a folder");
     let program = program.subcommands([completion.arg(shell), man.arg(folder)]);
-    with_examples(program, platform, "")
+    headings::apply(with_examples(program, platform, ""))
 }
 
 /// Adds examples to the help of `command` and all its subcommands. `path` holds the subcommand names that lead to
@@ -123,11 +137,28 @@ fn examples_of(platform: Platform, path: &str) -> impl Iterator<Item = &'static 
     all.filter(move |line| format!("{line} ").starts_with(path))
 }
 
-/// Checks a program's help examples, for use in tests. Returns a message for each command that has no example, and for
-/// each example that does not parse.
+/// Returns a message if the book's page of this program's commands is stale, for use in tests.
+pub fn check_reference<P: Parser>(platform: Platform) -> Option<String> {
+    let name = match platform {
+        Platform::Machine => "commands.md",
+        Platform::Cluster => "kubectl-commands.md",
+    };
+    reference::check(name, &reference::page(&documented(P::command(), platform), platform))
+}
+
+/// Checks a program's help, for use in tests. Returns a message for each command that has no heading or no example, for
+/// each example that does not parse, and for each letter that abbreviates different options in different commands.
 pub fn faults<P: Parser>(platform: Platform) -> Vec<String> {
     let program = documented(P::command(), platform);
-    let mut faults = vec![];
+    let listed: Vec<_> = headings::of(&program)
+        .flat_map(|(_, commands)| commands)
+        .map(Command::get_name)
+        .collect();
+    let unlisted = program
+        .get_subcommands()
+        .filter(|it| !it.is_hide_set() && !listed.contains(&it.get_name()));
+    let mut faults: Vec<_> = unlisted.map(|it| format!("{} has no heading", it.get_name())).collect();
+    let mut letters = std::collections::BTreeMap::new();
     let mut open = vec![(String::new(), &program)];
     while let Some((path, command)) = open.pop() {
         open.extend(
@@ -136,6 +167,13 @@ pub fn faults<P: Parser>(platform: Platform) -> Vec<String> {
                 .filter(|it| !it.is_hide_set())
                 .map(|it| (format!("{path}{} ", it.get_name()), it)),
         );
+        for (letter, long) in command
+            .get_arguments()
+            .filter_map(|it| it.get_short().zip(it.get_long()))
+        {
+            let first = *letters.entry(letter).or_insert(long);
+            faults.extend((first != long).then(|| format!("-{letter} is both --{first} and --{long}")));
+        }
         if command.has_subcommands() {
             continue;
         }
@@ -173,7 +211,9 @@ mod tests {
     fn missing_and_refused_examples_are_faults() {
         let faults = faults::<Program>(Platform::Machine).join("\n");
         assert!(
-            faults.contains("fly has no example") && faults.contains("status --watch: "),
+            faults.contains("fly has no heading")
+                && faults.contains("fly has no example")
+                && faults.contains("status --watch: "),
             "{faults}"
         );
     }

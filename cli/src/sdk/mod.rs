@@ -113,8 +113,8 @@ impl SdkFolder {
         );
         let mut files = self.credentials.clone();
         if config.is_some_and(|text| !sdk::is_unedited(&self.agency, text)) {
-            output::line_to_stderr(&format!(
-                "althing: {} was edited and stays as it is; a new one would have certPath = {} and peers = {}",
+            output::warning(format!(
+                "{} was edited and stays as it is; a new one would have certPath = {} and peers = {}",
                 sdk::CONFIG,
                 json!(path),
                 json!(self.peers)

@@ -138,7 +138,7 @@ impl Members for File<'_> {
     }
 }
 
-const DUMP: &str = "the file is a dump of geth, not a genesis file; give it to `althing state import` as geth has written it, with \"root\" first";
+const DUMP: &str = "the file is a dump of geth, not a genesis file; give it to `althing state convert` as geth has written it, with \"root\" first";
 
 impl File<'_> {
     /// Notes the chain id, and warns of the settings that give contracts a power.
@@ -205,7 +205,8 @@ impl File<'_> {
             return self.release(&ChangeSet::default());
         };
         let held = self.held.as_ref().with_context(|| {
-            format!("line {line}: a file with a constructor may have about 250,000 accounts and slots; give the code and storage that it leaves")
+            format!("line {line}: a file with a constructor may have at most about 250,000 accounts and slots; replace the constructor with \
+                the code and storage that it produces")
         })?;
         let mut initial = ChangeSet::default();
         for (_, entry) in held {
@@ -339,7 +340,8 @@ impl AccountFields<'_, '_> {
             "constructor" => {
                 let init_code = json::bytes(name, text)?;
                 self.file.held_bytes += init_code.len() + size_of::<Entry>();
-                ensure!(self.file.held_bytes <= HELD_BYTES_MAX, "the file is too large to have constructors; give the code and storage that they leave");
+                ensure!(self.file.held_bytes <= HELD_BYTES_MAX, "the file is too large to have constructors; replace them with the code and \
+                    storage that they produce");
                 self.file.constructors.insert(address, (self.file.position.line(), init_code));
             }
             "privateKey" | "secretKey" => self.file.builder.warn(format!(
@@ -360,7 +362,7 @@ impl AccountFields<'_, '_> {
             self.nonce = 0;
             if !is_precompile(&address) {
                 let warning = format!(
-                    "the builtin at {address:#x} is left out: a group has Ethereum's, at their usual addresses"
+                    "the builtin at {address:#x} is left out: a group has Ethereum's precompiled contracts, at their usual addresses"
                 );
                 self.file.builder.warn(warning);
             }

@@ -90,7 +90,7 @@ impl Builder {
         }
         entry.check().map_err(|error| match error {
             EntryError::Account(address, _) => {
-                anyhow!("{error}, or leave it out with `althing state import --skip {address:#x}`")
+                anyhow!("{error}, or leave it out with `althing state convert --skip {address:#x}`")
             }
             other => other.into(),
         })?;
@@ -189,7 +189,7 @@ impl Builder {
         })?;
         ensure!(
             count > 0,
-            "it gives no account a balance, a nonce or code, and has no table"
+            "the state is empty: it gives no account a balance, a nonce or code, and has no table"
         );
         if empty_count > 0 {
             let more = if empty_count > empty.len() as u64 {

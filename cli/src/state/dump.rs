@@ -158,7 +158,7 @@ impl AccountFields<'_, '_> {
     fn finish(self) -> anyhow::Result<()> {
         ensure!(
             self.address.is_some() || self.code_hash.is_some(),
-            "it is no account; if a second dump begins there, remove one"
+            "it is no account; if a second dump begins there, keep only one dump in the file"
         );
         let address = self
             .address
@@ -168,7 +168,7 @@ impl AccountFields<'_, '_> {
             hashes.with_context(|| format!("account {address:#x} lacks its codeHash or root"))?;
         ensure!(
             keccak256(&self.code) == code_hash,
-            "the code of account {address:#x} does not have its codeHash; {PREIMAGES}"
+            "the code of account {address:#x} does not match its codeHash; {PREIMAGES}"
         );
         let record = AccountRecord {
             address,
@@ -239,7 +239,7 @@ fn state_root(parts: Sorter, builder: &mut Builder, folder: &Path) -> anyhow::Re
             let is_whole = trie.builder.root() == root;
             ensure!(
                 is_whole,
-                "line {line}: the storage of account {address:#x} does not have its root; {PREIMAGES}"
+                "line {line}: the storage of account {address:#x} does not match its storage root; {PREIMAGES}"
             );
         }
         Ok(())

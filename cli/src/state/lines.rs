@@ -299,7 +299,7 @@ impl File<'_> {
                 entries.push(frozen_count(self.frozen));
             }
             Record::End { records } => bail!(
-                "it counts {records} records, and the file has {} before it",
+                "the end record counts {records} records, but the file has {} before it",
                 self.records
             ),
         }

@@ -1,5 +1,5 @@
-//! The commands `state import`, `state export` and `state load`, which move a state into a new group
-//! (docs/operations/moving-state.md).
+//! The commands `state convert`, `state export` and `state load`, which move a state into a new group
+//! (docs/guides/import-state.md).
 //!
 //! ```text
 //! alloc, dump, lines ─ import ─┐
@@ -35,28 +35,18 @@ const LARGE_BYTES: usize = 56 << 10;
 
 /// The subcommands of `state`. `O` holds the options that select a namespace.
 #[derive(Debug, Subcommand)]
-pub enum Command<O: Args> {
+pub enum Command {
     /// Make a snapshot from a dump of geth, a genesis file of geth, Besu or Parity, or JSON Lines
-    Import(ImportArgs),
+    Convert(ConvertArgs),
     /// Make a snapshot of a group's state at a block, with its tables, names and contract managers
-    Export {
-        #[command(flatten)]
-        args: ExportArgs,
-        #[command(flatten)]
-        options: O,
-    },
+    Export(ExportArgs),
     /// Load a snapshot into the group whose genesis names it
-    Load {
-        #[command(flatten)]
-        args: LoadArgs,
-        #[command(flatten)]
-        options: O,
-    },
+    Load(LoadArgs),
 }
 
-/// The arguments of `state import`.
+/// The arguments of `state convert`.
 #[derive(Debug, Args)]
-pub struct ImportArgs {
+pub struct ConvertArgs {
     /// The file to read; - is the standard input
     file: PathBuf,
     /// The snapshot to write. Its folder also needs room for temporary files, about three times its size
@@ -64,21 +54,21 @@ pub struct ImportArgs {
     out: PathBuf,
     /// The number of the source chain's last block, for the genesis to record
     #[arg(long, value_name = "NUMBER")]
-    block: Option<u64>,
+    height: Option<u64>,
     /// The hash of that block
-    #[arg(long, value_name = "HASH", requires = "block")]
+    #[arg(long, value_name = "HASH", requires = "height")]
     block_hash: Option<B256>,
     /// Leave out this account and its storage; can be repeated
     #[arg(long, value_name = "ADDRESS")]
     skip: Vec<Address>,
 }
 
-/// Runs `state import`, and prints the field that names the snapshot in a Group.
+/// Runs `state convert`, and prints the field that names the snapshot in a Group.
 ///
 /// # Errors
 ///
 /// Fails if the file is unreadable, incomplete or invalid, or the snapshot cannot be written. No snapshot is left then.
-pub fn import(args: &ImportArgs, format: Format) -> anyhow::Result<bool> {
+pub fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
     let folder = folder_for(&args.out)?;
     let mut builder = Builder::new(&folder, &args.skip);
     let mut state_root = None;
@@ -105,7 +95,7 @@ pub fn import(args: &ImportArgs, format: Format) -> anyhow::Result<bool> {
     );
     let snapshot = GenesisSnapshot {
         hash,
-        source_block: args.block,
+        source_block: args.height,
         source_block_hash: args.block_hash,
     };
     report(&args.out, &snapshot, &[], &summary, format)
@@ -166,17 +156,18 @@ fn report(
     format: Format,
 ) -> anyhow::Result<bool> {
     for warning in &summary.warnings {
-        output::line_to_stderr(&format!("warning: {warning}"));
+        output::warning(warning);
     }
     for account in &summary.frozen_accounts {
-        output::line_to_stderr(&format!(
-            "warning: the account {account:#x} is frozen here, but not in the new group; leave it out of the permission send until a vote there freezes it"
+        output::warning(format!(
+            "the account {account:#x} is frozen here, but not in the new group; do not grant it the permission `send` in the new group \
+             until a vote there freezes it"
         ));
     }
     if summary.largest_bytes > LARGE_BYTES {
         let bytes = summary.largest_bytes + (8 << 10);
-        output::line_to_stderr(&format!(
-            "warning: for its largest contract or row, the Group needs a blockBytes of at least {bytes} and a gasLimit of at least {}",
+        output::warning(format!(
+            "for its largest contract or row, the Group needs a blockBytes of at least {bytes} and a gasLimit of at least {}",
             40 * bytes
         ));
     }

@@ -36,8 +36,8 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(5);
 /// The options that select a group and one of its nodes.
 #[derive(Debug, Args)]
 struct Selection {
-    /// The Group, by name or number
-    #[arg(long)]
+    /// The group, by name or number
+    #[arg(long, value_name = "GROUP")]
     group: String,
     /// The Node to ask [default: the first one here that runs the group]
     #[arg(long)]
@@ -49,9 +49,9 @@ struct Selection {
 pub struct ExportArgs {
     #[command(flatten)]
     selection: Selection,
-    /// The block after which the state is taken. All agencies must name the same [default: the newest]
+    /// Export the state as it was after this block. All agencies must name the same block [default: the newest]
     #[arg(long, value_name = "NUMBER")]
-    block: Option<u64>,
+    height: Option<u64>,
     /// The snapshot to write
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
@@ -82,7 +82,7 @@ impl<'a> Member<'a> {
             .iter()
             .flat_map(|it| it.groups.iter().map(move |group| (&it.name, group)));
         let is_selected = |(own, (id, name)): &(&NodeName, &(u32, GroupName))| {
-            (name.as_str() == group || id.to_string() == *group) && node.as_deref().is_none_or(|it| it == own.as_str())
+            crate::group_arg::matches(group, name, id) && node.as_deref().is_none_or(|it| it == own.as_str())
         };
         let (node, (_, name)) = members.clone().find(is_selected).with_context(|| {
             let running: Vec<_> = members.map(|(node, (_, name))| format!("{name} on {node}")).collect();
@@ -133,11 +133,11 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
     let member = Member::find(backend, &args.selection).await?;
     let status = member.status().await?;
     ensure!(
-        args.block.is_some() || status.takes_part(),
-        "Node {} may lack the newest blocks, because it is not in sync with a quorum; choose another with --node, or name a --block",
+        args.height.is_some() || status.takes_part(),
+        "Node {} may lack the newest blocks, because it is not in sync with a quorum; choose another with --node, or name a --height",
         member.node
     );
-    let block = args.block.unwrap_or(status.height);
+    let block = args.height.unwrap_or(status.height);
     let mut builder = Builder::new(&folder, &[]);
     let mut progress = Progress::new();
     let mut reported = Instant::now();
@@ -177,9 +177,9 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
         write(builder, &args.out, &folder).with_context(|| format!("the state of Group {}", member.name))?;
     summary.frozen_accounts = frozen_accounts;
     output::line_to_stderr(&format!(
-        "The snapshot has no transaction after block {block}, and no blocks or events. It also lacks the settings, and the lists \
-         for deploying, for registering names, and for tables that do not exist.\n\
-         Give the new Group a committee and permissions. Without them, any account can read it and decide its votes."
+        "The snapshot has no transaction after block {block}, and no blocks or events. It also lacks the group's settings, and the lists of \
+         accounts that may deploy, register names, or write to tables that do not exist.\nGive the new Group a committee and permissions. \
+         Without them, any account can read it and decide its votes."
     ));
     let snapshot = GenesisSnapshot {
         hash,
@@ -272,7 +272,7 @@ pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> any
                 .call::<LoadStatus>("althing_loadSnapshot", &[json!(count), chunk])
                 .await
                 .with_context(|| {
-                    format!("load chunk {index}, which takes a new Group if blockBytes or gasLimit is too small")
+                    format!("load chunk {index} (if blockBytes or gasLimit is too small for it, you need a new Group with higher limits)")
                 })?;
         }
         if unsent.is_empty() {

@@ -167,6 +167,8 @@ impl Observation {
             silent: vec![],
             source: None,
             endpoint: None,
+            endpoint_in_cluster: None,
+            chain_id: known.genesis.as_ref().map(|it| it.evm_chain_id),
             genesis: known.genesis,
             chain: chain.cloned(),
             permissions: permissions.or_else(recorded).unwrap_or_default(),
@@ -375,6 +377,10 @@ impl Observation {
         group.view = round.map(|it| it.view);
         let rpc = serving().find_map(|(node, _)| node.listeners.rpc.as_ref());
         group.endpoint = rpc.map(|rpc| format!("{rpc}/group/{id}"));
+        // A user who may not query the nodes still gets the URL of one that the manifests assign to the group.
+        let mut hosts = serving().chain(members().filter(|(_, member)| member.declared));
+        let rpc = hosts.find_map(|(node, _)| node.listeners.rpc_in_cluster.as_ref());
+        group.endpoint_in_cluster = rpc.map(|rpc| format!("{rpc}/group/{id}"));
         group.forked = members().any(|(_, member)| member.forked);
         group.stalled = serving().any(|(_, member)| member.stalled && member.lag == Some(0));
         group.silent = silent_sealers(serving().filter_map(|(node, _)| report(node)));

@@ -189,8 +189,17 @@ impl StatusClient {
     /// Fails if the key cannot be read or used, or if no node accepts the transaction.
     pub async fn submit(&self, status: &NamespaceStatus, act: &Act) -> anyhow::Result<B256> {
         let key = self.backend.key(Identity::Governance(act.agency.clone())).await?;
-        let signed = sign_acts(std::slice::from_ref(act), &key).with_context(|| format!("sign as {}", act.agency))?;
-        drop(key);
+        self.submit_with(status, act, &key).await
+    }
+
+    /// Does what [`Self::submit`] does, but signs with `key`.
+    pub(crate) async fn submit_with(
+        &self,
+        status: &NamespaceStatus,
+        act: &Act,
+        key: &althing_operator::pki::PrivateKey,
+    ) -> anyhow::Result<B256> {
+        let signed = sign_acts(std::slice::from_ref(act), key).with_context(|| format!("sign as {}", act.agency))?;
         let hash = signed.first().context("nothing was signed")?.hash;
         let group = act.chain.group;
         let path = format!("/group/{group}");

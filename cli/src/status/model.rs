@@ -283,6 +283,11 @@ pub struct GroupState {
     /// A JSON-RPC URL at which Ethereum clients can reach the group through a running member. It is set only for nodes
     /// on this machine.
     pub endpoint: Option<String>,
+    /// The same for pods of the cluster on which the nodes run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub endpoint_in_cluster: Option<String>,
+    /// The Ethereum chain id, which `eth_chainId` returns, or `None` if the genesis cannot be read.
+    pub chain_id: Option<u64>,
     #[serde(skip)]
     pub genesis: Option<Arc<Genesis>>,
     /// The group's governance state, or `None` if no node supplied it.

@@ -37,7 +37,7 @@ impl Platform {
     /// Describes how a changed Secret reaches a node, for use in advice.
     pub const fn secret_delivery(self) -> &'static str {
         match self {
-            Self::Machine => "althing up passes a changed Secret on",
+            Self::Machine => "run althing up to pass a changed Secret on to the node",
             Self::Cluster => "a changed Secret takes up to two minutes to reach the pod",
         }
     }
@@ -47,6 +47,14 @@ impl Platform {
         match self {
             Self::Machine => "althing",
             Self::Cluster => "kubectl althing",
+        }
+    }
+
+    /// Returns the command line that runs this platform's program with `words` on `namespace`.
+    pub fn command(self, namespace: &althing_operator::name::Namespace, words: &str) -> String {
+        match self {
+            Self::Machine => format!("althing {words}"),
+            Self::Cluster => format!("kubectl althing {words} -n {namespace}"),
         }
     }
 }
@@ -106,6 +114,9 @@ pub struct Listeners {
     pub p2p: Option<String>,
     /// The URL of the node's JSON-RPC listener.
     pub rpc: Option<String>,
+    /// The URL of the node's JSON-RPC listener for pods of its cluster.
+    #[serde(rename = "rpcInCluster", skip_serializing_if = "Option::is_none")]
+    pub rpc_in_cluster: Option<String>,
     /// The URL of the node's metrics listener.
     pub metrics: Option<String>,
 }

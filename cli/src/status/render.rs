@@ -211,7 +211,7 @@ fn space_notes(status: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
                 notes.push((
                     node,
                     Style::Plain,
-                    format!("group {group} from block {first}; {others}"),
+                    format!("group {group} has blocks from block {first}; {others}"),
                 ));
             }
             if let Some(why) = &past.waits {
@@ -316,7 +316,7 @@ fn problem_lines(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> 
         if status.objects.iter().any(|it| !it.state.is_ready()) {
             push(
                 Style::Dim,
-                format!("kubectl althing why -n {} explains the problems", status.namespace),
+                format!("kubectl althing doctor -n {} explains the problems", status.namespace),
             );
         }
     }
@@ -423,7 +423,7 @@ fn node_table(statuses: &[NamespaceStatus], is_wide: bool) -> Table {
                 or_dash(node.certificate_not_after.map(|moment| moment.strftime("%Y-%m-%d"))),
                 or_dash(member.and_then(|it| it.view)),
                 or_dash(node.node_id.map(|id| id.short())),
-                or_dash(node.listeners.rpc.as_ref()),
+                or_dash(node.listeners.rpc.as_ref().or(node.listeners.rpc_in_cluster.as_ref())),
                 or_dash(node.listeners.p2p.as_ref()),
             ];
             cells.truncate(headers.len());
@@ -453,10 +453,9 @@ fn node_state(node: &NodeState, member: Option<&MemberState>) -> (&'static str, 
 }
 
 /// Formats the table of groups and their health, followed by notes on the powers of single agencies, protocol versions
-/// and archive nodes, and by the groups' Ethereum endpoints.
+/// and archive nodes, and by each group's chain id and URL.
 pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) -> String {
     let mut table = Table::new(&["GROUP", "NAME", "PROTOCOL", "LEADER", "LIVE", "HEIGHT", "VERDICT"]);
-    let mut endpoints = Table::new(&["GROUP", "ETHEREUM ENDPOINT"]);
     let mut notes = String::new();
     for (status, group) in groups(statuses) {
         let id = qualified(statuses, &group.namespace, &group.id.to_string());
@@ -493,15 +492,47 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
         if !archives.is_empty() {
             notes += &format!("group {id}: archive nodes: {}\n", archives.join(", "));
         }
-        if let Some(endpoint) = &group.endpoint {
-            endpoints.row(vec![id, endpoint.clone()]);
-        }
     }
-    let all = [table.fitted(width, paint), notes, endpoints.fitted(usize::MAX, paint)];
+    let all = [
+        table.fitted(width, paint),
+        notes,
+        endpoint_table(&endpoints(statuses), paint),
+    ];
     all.into_iter()
         .filter(|it| !it.is_empty())
         .collect::<Vec<_>>()
         .join("\n")
+}
+
+/// What an Ethereum client needs to connect to a group.
+#[derive(Debug, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Endpoint {
+    /// The group's number, after its namespace if several are shown.
+    group: String,
+    chain_id: Option<u64>,
+    /// The JSON-RPC URL, or `None` if no member runs. On a cluster, only pods can use it.
+    url: Option<String>,
+}
+
+/// Returns the endpoint of each group that nodes of these namespaces run.
+pub fn endpoints(statuses: &[NamespaceStatus]) -> Vec<Endpoint> {
+    let all = groups(statuses).map(|(_, group)| Endpoint {
+        group: qualified(statuses, &group.namespace, &group.id.to_string()),
+        chain_id: group.chain_id,
+        url: group.endpoint.clone().or_else(|| group.endpoint_in_cluster.clone()),
+    });
+    all.filter(|it| it.chain_id.is_some() || it.url.is_some()).collect()
+}
+
+/// Formats the table of chain ids and URLs. Returns an empty string if there are no endpoints.
+pub fn endpoint_table(endpoints: &[Endpoint], paint: Painter) -> String {
+    let mut table = Table::new(&["GROUP", "CHAIN ID", "URL"]);
+    for it in endpoints {
+        table.row(vec![it.group.clone(), or_dash(it.chain_id), or_dash(it.url.as_ref())]);
+    }
+    // Not shortened, so that a URL can be copied.
+    table.fitted(usize::MAX, paint)
 }
 
 const fn verdict_style(verdict: Verdict) -> Style {
@@ -550,10 +581,10 @@ mod tests {
         seen.answers.values_mut().last().unwrap().samples = metrics.into_iter().filter_map(sample).collect();
         let text = tables(&[NamespaceStatus::of(&seen)], false, Painter::OFF);
         let lines = "
-a: group 1 from block 7001; all blocks are on b
+a: group 1 has blocks from block 7001; all blocks are on b
 a: group 1 keeps more than its retention: a reason
 b: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)
-b: group 1 from block 801; no connected member has blocks 1 to 800
+b: group 1 has blocks from block 801; no connected member has blocks 1 to 800
 ";
         assert!(text.contains(lines), "{text}");
     }

@@ -1,4 +1,4 @@
-//! Reduces a namespace's status to some of its groups, for a person who may see only those (docs/shared-console.md).
+//! Reduces a namespace's status to some of its groups, for a person who may see only those (docs/guides/web-console.md).
 //!
 //! Messages about a node or an object are free text, which can quote any group. They are therefore left out, unless they
 //! are about one of the remaining groups or have a fixed text.

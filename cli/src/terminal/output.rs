@@ -1,7 +1,9 @@
-//! Writes results to standard output. [`crate::terminal::paint`] adds colours.
+//! Writes results to standard output, and errors, warnings and notes to standard error. [`crate::terminal::paint`] adds colours.
 
+use std::fmt::Display;
 use std::io::{self, Write};
 
+use althing_types::text::is_unprintable;
 use clap::ValueEnum;
 use serde::Serialize;
 
@@ -36,4 +38,30 @@ pub fn json(value: &impl Serialize) -> anyhow::Result<()> {
 /// Writes a line to standard error.
 pub fn line_to_stderr(line: &str) {
     let _ = writeln!(io::stderr(), "{line}");
+}
+
+/// Reports on standard error why a command has failed, as `error: MESSAGE`.
+pub fn error(message: impl Display) {
+    labelled("error", message);
+}
+
+/// Reports on standard error a risk that does not fail the command, as `warning: MESSAGE`.
+pub fn warning(message: impl Display) {
+    labelled("warning", message);
+}
+
+/// Adds a remark on standard error, as `note: MESSAGE`.
+pub fn note(message: impl Display) {
+    labelled("note", message);
+}
+
+fn labelled(label: &str, message: impl Display) {
+    // A message can quote a node or another agency's file, which must not control the terminal.
+    line_to_stderr(&format!("{label}: {}", printable_lines(&message.to_string())));
+}
+
+/// Replaces the unprintable characters in `text` with spaces, but keeps line breaks. Use it for text that may come from
+/// peers, which could contain terminal escape sequences.
+pub fn printable_lines(text: &str) -> String {
+    text.replace(|it: char| is_unprintable(it) && it != '\n', " ")
 }

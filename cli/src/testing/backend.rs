@@ -70,6 +70,7 @@ impl Backend for FakeBackend {
             groups: vec![(1, GroupName::new("group-1").unwrap())],
         };
         Ok(Inventory {
+            groups: [(GroupName::new("group-1")?, 1.try_into()?)].into(),
             running: vec![node(0), node(1)],
             configured: vec![],
             edition: Some(self.cryptography),

@@ -70,6 +70,7 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
         not_ready: None,
         pid: node.report.as_ref().map(|_| 4711),
         listeners: Listeners {
+            rpc_in_cluster: None,
             rpc: Some(format!("http://{}", node.name)),
             ..Listeners::default()
         },

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use althing_governance::{Ballot, ChangeRequest, Governance};
 use althing_operator::governance::{Act, Call, Names, rpc};
 use althing_operator::name::AgencyName;
+use althing_operator::pki::PrivateKey;
 use althing_operator::transaction::ChainTarget;
 use althing_types::Address;
 use anyhow::{Context, ensure};
@@ -45,13 +46,50 @@ impl Outcome {
     }
 }
 
-/// Builds the unsigned transaction with which `agency` casts or withdraws its vote on a change.
+/// The holder of a committee seat who votes: an agency of this namespace, or a person with a key file.
+#[derive(Debug)]
+pub struct Voter {
+    /// The agency's name or, for a key file, a name made from its account.
+    name: AgencyName,
+    account: Address,
+    /// The key from the file, or `None` to sign with the agency's governance key.
+    key: Option<PrivateKey>,
+}
+
+impl Voter {
+    /// Returns the voter for `agency`. Fails if the agency's governance key is not in the namespace.
+    pub fn agency(status: &NamespaceStatus, agency: &AgencyName) -> anyhow::Result<Self> {
+        let account = status
+            .index
+            .accounts
+            .get(agency)
+            .filter(|_| status.index.own.contains(agency));
+        Ok(Self {
+            name: agency.clone(),
+            account: *account.with_context(|| format!("no governance key of {agency} is in {}", status.namespace))?,
+            key: None,
+        })
+    }
+
+    /// Returns the voter who has `key`. Fails if that is not the key of an account.
+    pub fn with_key(key: PrivateKey) -> anyhow::Result<Self> {
+        let account = key.public().account().context("it is not the key of an account")?;
+        Ok(Self {
+            name: AgencyName::new(format!("account-{}", alloy_primitives::hex::encode(&account[..4])))?,
+            account,
+            key: Some(key),
+        })
+    }
+}
+
+/// Builds the unsigned transaction with which `voter` casts or withdraws its vote on a change.
 ///
 /// # Errors
 ///
-/// Fails if the group's state or genesis is unknown, if the agency is run elsewhere, has no committee seat or has no
+/// Fails if the group's state or genesis is unknown, if the voter has no committee seat or has no
 /// vote to withdraw, if the vote is for an unverified key, or if the group lacks the quorum to record the transaction.
-pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, withdraw: bool) -> anyhow::Result<Act> {
+pub fn act(status: &NamespaceStatus, approval: &Approval, voter: &Voter, withdraw: bool) -> anyhow::Result<Act> {
+    let agency = &voter.name;
     let name = &approval.group;
     let program = status.platform.program();
     if !withdraw {
@@ -66,7 +104,7 @@ pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, w
         .with_context(unread)?;
     let genesis = group.genesis.as_ref();
     let genesis = genesis.with_context(|| format!("the genesis of group {name} cannot be read"))?;
-    let account = account(status, agency)?;
+    let account = voter.account;
     ensure!(
         view.governance.may_decide(&account),
         "{agency} has no seat in group {name}"
@@ -106,7 +144,7 @@ pub fn act(status: &NamespaceStatus, approval: &Approval, agency: &AgencyName, w
     })
 }
 
-/// Casts or withdraws the vote of `agency` on a change, and waits until the chain shows the result.
+/// Casts or withdraws the vote of `voter` on a change, and waits until the chain shows the result.
 ///
 /// # Errors
 ///
@@ -116,12 +154,15 @@ pub async fn cast(
     client: &StatusClient,
     status: &NamespaceStatus,
     approval: &Approval,
-    agency: &AgencyName,
+    voter: &Voter,
     withdraw: bool,
 ) -> anyhow::Result<Outcome> {
-    let act = act(status, approval, agency, withdraw)?;
-    let account = account(status, agency)?;
-    let hash = client.submit(status, &act).await?;
+    let act = act(status, approval, voter, withdraw)?;
+    let account = voter.account;
+    let hash = match &voter.key {
+        Some(key) => client.submit_with(status, &act, key).await?,
+        None => client.submit(status, &act).await?,
+    };
     let receipt_request = rpc::receipt_request(approval.group_id, hash);
     let is_access = approval
         .ballot
@@ -207,14 +248,4 @@ fn recorded(state: &Governance, ballot: &Ballot) -> Outcome {
         votes: state.tally(&request.subject(), &request.to(), ballot.force).0,
         needed: state.required_weight(),
     }
-}
-
-fn account(status: &NamespaceStatus, agency: &AgencyName) -> anyhow::Result<Address> {
-    let own = status
-        .index
-        .accounts
-        .get(agency)
-        .filter(|_| status.index.own.contains(agency));
-    own.copied()
-        .with_context(|| format!("no governance key of {agency} is in {}", status.namespace))
 }

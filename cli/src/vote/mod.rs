@@ -11,14 +11,16 @@ mod verification;
 use std::time::{Duration, Instant};
 
 use althing_operator::name::AgencyName;
+use althing_operator::plan::KeyPurpose;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 
+use crate::key_file;
 use crate::status::{Approval, Gap, GroupState, NamespaceStatus, StatusClient};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 
-pub use cast::{Outcome, act, cast, outcome};
+pub use cast::{Outcome, Voter, act, cast, outcome};
 pub use verification::Verification;
 pub(crate) use verification::{Unverified, check_verified};
 
@@ -36,6 +38,9 @@ pub struct VoteArgs {
     /// The agency that votes [default: the only one that has a seat and has not voted]
     #[arg(long = "as", value_name = "AGENCY")]
     agency: Option<String>,
+    /// Vote with the account in this key file, for a seat that a person holds: PEM, DER or a keystore
+    #[arg(long, value_name = "FILE", conflicts_with = "agency")]
+    key: Option<std::path::PathBuf>,
     /// Withdraw the vote instead of casting it
     #[arg(long)]
     withdraw: bool,
@@ -62,7 +67,7 @@ pub async fn show(client: &StatusClient, format: Format) -> anyhow::Result<bool>
 /// state is available.
 fn warn_of_gaps(status: &NamespaceStatus) -> usize {
     for gap in &status.gaps {
-        output::line_to_stderr(&format!("althing: {gap}"));
+        output::warning(gap);
     }
     let read = status.groups.iter().filter(|group| group.chain.is_some()).count();
     if read == 0 && !status.gaps.contains(&Gap::PortForward) {
@@ -99,13 +104,18 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
         status = client.fetch().await?;
     }
     let approval = find(&status, &args.change)?;
-    let agency = select_voter(&status, approval, args)?;
+    let voter = match &args.key {
+        Some(file) => key_file::read(KeyPurpose::Account, file)
+            .and_then(Voter::with_key)
+            .with_context(|| format!("read the account's key in {}", file.display()))?,
+        None => Voter::agency(&status, &select_voter(&status, approval, args)?)?,
+    };
     let effect = approval
         .effect_text
         .iter()
         .filter(|_| !args.withdraw)
         .map(|effect| format!("; {effect}"));
-    let act = act(&status, approval, &agency, args.withdraw)?;
+    let act = act(&status, approval, &voter, args.withdraw)?;
     output::line_to_stderr(&format!("{act}{}", effect.collect::<String>()));
     if let Some(owner) = &approval.owner {
         output::line_to_stderr(&format!("{} belongs to {owner}", approval.subject));
@@ -113,7 +123,7 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
     if let Some(tolerance) = approval.tolerance.as_ref().filter(|_| !args.withdraw) {
         output::line_to_stderr(&format!("if it passes: {tolerance}"));
     }
-    let outcome = cast(client, &status, approval, &agency, args.withdraw).await?;
+    let outcome = cast(client, &status, approval, &voter, args.withdraw).await?;
     match format {
         Format::Json => output::json(&outcome)?,
         Format::Table => output::text(&format!("{}\n", outcome.describe(approval, status.index.names())))?,

@@ -31,7 +31,7 @@ fn block(approval: &Approval, platform: Platform, paint: Painter) -> String {
     if let Some(effect) = &approval.effect {
         text += &field("effect", approval.effect_text.as_deref().unwrap_or_default());
         if effect.lowers_tolerance() {
-            text += &field("mind", "fewer sealers may fail afterwards");
+            text += &field("mind", "the group will tolerate fewer failed sealers afterwards");
         }
     }
     if let Some(tolerance) = &approval.tolerance {

@@ -38,7 +38,7 @@ fn vote(seen: &Observation, withdraw: bool) -> Result<String, String> {
     let planned = act(
         &status,
         &status.approvals[0],
-        status.index.own.first().unwrap(),
+        &Voter::agency(&status, status.index.own.first().unwrap()).unwrap(),
         withdraw,
     );
     planned.map(|it| it.to_string()).map_err(|error| describe_error(&error))

@@ -74,7 +74,7 @@ impl Verification {
         let program = platform.program();
         let folder = if platform == Platform::Machine { " -f DIR" } else { "" };
         match self {
-            Self::Approve => format!("{program} approve AGENCY --phrase DIGITS --dir DIR"),
+            Self::Approve => format!("{program} approve AGENCY --phrase DIGITS -f DIR"),
             Self::Import => format!("{program} bundle import FILE --phrase DIGITS{folder}"),
             Self::DeclareNode => "spec: {agency: AGENCY, external: {}}".to_owned(),
             Self::DeclarePermission(permission) => {

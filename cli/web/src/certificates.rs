@@ -48,7 +48,7 @@ pub(crate) fn page(cx: &Context) -> Page {
     let body = html! {
         @if all.iter().filter(|it| it.kind == IdentityKind::ChainCa).count() > 1 {
             (ui::callout(Tone::Info, t!(cx, "Several chain certificates are trusted", "当前信任多个链证书"), html! {
-                p { (t!(cx, "That is so during a rollover, until every node has a certificate under the new one.", "轮换期间即是如此，直到所有节点都持有新链证书下的证书。")) }
+                p { (t!(cx, "This is normal during a rollover, until every node has a certificate under the new chain certificate.", "轮换期间即是如此，直到所有节点都持有新链证书下的证书。")) }
             }))
         }
         @for gap in cx.status.gaps.iter().filter(|it| **it == Gap::CertificateSecrets) { (findings::gap(cx, gap)) }
@@ -58,10 +58,10 @@ pub(crate) fn page(cx: &Context) -> Page {
     };
     let lead = match cx.status.platform {
         Platform::Machine => {
-            html! { (t!(cx, "Those that are due are renewed by the next ", "到达续期时间的证书会在下次运行此命令时续期：")) code { "althing up" } }
+            html! { (t!(cx, "Certificates that are due for renewal are renewed by the next ", "到达续期时间的证书会在下次运行此命令时续期：")) code { "althing up" } }
         }
         Platform::Cluster => {
-            html! { (t!(cx, "The operator renews those that it has issued. No node restarts for that.", "控制器会为自己签发的证书续期，节点无需重启。")) }
+            html! { (t!(cx, "The operator renews the certificates that it has issued. No node restarts for that.", "控制器会为自己签发的证书续期，节点无需重启。")) }
         }
     };
     Page::new(Section::Certificates, t!(cx, "Certificates", "证书"), body).lead(lead)

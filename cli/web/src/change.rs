@@ -140,7 +140,7 @@ fn access_consequence(cx: &Context, rule: &AccessRule, is_set: bool) -> String {
         ),
         AccessRule::Writer { table, .. } if table.as_str() == DEPLOY_TABLE => t!(
             cx,
-            "While the permission to deploy is open, only this table's writers may deploy, if it has any.",
+            "If this table has writers, only they may deploy contracts, even while everybody has the permission to deploy.",
             "部署权限开放时，若该表设有可写账户，则只有这些账户可以部署合约。"
         ),
         AccessRule::Writer { .. } => t!(
@@ -346,7 +346,7 @@ impl Consequences {
                 Tone::Bad,
                 t!(
                     cx,
-                    "The group loses a spare: {faults} may fail instead of {now}.",
+                    "The group loses a spare: the number of sealers that may fail drops from {now} to {faults}.",
                     "群组的冗余减少：可容错节点从 {now} 个降为 {faults} 个。",
                     now = now.faults
                 ),
@@ -379,7 +379,7 @@ impl Consequences {
         for (name, _) in now.seats.iter().filter(|(name, _)| !has_seat(name)) {
             let text = t!(
                 cx,
-                "{name} cannot vote any more, also not to get its seat back.",
+                "{name} cannot vote any more, not even to get its seat back.",
                 "{name} 将无法再投票，也无法投票恢复自己的席位。"
             );
             self.say(Tone::Bad, text);
@@ -418,7 +418,7 @@ impl Consequences {
             )),
             Deployment::Closes => self.say(Tone::Warning, t!(
                 cx,
-                "It is the first operator: accounts that listDeployAndCreateManager does not name then may not deploy.",
+                "It is the first operator: afterwards, only the accounts that listDeployAndCreateManager names may deploy contracts.",
                 "这是第一个运维账户：此后 listDeployAndCreateManager 未列出的账户不能部署合约。"
             )),
         }
@@ -445,7 +445,7 @@ impl Consequences {
         if added.contains(&Grantee::Everybody) {
             let text = t!(
                 cx,
-                "The group opens: this permission keeps no stranger out any more.",
+                "The group opens: everybody gets this permission, including unknown accounts.",
                 "群组将对外开放：此权限不再阻挡任何人。"
             );
             self.say(Tone::Bad, text);

@@ -20,7 +20,7 @@ pub(crate) fn list(cx: &Context, group: &GroupState) -> Markup {
             Tone::Unknown,
             t!(
                 cx,
-                "No node gives the state of this group.",
+                "No node reports the state of this group.",
                 "没有节点提供该群组的状态。"
             ),
         )],

@@ -113,8 +113,9 @@ async fn ready(State(admin): State<AdminServer>) -> Response {
     match outstanding {
         0 => (StatusCode::OK, "ready\n".to_owned()).into_response(),
         count => {
-            let text =
-                format!("{count} watches have no first list yet; are the definitions installed, and the Roles?\n");
+            let text = format!(
+                "{count} watches have not listed their objects yet; check that the CRDs and the operator's Roles are installed\n"
+            );
             (StatusCode::SERVICE_UNAVAILABLE, text).into_response()
         }
     }

@@ -275,7 +275,9 @@ async fn monitor_lease(
         refusals = if is_refused { refusals + 1 } else { 0 };
         // An API server that is starting refuses for a moment too.
         if CHECK_INTERVAL * refusals >= Duration::from_secs(DURATION_SECONDS) {
-            warn!("Lease {LEASE} may no longer be read; install the operator's Role in {namespace} again");
+            warn!(
+                "the operator is no longer permitted to read Lease {LEASE}; install the operator's Role in {namespace} again"
+            );
             return renewal.abort();
         }
         if !matches!(found, Ok(None)) || !*held.borrow() {

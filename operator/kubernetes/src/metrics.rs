@@ -163,7 +163,7 @@ impl Metrics {
         );
         registry.register(
             "group_faults_tolerated",
-            "Sealers that can fail without stopping the group; with 0 it is always at risk",
+            "Sealers that can fail without stopping the group; if this is 0, the group's quorum is always at risk",
             metrics.tolerable.clone(),
         );
         registry.register(

@@ -141,6 +141,8 @@ pub const RESTORE_RECORD: &str = "althing.restore";
 pub const RESTORE_ID: &str = "id";
 /// The entry of [`RESTORE_RECORD`] that is `true` if the restored backup had every key in use.
 pub const RESTORE_COMPLETE: &str = "complete";
+/// The annotation by which `kubectl althing restart` and `kubectl rollout restart` change the template of a pod.
+pub const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 /// The suffix of the name of a node's ConfigMap.
 pub const CONFIG_SUFFIX: &str = "-config";
 /// The suffix of the name of a node's PersistentVolumeClaim.

@@ -147,7 +147,7 @@ async fn work(
     tokio::select! {
         () = stop.cancelled() => return leadership.resign().await,
         () = leadership.lost() => bail!("the Lease is lost: another replica leads; this process exits"),
-        () = listed => info!("every watch has had its first list"),
+        () = listed => info!("every watch has listed its objects"),
         watch_exit = watch_exit(&mut watches.tasks) => return watch_exit,
     }
     let polling = tokio::spawn(driver::poll_nodes(Arc::clone(&context), stop.clone()));
@@ -159,7 +159,7 @@ async fn work(
     }
     let _ = polling.await;
     if let Err(error) = leadership.resign().await {
-        warn!("the Lease is left to expire: {error:#}");
+        warn!("the leader election Lease could not be released and will expire by itself: {error:#}");
     }
     Ok(())
 }

@@ -182,7 +182,7 @@ pub(crate) fn key_state(identity: &Identity, location: &KeyLocation, secret: &Se
     let name = &location.secret;
     match (owner(secret), private_key(identity, secret).map(|key| key.public())) {
         (Some(other), _) if other != wanted.to_string() => KeyState::Unreadable(format!(
-            "Secret {name} is {other}'s; one of the two objects needs another name"
+            "Secret {name} already belongs to {other}; rename either that object or this one"
         )),
         (Some(_), key) => key.map_or_else(|error| KeyState::Unreadable(error.to_string()), KeyState::Present),
         (None, Ok(key)) if location.has_recorded(&key) => KeyState::Present(key),

@@ -39,7 +39,9 @@ pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManife
                 durable::replace(&path, certificate.as_bytes(), Mode::Public)?;
             }
         } else if is_other {
-            let why = format!("{identity} has another key already, and can never change it; take this Secret out");
+            let why = format!(
+                "{identity} has another key already, and can never change it; remove this Secret from the manifests"
+            );
             return Err(failed(why));
         }
         if is_other || !path.exists() {

@@ -202,6 +202,21 @@ pub(super) fn remove_temporaries(folder: &Path) -> Result<(), LocalError> {
     Ok(())
 }
 
+/// The beginning of the name of a dry run's copy of the state directory.
+pub(super) const COPY_PREFIX: &str = ".dry-run-";
+
+/// Removes the copies, with their private keys, that interrupted dry runs have left in the state directory.
+pub(super) fn remove_copies(state: &Path) -> Result<(), LocalError> {
+    let listed = fs::read_dir(state).map_err(|error| LocalError::file("list", state, error))?;
+    for entry in listed
+        .flatten()
+        .filter(|it| it.file_name().to_string_lossy().starts_with(COPY_PREFIX))
+    {
+        fs::remove_dir_all(entry.path()).map_err(|error| LocalError::file("remove", &entry.path(), error))?;
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use std::os::unix::fs::PermissionsExt;

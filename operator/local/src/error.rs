@@ -91,7 +91,8 @@ pub enum LocalError {
     },
     /// No free set of ports is left for a new node.
     #[error(
-        "{namespace}/{node}: no ports are left: a node takes one above each of {first}; remove nodes or choose a lower --port-offset"
+        "{namespace}/{node}: no ports are left: each node needs a port in each of the ranges that start at {first}; remove nodes or choose \
+         a lower --port-offset"
     )]
     NoPortsLeft {
         namespace: Namespace,

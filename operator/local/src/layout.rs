@@ -6,7 +6,7 @@
 //!   format                        the version of this layout
 //!   placement.json                the ports assigned to each node
 //!   clock.json                    the wall clock and uptime at the last run
-//!   <namespace>/
+//!   <namespace>/                  `althing up` accepts only one
 //!     identities/<kind>/<owner>/  key.pem (0600, made once), certificate.pem, request.pem,
 //!                                 attestations.json
 //!     genesis/<group>.json        canonical documents, written once
@@ -19,6 +19,7 @@
 //!     accepted.json               the last accepted spec of each object
 //!     bundles.json                the newest gossiped bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last
+//!     source.digest               the digest of their texts at that time
 //!     statuses.json               the statuses written last
 //! ```
 //!
@@ -187,6 +188,11 @@ impl Layout {
     /// Returns the path of the file that records where `althing up` last read the namespace's manifests.
     pub fn source(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("source")
+    }
+
+    /// Returns the path of the file with the digest of the manifests that `althing up` last read.
+    pub fn source_digest(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("source.digest")
     }
 
     /// Returns the path of the file with the objects' most recent statuses.

@@ -24,6 +24,7 @@
 //! - `brought` imports private keys from Secrets, and `given` writes other Secrets as files.
 //! - `supervise` starts and stops nodes, and `agents` does so for bridge agents. They build on `process` (operating
 //!   system calls), `record` (pid files) and `program` (digests of executables).
+//! - `dry_run` plans on a copy of the state directory.
 //! - `clock` detects jumps of the wall clock, and `error` has the error type.
 
 mod agents;
@@ -31,6 +32,7 @@ mod apply;
 mod brought;
 mod certificates;
 mod clock;
+mod dry_run;
 mod durable;
 mod error;
 mod given;
@@ -59,6 +61,7 @@ use althing_types::status::NodeStatus;
 use jiff::{SignedDuration, Timestamp};
 
 pub use agents::LocalAgent;
+pub use dry_run::{DryRun, dry_run};
 pub use error::LocalError;
 pub use layout::Layout;
 pub use process::ProcessId;
@@ -69,7 +72,7 @@ use althing_operator::governance::ChainView;
 use althing_operator::manifest::Manifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::disruption::CANARY_SECONDS;
-use althing_operator::plan::{NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
+use althing_operator::plan::{DisruptionReason, NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
 use althing_operator::status::{ObjectRef, ObjectStatus};
 use durable::Mode;
 use supervise::{Children, Supervisor};
@@ -162,6 +165,10 @@ pub struct LocalEdge {
     /// The problems with Secrets that manifests name. `place` finds them and keeps them here for `observe`, which has
     /// no access to the manifests.
     secret_faults: SecretFaults,
+    /// The only node whose process may be started or stopped, if [`Self::restrict_to`] has named one.
+    only: Option<NodeName>,
+    /// The nodes for which [`Self::request_restart`] has asked, and that have not been started since.
+    restarts: BTreeMap<NodeName, DisruptionReason>,
     _lock: lock::Lock,
 }
 
@@ -174,6 +181,7 @@ impl LocalEdge {
     pub fn open(settings: LocalSettings) -> Result<Self, LocalError> {
         let layout = Layout::new(settings.state);
         let lock = lock::Lock::take(&layout)?;
+        durable::remove_copies(layout.root())?;
         durable::remove_temporaries(layout.root())?;
         let supervisor = Supervisor {
             layout,
@@ -196,6 +204,8 @@ impl LocalEdge {
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
             secret_faults: BTreeMap::new(),
+            only: None,
+            restarts: BTreeMap::new(),
             _lock: lock,
         })
     }
@@ -228,6 +238,16 @@ impl LocalEdge {
     pub fn trust_clock(&self, now: Timestamp) -> Result<(), LocalError> {
         let write = |reading| durable::write_json(&self.layout().clock(), &reading, Mode::Public);
         clock::ClockSnapshot::take(now).map_or(Ok(()), write)
+    }
+
+    /// Leaves the processes of all nodes but `node` as they are, whatever a plan says.
+    pub fn restrict_to(&mut self, node: NodeName) {
+        self.only = Some(node);
+    }
+
+    /// Makes the following plans restart `node` once, under the rules of a rolling restart.
+    pub fn request_restart(&mut self, node: NodeName) {
+        self.restarts.insert(node, DisruptionReason::RestartRequested);
     }
 
     /// Returns whether an HSM has prevented this step. Such a step is skipped from then on, and is no error of the round.
@@ -350,6 +370,7 @@ impl Observe for LocalEdge {
                 .map(|(node, report)| (node.clone(), report.stores.clone()))
                 .collect(),
             secret_faults: self.secret_faults.clone(),
+            restarts: self.restarts.clone(),
             tls: nodes.into_iter().map(|(node, report)| (node, report.tls)).collect(),
             ..observe::observe(&self.supervisor, namespace)?
         })
@@ -375,6 +396,9 @@ impl Apply for LocalEdge {
         if self.is_prevented(step) {
             return Ok(());
         }
+        if let Step::StartProcess(process) | Step::RestartProcess(process) = step {
+            self.restarts.remove(&process.node);
+        }
         match apply::apply(&self.supervisor, &mut self.children, namespace, step) {
             // No other step of the plan needs the result, and one agency's HSM must not hold up the others.
             Err(error @ LocalError::Signer { .. }) => {
@@ -384,6 +408,13 @@ impl Apply for LocalEdge {
             }
             result => result,
         }
+    }
+
+    fn is_wanted(&self, step: &Step) -> bool {
+        self.only
+            .as_ref()
+            .zip(step.process())
+            .is_none_or(|(only, node)| only == node)
     }
 
     fn take_keys(

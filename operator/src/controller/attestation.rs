@@ -198,7 +198,8 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
     }
     let Some(attestation) = found else {
         let text = format!(
-            "{object}: {field}: found none; accepted: the agency key's signature over these facts. Take a new bundle from the agency"
+            "{object}: {field}: found none; accepted: the agency key's signature over the data in spec.external. Take a new bundle from the \
+             agency"
         );
         return Err(Hold::stalled(Reason::AttestationMissing, text));
     };
@@ -207,7 +208,7 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
         Hold::stalled(Reason::AttestationInvalid, text)
     };
     let part = ".signature";
-    let over = "the agency key's signature over these facts";
+    let over = "the agency key's signature over the data in spec.external";
     let key = before
         .key
         .ok_or_else(|| wrong(part, "no agency certificate to check it with", over))?;
@@ -216,18 +217,24 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
         let message = statement.message(&attestation.sequence.to_string());
         signature::verify(&key, &message, &bytes).then_some(())
     };
-    holds(attestation).ok_or_else(|| wrong(part, "a signature of another key or over other facts", over))?;
+    holds(attestation).ok_or_else(|| wrong(part, "a signature of another key or over other data", over))?;
     match before.newest {
         Some(newest) if attestation.sequence < newest.sequence => {
-            let found = format!("{}, which is older than what is known", attestation.sequence);
+            let found = format!(
+                "{}, which is older than the sequence number already accepted",
+                attestation.sequence
+            );
             let accepted = format!("{} or more; take a new bundle from the agency", newest.sequence);
             Err(wrong(".sequence", &found, &accepted))
         }
         // The known signature does not match this data, so the agency has signed two statements with one number.
         Some(newest) if attestation.sequence == newest.sequence && holds(newest).is_none() => {
-            let found = format!("{}, which is known with other facts", attestation.sequence);
+            let found = format!(
+                "{}, which was already accepted with different data",
+                attestation.sequence
+            );
             let accepted = format!(
-                "{} for other facts; two bundles contradict each other: ask the agency, and take a new one",
+                "{} for changed data; two bundles contradict each other: ask the agency why, and import a new bundle",
                 newest.sequence.saturating_add(1)
             );
             Err(wrong(".sequence", &found, &accepted))
@@ -284,7 +291,8 @@ pub fn check_account(external: &ExternalAgency, certified: Option<Address>, key:
         ),
     };
     let text = format!(
-        "spec.external.governanceProof: found {found}; accepted: the governance account's signature over the agency's key. The account may belong to another agency; take a new bundle from this one"
+        "spec.external.governanceProof: found {found}; accepted: the governance account's signature over the agency's key. The account may \
+         belong to another agency; import a new bundle from the agency that this manifest describes"
     );
     Err(Hold::stalled(reason, text))
 }
@@ -596,7 +604,7 @@ mod tests {
         assert!(
             obstacle
                 .message
-                .contains("attestation.sequence: found 1, which is known with other facts; accepted: 2"),
+                .contains("attestation.sequence: found 1, which was already accepted with different data; accepted: 2"),
             "{}",
             obstacle.message
         );

@@ -115,7 +115,7 @@ pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &
     let field = "spec.backup.serviceAccountName";
     let account = backup.service_account_name.as_deref();
     if account.is_some_and(|it| ctx.manifests.nodes.contains_key(it)) {
-        let found = "a Node's name, under which the operator creates a ServiceAccount";
+        let found = "the name of a Node, which the operator uses for that Node's own ServiceAccount";
         return Err(Hold::field(field, found, "another name"));
     }
     let missing = |field: &str, fault: &str| Hold::pending(Reason::ReferenceMissing, format!("{field}: {fault}"));
@@ -160,7 +160,7 @@ pub(super) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
         return Ok(());
     };
     if let Some(folder) = &target.folder {
-        let found = format!("the folder {folder}, which no pod has");
+        let found = format!("the folder {folder}, which a pod cannot use");
         return Err(Hold::field("spec.backup.target", found, "s3, azure or gcs"));
     }
     let config = target_config(target)?;
@@ -169,7 +169,7 @@ pub(super) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
     let sends_token = target.s3.is_none() && target.credentials_secret_name.is_none() && !has_role;
     if sends_token && (!config.endpoint.is_empty() || target.ca_secret_name.is_some()) {
         let found = "an endpoint or caSecretName, through which another server could obtain the pod's cloud identity";
-        let accepted = "these fields with credentialsSecretName or azure.clientId, or in the Consortium's target";
+        let accepted = "endpoint and caSecretName only together with credentialsSecretName or azure.clientId, or in the Consortium's target";
         return Err(Hold::field("spec.backup.target", found, accepted));
     }
     // Without a role, the pod could get its machine's identity. Its default account may be meant for the Consortium's target.
@@ -187,7 +187,7 @@ pub(super) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
     // Only a key backup tells the operator that an empty namespace is a lost one.
     if declared(manifests).is_none() {
         let text = "spec.backup: ledger backups also need spec.backup in the Consortium, which backs up the keys. Without it, \
-                    a lost namespace would come back as a new, empty chain (docs/operations/backup.md)";
+                    a lost namespace would come back as a new, empty chain (docs/guides/backup.md)";
         return Err(Hold::pending(Reason::ReferenceMissing, text));
     }
     Ok(())

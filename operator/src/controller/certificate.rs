@@ -112,7 +112,7 @@ pub fn ensure(
         && !certifies_key(certificate)
     {
         let text = format!(
-            "the certificate of {} is over another key than the one that is there",
+            "the certificate of {} does not match its stored private key",
             desired.subject
         );
         return Err(Hold::stalled(Reason::KeyMismatch, text));

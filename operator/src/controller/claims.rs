@@ -73,7 +73,7 @@ impl<'a> Claims<'a> {
         for node in &self.nodes {
             if let Some(other) = known.nodes.get(*node).filter(|it| it.spec.agency != self.agency) {
                 let found = format!("{} for Node/{node}", self.agency);
-                let accepted = format!("{}, whose Node has that name here", other.spec.agency);
+                let accepted = format!("{}, which already has a Node of that name here", other.spec.agency);
                 return Err(Hold::field("spec.agency", found, &accepted));
             }
         }
@@ -96,7 +96,7 @@ impl<'a> Claims<'a> {
             if let Some((other, _)) = other {
                 let found = format!("{account:#x}, which Agency/{other} has");
                 let accepted = format!(
-                    "an account of {} alone, since a seat belongs to an account",
+                    "an account that only {} uses, because committee seats are identified by their accounts",
                     self.agency
                 );
                 return Err(Hold::field("spec.external.governanceAccount", found, &accepted));

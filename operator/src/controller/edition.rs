@@ -36,14 +36,26 @@ impl NamespaceManifests {
 /// Returns the cryptographic edition of the named Consortium, or `Hold::Pending` if it does not exist yet.
 pub fn of_consortium(ctx: &Context<'_>, consortium: &str) -> Outcome<Cryptography> {
     let edition = ctx.manifests.edition(consortium);
-    edition.ok_or_else(|| Hold::missing("spec.consortium", "Consortium", consortium))
+    edition.ok_or_else(|| {
+        Hold::missing(
+            "spec.consortium",
+            "Consortium",
+            consortium,
+            ctx.manifests.consortiums.keys(),
+        )
+    })
 }
 
 /// Returns the cryptographic edition of the named Agency, or `Hold::Pending` if the Agency or its Consortium does not
 /// exist yet.
 pub fn of_agency(ctx: &Context<'_>, agency: &str) -> Outcome<Cryptography> {
     if !ctx.manifests.agencies.contains_key(agency) {
-        return Err(Hold::missing("spec.agency", "Agency", agency));
+        return Err(Hold::missing(
+            "spec.agency",
+            "Agency",
+            agency,
+            ctx.manifests.agencies.keys(),
+        ));
     }
     let edition = ctx.manifests.edition_of_agency(agency);
     edition.ok_or_else(|| Hold::not_ready("spec.agency", "Agency", agency))
@@ -58,12 +70,12 @@ pub fn check_certificate(what: &str, facts: &CertificateFacts, edition: Cryptogr
         Err(refused(
             Reason::CertificateInvalid,
             &format!(
-                "{what}: found a certificate over {}; accepted: one over",
+                "{what}: found a certificate for {}; accepted: one for",
                 facts.describe_key()
             ),
             KeyKind::new(KeyPurpose::Identity, edition),
             edition,
-            "have one issued over such a key",
+            "have a certificate issued for such a key",
         ))
     }
 }
@@ -77,12 +89,12 @@ pub fn check_request(what: &str, request: &Request, edition: Cryptography) -> Ou
         Err(refused(
             Reason::InvalidSpec,
             &format!(
-                "{what}: found a request over {}; accepted: one over",
+                "{what}: found a request for {}; accepted: one for",
                 request.key().kind()
             ),
             KeyKind::new(KeyPurpose::Identity, edition),
             edition,
-            "the agency makes it anew with such a key",
+            "ask the agency for a new request with such a key",
         ))
     }
 }
@@ -108,7 +120,7 @@ fn refused(reason: Reason, found: &str, accepted: KeyKind, edition: Cryptography
     let why = if accepted.cryptography() == edition {
         format!("the consortium's cryptography is {edition}")
     } else {
-        format!("clients' TLS is standard, also where the consortium's cryptography is {edition}")
+        format!("TLS for clients uses the standard algorithms even when the consortium's cryptography is {edition}")
     };
     Hold::stalled(reason, format!("{found} {accepted}, because {why}; {advice}"))
 }

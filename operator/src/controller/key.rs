@@ -132,8 +132,8 @@ fn ensure<R: Copy + PartialEq>(
             let certificate = observed.and_then(|observed| observed.certificate.as_ref());
             let found = match (&evidence.found, &evidence.recorded, certificate) {
                 (Some(found), _, _) => Some(found.as_str()),
-                (None, Some(_), _) => Some("its public half is recorded"),
-                (None, None, Some(_)) if !identity.kind().is_replaceable() => Some("its certificate is there"),
+                (None, Some(_), _) => Some("its public key is recorded"),
+                (None, None, Some(_)) if !identity.kind().is_replaceable() => Some("its certificate exists"),
                 (None, None, _) => None,
             };
             let place = Place::of(ctx, identity);
@@ -167,7 +167,7 @@ fn check_never_existed(ctx: &Context<'_>, identity: &Identity, found: Option<&st
             ""
         };
         format!(
-            "the key of {identity} is missing, but {found}: it is never made again; put it back from a backup{or_list}"
+            "the key of {identity} is missing, but {found}: a key that has existed is never made again; put it back from a backup{or_list}"
         )
     } else if let Some(id) = restore::open(ctx).filter(|_| !identity.kind().is_replaceable()) {
         format!(

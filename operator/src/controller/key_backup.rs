@@ -20,7 +20,7 @@ pub(super) fn check_new_key(ctx: &Context<'_>, identity: &Identity) -> Outcome<(
         return Ok(());
     }
     Err(hold(&format!(
-        "the key of {identity} is not generated while a backup may have it"
+        "the key of {identity} is not generated yet, because a backup may hold an earlier key that must be restored instead"
     )))
 }
 
@@ -31,7 +31,7 @@ pub(super) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey,
     };
     if awaits_restore(ctx) {
         return Err(hold(&format!(
-            "the key of {identity} is not used while a restore may be due"
+            "the key of {identity} is not used yet, because the namespace may first have to be restored from a backup"
         )));
     }
     // A provided chain key arrives with its certificate. All other certificates show that the operator has used the key.

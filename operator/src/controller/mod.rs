@@ -93,9 +93,11 @@ impl Hold {
         Self::Stalled(Obstacle::new(reason, message))
     }
 
-    /// Creates a `Hold::Pending` which says that the object that `field` refers to does not exist yet.
-    fn missing(field: &str, kind: &str, name: impl std::fmt::Display) -> Self {
-        let text = format!("{field}: {kind} {name} is not in this namespace yet");
+    /// Creates a `Hold::Pending` which says that the object that `field` refers to does not exist yet. The message
+    /// suggests one of the `existing` names if that is similar.
+    fn missing<N: std::fmt::Display>(field: &str, kind: &str, name: &str, existing: impl Iterator<Item = N>) -> Self {
+        let suggestion = crate::name::suggestion(name, existing);
+        let text = format!("{field}: {kind} {name} is not in this namespace yet{suggestion}");
         Self::pending(Reason::ReferenceMissing, text)
     }
 

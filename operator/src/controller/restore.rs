@@ -1,6 +1,6 @@
 //! The rules for a namespace whose keys come from a backup, which may be older than the manifests (ADR 0042).
 //!
-//! `kubectl althing restore` records a new id in the namespace, and so does an operator that finds copied keys.
+//! `kubectl althing namespace restore` records a new id in the namespace, and so does an operator that finds copied keys.
 //! The record has three effects:
 //!
 //! - A recovery that has taken effect stays in force when the Group's manifest lacks it.
@@ -63,7 +63,7 @@ pub fn presumed_checkpoint(genesis: B256) -> CheckpointFile {
 pub fn how_to_complete(id: &str) -> String {
     format!(
         "restore {id} is open, so missing keys are not generated. After the newest backup is restored, \
-         add \"completedRestore: {id}\" to the Consortium's spec (docs/operations/key-backups.md#complete-the-restore)"
+         add \"completedRestore: {id}\" to the Consortium's spec (docs/guides/disaster-recovery.md#complete-a-restore)"
     )
 }
 

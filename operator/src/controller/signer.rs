@@ -110,8 +110,12 @@ pub(crate) fn validate(ctx: &Context<'_>, signer: &SignerName) -> Outcome<()> {
                 .get(name)
                 .and_then(|it| it.spec.registrar.as_ref());
             if registrar.is_none_or(|it| it.managed.is_none()) {
-                let accepted = "it only beside spec.registrar.managed; each Agency has its own spec.hsm";
-                return Err(Hold::field("spec.hsm", "no managed chain key to keep in it", accepted));
+                let accepted = "spec.hsm only together with spec.registrar.managed; each Agency has its own spec.hsm";
+                return Err(Hold::field(
+                    "spec.hsm",
+                    "an HSM, but no managed chain key to keep in it",
+                    accepted,
+                ));
             }
             ctx.manifests.edition(name.as_str())
         }
@@ -184,14 +188,15 @@ pub(crate) fn plan(ctx: &Context<'_>, orders: &mut Vec<KeyOrder>) -> BTreeMap<Si
 fn plan_one(ctx: &Context<'_>, name: &SignerName, hsm: &Hsm, orders: &mut Vec<KeyOrder>) -> Outcome<Signer> {
     // A new key would lock out the running nodes until their references have been replaced.
     let evidence = KeyEvidence {
-        found: dependent_key(ctx, name).map(|identity| format!("the key of {identity} is used through it")),
+        found: dependent_key(ctx, name)
+            .map(|identity| format!("the key of {identity} is in the HSM and is reached with this key")),
         recorded: None,
     };
     let identity = Identity::Signer(name.clone());
     let key = key::identity(ctx, &identity, Ok(Cryptography::Standard), &evidence, orders);
     // The operator's list of allowed images does not apply, because only those who may create pods can set `spec.hsm`.
     if ctx.observed.queries_nodes && hsm.image.is_none() {
-        let accepted = "an image with althing-signer and the vendor's library (docs/operations/hsm.md)";
+        let accepted = "an image with althing-signer and the vendor's library (docs/guides/hsm.md)";
         return Err(Hold::field("spec.hsm.image", "nothing", accepted));
     }
     let secret = GivenSecret::hsm(&hsm.secret_name);

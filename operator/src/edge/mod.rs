@@ -48,6 +48,11 @@ pub trait Apply: Observe {
     /// Applies one step of a plan, either completely or not at all. Applying a step twice is harmless.
     fn apply(&mut self, namespace: &Namespace, step: &Step, now: Timestamp) -> Result<(), Self::Error>;
 
+    /// Returns false for a step that the round must leave out of its plan. By default, all steps are wanted.
+    fn is_wanted(&self, _step: &Step) -> bool {
+        true
+    }
+
     /// Imports the private keys from the Secrets that accompany the manifests. The default implementation does nothing.
     fn take_keys(&mut self, _all: &Manifests, _manifests: &NamespaceManifests) -> Result<(), Self::Error> {
         Ok(())
@@ -128,6 +133,7 @@ pub fn round<E: Edge>(
     if edge.run_signers(all, &plan)? {
         plan = plan_once(edge, all, manifests, now)?;
     }
+    plan.steps.retain(|step| edge.is_wanted(step));
     // Store the specs first, because files derived from them stay behind if a later step fails.
     edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;
     let records = plan

@@ -152,7 +152,10 @@ impl fmt::Display for Act {
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
             Call::Advance(_) => write!(f, "{agency} resumes the change of {subject} in {group}"),
             Call::RequestLease(request) if request.reason == RETURNING => {
-                write!(f, "{agency} marks the lease of {group} for {subject} for return")
+                write!(
+                    f,
+                    "{agency} announces that it will give back the restart lease of {group} for {subject}"
+                )
             }
             Call::RequestLease(request) => {
                 write!(

@@ -192,7 +192,7 @@ impl Comparison<'_> {
             }
             (Ordering::Greater, _) => {
                 let why = format!(
-                    "change {} comes after change {next}, which is the next one",
+                    "change {} must wait, because the next change has number {next}",
                     entry.number
                 );
                 self.record_inactive(entry, Stage::TooEarly, why);
@@ -277,7 +277,7 @@ impl Comparison<'_> {
         }
         let id = self.state().id_of(&self.state().change(&entry.request, entry.force));
         let why = format!(
-            "{} asks for it; an entry {} of change {} votes for it",
+            "{} asks for it; to vote for it, add an entry {} with change {}",
             request.agency, entry.field, entry.number
         );
         let listed = self.change(id, &entry.request, entry.force, Stage::Asked, Some(why));
@@ -338,7 +338,7 @@ impl Comparison<'_> {
             ),
             (None, true) if eligible_voters.is_empty() => (
                 Stage::Voting,
-                "no agency of this namespace has a seat: those that have one decide".to_owned(),
+                "no agency of this namespace has a seat on the committee, so other agencies decide".to_owned(),
             ),
             (None, true) => (Stage::Voting, "others have not voted for it yet".to_owned()),
         };

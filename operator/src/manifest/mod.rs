@@ -1,10 +1,11 @@
 //! Parses multi-document YAML manifests into typed objects, indexed by namespace and kind.
 //!
 //! Objects are validated against the same CRD schemas that the Kubernetes API server uses, so mistakes are found
-//! without a cluster. An error names the file, document, object and field, the value found and the values accepted.
+//! without a cluster. An error names the file, line, object and field, the value found and the values accepted.
 //! Unknown fields are rejected. References between objects are not checked here.
 
 mod declared;
+mod lines;
 mod objects;
 mod read;
 mod schema;
@@ -14,6 +15,7 @@ pub mod status;
 use std::collections::BTreeMap;
 
 pub use declared::Declared;
+pub use lines::locate;
 pub use objects::{Manifest, NamespaceManifests, Object};
 pub(crate) use read::read_spec;
 pub use read::{SourceFile, read};
@@ -38,12 +40,12 @@ pub struct Manifests {
 
 /// A fault and its location in a manifest.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{file}, document {document}{}: {what}", object.as_ref().map(|o| format!(", {o}")).unwrap_or_default())]
+#[error("{file}{}{}: {what}", line.map(|it| format!(":{it}")).unwrap_or_default(), object.as_ref().map(|it| format!(": {it}")).unwrap_or_default())]
 pub struct ManifestError {
     /// The name of the manifest file, as the caller gave it.
     pub file: String,
-    /// The position of the YAML document in the file, counted from 1, or 0 if the error concerns the whole file.
-    pub document: usize,
+    /// The line of the mistake, counted from 1, or `None` if the error concerns the whole file.
+    pub line: Option<usize>,
     /// The affected object as `Kind/name`, as far as it could be identified.
     pub object: Option<String>,
     pub what: ManifestFault,
@@ -75,10 +77,19 @@ pub enum ManifestFault {
         rule: String,
     },
     /// An earlier document already defines the same object.
-    #[error("is given twice; first in {first_file}, document {first_document}")]
+    #[error("is declared twice; the first declaration is in {first_file}")]
     Twice {
         /// The file that contains the first definition of the object.
         first_file: String,
-        first_document: usize,
     },
+}
+
+impl ManifestFault {
+    /// Returns the path of the field that the fault concerns, or an empty path for a whole document.
+    fn field(&self) -> &str {
+        match self {
+            Self::Field(FieldError { field, .. }) | Self::Rule { field, .. } => field,
+            Self::Yaml(_) | Self::TooMuch { .. } | Self::Twice { .. } => "",
+        }
+    }
 }

@@ -1,6 +1,7 @@
 //! Reads manifest files: splits them into YAML documents, validates each against its kind's schema and CEL rules, and
 //! collects the typed objects.
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -11,6 +12,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::lines::DocumentLines;
 use super::schema::{FieldError, check};
 use super::{
     DOCUMENTS_MAX, FILE_BYTES_MAX, Manifest, ManifestError, ManifestFault, Manifests, NamespaceManifests, Secret,
@@ -57,20 +59,20 @@ pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manif
             };
             reader.errors.push(ManifestError {
                 file: file.name.clone(),
-                document: 0,
+                line: None,
                 object: None,
                 what,
             });
             break;
         }
-        for (index, value) in values.into_iter().enumerate().filter(|(_, value)| !value.is_null()) {
-            reader.document(
-                DocumentLocation {
-                    file: &file.name,
-                    document: index + 1,
-                },
-                value,
-            );
+        // The text is parsed a second time only if it has a mistake.
+        let lines = LazyCell::new(|| DocumentLines::of(&file.text));
+        let mut position = 0;
+        for value in values.into_iter().filter(|value| !value.is_null()) {
+            let is_indexed = value.is_object() || value.is_array();
+            let line = |field: &str| lines.get(position).filter(|_| is_indexed)?.line(field);
+            reader.document(&file.name, value, line);
+            position += usize::from(is_indexed);
         }
     }
     if reader.errors.is_empty() {
@@ -81,9 +83,9 @@ pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manif
 }
 
 fn split_documents(file: &SourceFile) -> Result<Vec<Value>, ManifestError> {
-    let error = |what| ManifestError {
+    let error = |line, what| ManifestError {
         file: file.name.clone(),
-        document: 0,
+        line,
         object: None,
         what,
     };
@@ -93,15 +95,12 @@ fn split_documents(file: &SourceFile) -> Result<Vec<Value>, ManifestError> {
             found: file.text.len(),
             accepted: FILE_BYTES_MAX,
         };
-        return Err(error(what));
+        return Err(error(None, what));
     }
-    serde_yaml::from_multiple::<Value>(&file.text).map_err(|e| error(ManifestFault::Yaml(first_line(&e.to_string()))))
-}
-
-#[derive(Clone, Copy)]
-struct DocumentLocation<'a> {
-    file: &'a str,
-    document: usize,
+    serde_yaml::from_multiple::<Value>(&file.text).map_err(|cause| {
+        let line = cause.location().and_then(|it| usize::try_from(it.line()).ok());
+        error(line, ManifestFault::Yaml(first_line(&cause.to_string())))
+    })
 }
 
 /// Returns the OpenAPI schema of each manifest kind, by the kind's name.
@@ -134,22 +133,24 @@ struct Reader<'a> {
     validator: Validator,
     default_namespace: &'a Namespace,
     manifests: Manifests,
-    seen: BTreeMap<(Namespace, String), (String, usize)>,
+    /// The file that declares each object.
+    seen: BTreeMap<(Namespace, String), String>,
     errors: Vec<ManifestError>,
 }
 
 impl Reader<'_> {
-    fn document(&mut self, location: DocumentLocation<'_>, value: Value) {
+    /// Validates and adds one document of `file`. `line` gives the line of a field in that document.
+    fn document(&mut self, file: &str, value: Value, line: impl Fn(&str) -> Option<usize>) {
         let text = |pointer: &str| value.pointer(pointer).and_then(Value::as_str).map(str::to_owned);
         let object = match (text("/kind"), text("/metadata/name")) {
             (Some(kind), Some(name)) => Some(format!("{kind}/{name}")),
             (Some(kind), None) => Some(kind),
             _ => None,
         };
-        if let Err(faults) = self.object(location, object.as_deref(), value) {
-            let error = |what| ManifestError {
-                file: location.file.to_owned(),
-                document: location.document,
+        if let Err(faults) = self.object(file, object.as_deref(), value) {
+            let error = |what: ManifestFault| ManifestError {
+                file: file.to_owned(),
+                line: line(what.field()),
                 object: object.clone(),
                 what,
             };
@@ -157,12 +158,7 @@ impl Reader<'_> {
         }
     }
 
-    fn object(
-        &mut self,
-        location: DocumentLocation<'_>,
-        object: Option<&str>,
-        mut value: Value,
-    ) -> Result<(), Vec<ManifestFault>> {
+    fn object(&mut self, file: &str, object: Option<&str>, mut value: Value) -> Result<(), Vec<ManifestFault>> {
         let kind_name = kind_of(&value).map_err(|e| vec![e.into()])?;
         let namespace = self.namespace_of(&value, &kind_name).map_err(|e| vec![e.into()])?;
         if kind_name == "Namespace" {
@@ -172,7 +168,7 @@ impl Reader<'_> {
         if kind_name == "Secret" {
             let secret = Secret::read(&value).map_err(|e| vec![e.into()])?;
             let name = value.pointer("/metadata/name").and_then(Value::as_str);
-            self.once(location, &namespace, object)?;
+            self.once(file, &namespace, object)?;
             let key = (namespace, name.unwrap_or_default().to_owned());
             self.manifests.secrets.insert(key, secret);
             return Ok(());
@@ -195,24 +191,16 @@ impl Reader<'_> {
         self.validator
             .validate_compiled(rules, &value, None)
             .map_err(rule_faults)?;
-        self.once(location, &namespace, object)?;
+        self.once(file, &namespace, object)?;
         insert(self.namespace(namespace), kind, value).map_err(|fault| vec![fault])
     }
 
-    fn once(
-        &mut self,
-        location: DocumentLocation<'_>,
-        namespace: &Namespace,
-        object: Option<&str>,
-    ) -> Result<(), Vec<ManifestFault>> {
+    fn once(&mut self, file: &str, namespace: &Namespace, object: Option<&str>) -> Result<(), Vec<ManifestFault>> {
         let key = (namespace.clone(), object.unwrap_or_default().to_owned());
-        if let Some((first_file, first_document)) = self.seen.get(&key).cloned() {
-            return Err(vec![ManifestFault::Twice {
-                first_file,
-                first_document,
-            }]);
+        if let Some(first_file) = self.seen.get(&key).cloned() {
+            return Err(vec![ManifestFault::Twice { first_file }]);
         }
-        self.seen.insert(key, (location.file.to_owned(), location.document));
+        self.seen.insert(key, file.to_owned());
         Ok(())
     }
 
@@ -249,7 +237,9 @@ fn kind_of(value: &Value) -> Result<String, FieldError> {
         _ if Kind::named(kind).is_some() => API_VERSION,
         _ => {
             let accepted = format!("{}, Namespace, Secret", Kind::list());
-            return Err(fault("kind", value.get("kind"), &accepted));
+            let mut fault = fault("kind", value.get("kind"), &accepted);
+            fault.found += &crate::name::suggestion(kind, accepted.split(", "));
+            return Err(fault);
         }
     };
     if value.get("apiVersion").and_then(Value::as_str) == Some(accepted) {
@@ -343,5 +333,6 @@ fn insert(namespace: &mut NamespaceManifests, kind: Kind, value: Value) -> Resul
 /// Returns the first line of a YAML parser's error, which gives the cause and position, without the source excerpt that
 /// follows.
 fn first_line(text: &str) -> String {
-    text.lines().next().unwrap_or_default().trim_end_matches(':').to_owned()
+    let line = text.lines().next().unwrap_or_default();
+    line.trim_start_matches("error: ").trim_end_matches(':').to_owned()
 }

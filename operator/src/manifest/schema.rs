@@ -7,6 +7,8 @@ use althing_types::text::with_ellipsis;
 use regex::Regex;
 use serde_json::Value;
 
+use crate::name::suggestion;
+
 /// A validation error for one field: its path, the value found and what would be accepted.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: found {found}; accepted: {accepted}")]
@@ -131,7 +133,8 @@ impl SchemaValidator {
                         .into_iter()
                         .flat_map(|p| p.keys().map(String::as_str))
                         .collect();
-                    self.refuse(&join(field, name), "an unknown field", names.join(", "));
+                    let found = format!("an unknown field{}", suggestion(name, &names));
+                    self.refuse(&join(field, name), found, names.join(", "));
                 }
             }
         }
@@ -190,7 +193,9 @@ impl SchemaValidator {
     fn text(&mut self, field: &str, text: &str, schema: &Value) {
         if let Some(variants) = schema.get("enum").and_then(Value::as_array) {
             if !variants.iter().any(|variant| variant == text) {
-                self.refuse(field, format!("{:?}", short(text)), describe_enum(variants));
+                let text = short(text);
+                let suggestion = suggestion(&text, variants.iter().filter_map(Value::as_str));
+                self.refuse(field, format!("{text:?}{suggestion}"), describe_enum(variants));
             }
             return;
         }
@@ -270,7 +275,7 @@ fn bound(schema: &Value, name: &str) -> Option<usize> {
         .and_then(|bound| usize::try_from(bound).ok())
 }
 
-fn join(field: &str, name: &str) -> String {
+pub(super) fn join(field: &str, name: &str) -> String {
     match field {
         "" => name.to_owned(),
         _ => format!("{field}.{name}"),

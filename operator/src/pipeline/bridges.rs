@@ -104,8 +104,8 @@ fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -
         return Ok(());
     };
     let accepted = format!(
-        "those that are deployed (foreign: {}, home: {}), because without agents nobody may be able to withdraw. To give them up, \
-         set spec.allowDelete to true",
+        "the deployed contracts (foreign: {}, home: {}), because tokens could be stuck in them if no agent serves them. To abandon these \
+         contracts, set spec.allowDelete to true",
         contracts.foreign, contracts.home
     );
     Err(Hold::field("spec.contracts", "none", &accepted))

@@ -39,7 +39,8 @@ impl Taken {
         let is_full = |node: &&NodeName| self.by_node.get(*node).unwrap_or(&0) + document.len() > NODE_KIB_MAX << 10;
         if let Some(node) = members.iter().find(is_full) {
             return Some(format!(
-                "with them, the genesis files of Node {node} would exceed {NODE_KIB_MAX} KiB; list fewer accounts, or choose other members"
+                "with these accounts, the genesis files of Node {node} would exceed {NODE_KIB_MAX} KiB; list fewer accounts, or choose \
+                 other members"
             ));
         }
         let needed = copies(document, members);

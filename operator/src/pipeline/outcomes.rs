@@ -124,7 +124,7 @@ impl NodeIndex {
         self.validated.insert(name.clone(), valid.clone());
         let id = node::identity(ctx, &valid, orders)?;
         if let Some((other, _)) = self.ids.iter().find(|(_, known)| **known == id) {
-            let text = format!("its nodeID is that of Node {other}: an identity runs at most once");
+            let text = format!("its nodeID is that of Node {other}: two nodes cannot share a key");
             return Err(Hold::stalled(Reason::KeyMismatch, text));
         }
         // Indexed before planning can fail: a genesis and peer lists need only the nodeID.

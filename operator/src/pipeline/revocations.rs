@@ -141,7 +141,8 @@ fn group_list(sealer: &Sealer) -> String {
 
 fn unresolved(sealer: &Sealer, kind: &str, revoked: &str) -> String {
     format!(
-        "{kind} {revoked} is revoked, and it may be that of {}, which seals in {} and whose {kind} no manifest here states: it is cut off when the manifests of that node and its agency are here, or at once with spec.revocations.force",
+        "{kind} {revoked} is revoked, and it may be that of {}, which seals in {} and whose {kind} is not in any manifest here: the \
+         revocation takes effect when the manifests of that node and its agency are added, or at once with spec.revocations.force",
         sealer.name,
         group_list(sealer)
     )

@@ -102,8 +102,8 @@ fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
     let declared = ctx.manifests.groups.values().filter_map(inventory::id_of).collect();
     if let Some(lost) = inventory::undeclared(ctx, node, &declared) {
         let text = format!(
-            "it runs {lost}, which no manifest declares any more; its files stay as they are. A node leaves a group on the chain: put the \
-             manifest back"
+            "it runs {lost}, which no manifest declares any more; its files stay as they are. To take a node out of a group, vote it out on \
+             the chain instead; put the manifest back"
         );
         return Err(Hold::pending(Reason::GroupUndeclared, text));
     }
@@ -326,7 +326,7 @@ impl Outcomes {
                 let known = self.node_ids.iter().find(|(_, id)| **id == sealer);
                 let who = known.map_or_else(|| format!("{}…", sealer.short()), |(node, _)| format!("Node {node}"));
                 notes.push(format!(
-                    "{field} {who}, which seals in Group {name}: it is let in until a vote has removed it there"
+                    "{field} {who}, which seals in Group {name}: that node may still connect until a vote has removed it as a sealer"
                 ));
             }
             // Sort the new notes by name, because the order of nodeIDs is arbitrary.

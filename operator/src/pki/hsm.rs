@@ -24,9 +24,12 @@ pub fn obtain(
         Ok::<_, String>(PrivateKey::in_hsm(reference))
     };
     if let Some((uri, known)) = &order.known_key {
-        let wrong_token = |why: &str| format!("no key is generated unless the token has the earlier ones, and {why}");
+        let wrong_token =
+            |why: &str| format!("no key is generated, because the HSM token must hold the earlier keys, but {why}");
         if find(uri, known.kind(), None).map_err(|why| wrong_token(&why))?.public() != *known {
-            return Err(wrong_token(&format!("it has another key as {uri}; check spec.hsm.uri")));
+            return Err(wrong_token(&format!(
+                "it holds a different key at {uri}; check spec.hsm.uri"
+            )));
         }
     }
     let (uri, key) = (&order.uri, find(&order.uri, kind, order.new_for.as_deref())?);

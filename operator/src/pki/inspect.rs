@@ -58,7 +58,8 @@ pub enum InspectError {
     Signature { issuer: String, why: VerifyError },
     /// The certificate's key and its issuer's key belong to different cryptographic editions (standard and SM).
     #[error(
-        "it is over {found}; accepted: {accepted}, because {issuer:?}, which signed it, has one: a chain is of one edition. Have it issued over {accepted}"
+        "it certifies {found}; accepted: {accepted}, because its issuer {issuer:?} has such a key, and a certificate chain cannot mix \
+         standard and SM algorithms. Have it issued for {accepted}"
     )]
     Edition {
         issuer: String,

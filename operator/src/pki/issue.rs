@@ -23,11 +23,12 @@ const SERIAL_BYTES: usize = 16;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum IssueError {
     /// The issuer's or subject's key is a ledger account key, which can neither sign certificates nor be certified.
-    #[error("{0} can neither sign certificates nor be certified: its key is an account's")]
+    #[error("{0} can neither sign certificates nor be certified: its key is the key of a ledger account")]
     Account(String),
     /// The subject's and issuer's keys belong to different cryptographic editions (standard and SM).
     #[error(
-        "the certificate of {subject} by {issuer} would be over {found}; accepted: {accepted}, because the issuer's is one and a chain is of one edition. Make it over {accepted}"
+        "the certificate of {subject} by {issuer} would certify {found}; accepted: {accepted}, because the issuer has such a key, and a \
+         certificate chain cannot mix standard and SM algorithms. Use {accepted}"
     )]
     Edition {
         subject: String,

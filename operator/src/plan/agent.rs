@@ -93,9 +93,9 @@ impl From<&Status> for AgentReport {
             let summary = plain(&it.summary);
             let signed = it.signers.len();
             let next = if it.is_signed() {
-                "waits for an agent with coins to execute it"
+                "waits for an agent with enough coins for gas to execute it"
             } else {
-                "takes effect when enough signers declare the same"
+                "takes effect when enough signers declare the same change in their manifests"
             };
             format!(
                 "on {}, {summary}: {signed} of {} signatures, so it {next}",

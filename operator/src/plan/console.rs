@@ -1,4 +1,4 @@
-//! The desired state of a namespace's shared web console (docs/shared-console.md).
+//! The desired state of a namespace's shared web console (docs/guides/web-console.md).
 
 use althing_crds::v1alpha1::{ConsoleIngress, ConsoleRoute};
 use althing_types::tokens::{Issuer, Rights, Role, groups_of};

@@ -16,7 +16,7 @@ impl PodProblem {
     pub fn remedy_for_refusal(why: &str) -> &'static str {
         let mentions = |words: &[&str]| words.iter().any(|word| why.contains(word));
         if mentions(&["security context constraint", "runAsUser", "runAsGroup", "fsGroup"]) {
-            "the platform chooses the user and group ids of pods: set the operator's ALTHING_ASSIGNED_IDS=true (docs/operations/platform.md)"
+            "the platform chooses the user and group ids of pods: set the operator's ALTHING_ASSIGNED_IDS=true (docs/guides/platform.md)"
         } else if mentions(&[
             "quota",
             "usage per",
@@ -25,7 +25,7 @@ impl PodProblem {
         ]) {
             "fit spec.resources to the namespace's quota and LimitRange"
         } else {
-            "correct what the named policy or object objects to, in spec.template, spec.image or spec.resources, or have the policy changed"
+            "change spec.template, spec.image or spec.resources to satisfy the policy or object that refused the pod, or have the policy changed"
         }
     }
 

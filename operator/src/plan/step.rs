@@ -42,6 +42,19 @@ pub enum Step {
     StopProcess(NodeName),
 }
 
+impl Step {
+    /// Returns the node whose process this step starts, stops or changes, or `None` for a step that only writes data.
+    pub const fn process(&self) -> Option<&NodeName> {
+        match self {
+            Self::StartProcess(process) | Self::RestartProcess(process) | Self::AmendProcess(process) => {
+                Some(&process.node)
+            }
+            Self::StopProcess(node) => Some(node),
+            _ => None,
+        }
+    }
+}
+
 impl fmt::Display for Step {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -84,7 +84,7 @@ fn node_stays_as_it_is_when_its_backups_cannot_work() {
     let in_folder: fn(&mut NodeSpec) =
         |spec| backup(spec).target = serde_json::from_value(json!({"folder": "/backups"})).unwrap();
     for (change, words) in [
-        (in_folder, "which no pod has"),
+        (in_folder, "which a pod cannot use"),
         (
             |spec| backup(spec).schedule.get_or_insert_default().every = Some("often".to_owned()),
             "spec.backup.schedule.every",

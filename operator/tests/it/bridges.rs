@@ -220,10 +220,13 @@ fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
     let given = |account: &str| json!([{"agency": "agency-a", "account": account}, {"agency": "agency-b"}]);
     for (fields, words) in [
         (json!({"threshold": 1}), "no agency may decide alone"),
-        (json!({"contracts": null}), "deployed (foreign: 0x2222"),
+        (json!({"contracts": null}), "deployed contracts (foreign: 0x2222"),
         (json!({"signers": signers("aa")}), "each Agency once"),
         (json!({"signers": signers("ax")}), "Agency agency-x is not in"),
-        (json!({"signers": given(&address("4"))}), "that of its key"),
+        (
+            json!({"signers": given(&address("4"))}),
+            "the account of the agent's key",
+        ),
         (json!({"group": "none"}), "Group none is not in"),
         (json!({"token": {"address": address("0")}}), "other than 0"),
         (
@@ -237,7 +240,7 @@ fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
         (json!({"withdrawalFee": {"basisPoints": 0}}), "1 to 1000"),
         (
             json!({"foreign": {"group": "group-2", "chainId": 1}}),
-            "that of Group group-2",
+            "the chain id of Group group-2",
         ),
     ] {
         let plan = apply(&mut edge, fields);

@@ -387,7 +387,7 @@ fn forged_and_huge_bundles_are_refused_with_a_sentence() {
     let huge = next(" ".repeat(BUNDLE_BYTES_MAX), &mut b);
     for (bundle, words) in [
         (a.signed("a", moved.clone()), "not signed by the agency's key"),
-        (b.signed("b", moved), "a signature of another key or over other facts"),
+        (b.signed("b", moved), "a signature of another key or over other data"),
         (b.signed("b", huge), "at most 131072"),
     ] {
         a.hear(bundle);
@@ -557,7 +557,7 @@ fn bundle_supplies_and_corrects_a_checkpoint_until_an_own_node_confirms_it() {
     assert!(!has_checkpoint(&b.bundle("b")), "b has not confirmed it");
     let status = format!("{:?}", b.status("Group/shared"));
     assert!(
-        status.contains("that a has signed") && status.contains("checkpoints.md"),
+        status.contains("that a has signed") && status.contains("history.md"),
         "{status}"
     );
     a.reach("a-0", 900, "a-0");

@@ -259,7 +259,7 @@ fn rule_1_client_authority_key_is_refused_when_replaced() {
         (
             Cryptography::Sm,
             Reason::KeyUnreadable,
-            "found an SM2 key; accepted: a P-256 key, because clients' TLS is standard",
+            "found an SM2 key; accepted: a P-256 key, because TLS for clients uses the standard algorithms",
         ),
     ] {
         let mut fixture = Fixture::running(Cryptography::Sm, true);

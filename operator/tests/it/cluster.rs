@@ -285,7 +285,7 @@ fn group_names_the_agency_when_it_is_missing() {
     let ready = group_1(&edge.plan(&orphaned, "trade", now()), ConditionType::Ready);
     assert_eq!(
         ready.message,
-        "it is not known whether blocks are made: node-0, node-1 cannot be asked without Agency agency-a"
+        "it is not known whether blocks are made: the operator cannot query node-0, node-1 without the manifest of Agency agency-a"
     );
     assert_eq!(
         (ready.status, ready.reason),
@@ -322,7 +322,7 @@ fn a_machine_that_a_group_cannot_lose_is_named() {
     }
     let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
     assert!(
-        found.message.contains("machine m4 has node-0, node-2"),
+        found.message.contains("machine m4 runs node-0, node-2"),
         "{}",
         found.message
     );

@@ -338,7 +338,7 @@ fn bundle_of_other_edition_is_refused_at_certificate_field() {
     assert_eq!(reason, Reason::CertificateInvalid);
     assert_eq!(
         text,
-        "spec.external.certificate: found a certificate over a P-256 key; accepted: one over an SM2 key, because the consortium's \
-         cryptography is SM; have one issued over such a key"
+        "spec.external.certificate: found a certificate for a P-256 key; accepted: one for an SM2 key, because the consortium's \
+         cryptography is SM; have a certificate issued for such a key"
     );
 }

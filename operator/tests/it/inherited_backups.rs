@@ -111,7 +111,7 @@ fn invalid_edit_keeps_the_accepted_target_but_not_the_stored_recipients() {
             "spec.backup.schedule.verifyEvery",
         ),
         ("target", two_identities, "only one of them"),
-        ("serviceAccountName", json!("node-0"), "a Node's name"),
+        ("serviceAccountName", json!("node-0"), "the name of a Node, which"),
     ] {
         let mut edited = json!(shared());
         edited[field] = value;

@@ -63,10 +63,9 @@ fn an_unknown_field_is_refused_with_the_known_ones() {
     check(
         &format!("{NODE}  imagee: x\n"),
         &[
-            "x.yaml, document 1, Node/node-0",
+            &format!("x.yaml:{}: Node/node-0", NODE.lines().count() + 1),
             "spec.imagee",
-            "unknown field",
-            "image",
+            "unknown field (did you mean image?)",
         ],
     );
     check(&format!("{NODE}  p2p: {{porrt: 1}}\n"), &["spec.p2p.porrt", "port"]);
@@ -189,14 +188,14 @@ fn error_names_the_file_when_yaml_is_invalid() {
 fn an_object_given_twice_names_the_first_place() {
     check(
         &format!("{NODE}---\n{NODE}"),
-        &["document 2", "given twice", "document 1"],
+        &["x.yaml:7: ", "declared twice", "first declaration is in x.yaml"],
     );
 }
 
 #[test]
 fn every_mistake_is_reported_at_once() {
     let text = format!("{NODE}  imagee: x\n---\n{}", GROUP.replace("groupId: 1", "groupId: 0"));
-    check(&text, &["document 1, Node/node-0", "document 2, Group/group-1"]);
+    check(&text, &["x.yaml:6: Node/node-0", "x.yaml:13: Group/group-1"]);
 }
 
 #[test]

@@ -205,7 +205,7 @@ fn request_is_shown_but_gets_no_vote_unless_declared() {
         .unwrap();
     assert_eq!(
         why,
-        "agency-d asks for it; an entry spec.agreed.members[node-5] of change 1 votes for it"
+        "agency-d asks for it; to vote for it, add an entry spec.agreed.members[node-5] with change 1"
     );
     assert!(plan.acts.is_empty(), "a request is no vote");
     fixture.declare(json!({"members": joins(1)}));

@@ -75,7 +75,7 @@ fn agency_requests_certificate_when_chain_key_is_remote() {
         "the chain key is not here: {steps:#?}"
     );
     assert_eq!(reason(&plan, &agency_d()), Reason::AwaitingCertificate);
-    assert!(format!("{:?}", plan.statuses).contains("`accept` the welcome"));
+    assert!(format!("{:?}", plan.statuses).contains("`accept` on the welcome file"));
     let asked = facts(&plan, &agency_d());
     let request = asked.certificate_signing_request.unwrap();
 

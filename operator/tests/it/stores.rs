@@ -194,7 +194,11 @@ fn group_names_a_store_with_more_sealers_than_may_fail() {
     report(&mut edge, "node-0", &[StoreState::Ready]);
     let risk = risk(&mut edge);
     assert_eq!(risk.reason, Reason::SealersShareStore);
-    assert!(risk.message.contains("database:5432 has node-0, node-3"), "{risk:?}");
+    assert!(
+        risk.message
+            .contains("database:5432 holds the ledgers of node-0, node-3"),
+        "{risk:?}"
+    );
 }
 
 #[test]

@@ -13,10 +13,10 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use k8s_openapi::api::core::v1::Pod;
 use kube::Client;
 
-use super::wait::Wait;
 use super::{age, pod};
 use crate::snapshot;
 use crate::target::Scope;
+use crate::wait::Wait;
 
 /// How long GitOps may take to apply the Consortium, and the operator to write its status.
 const STATUS_TIMEOUT: Duration = Duration::from_mins(1);

@@ -17,17 +17,17 @@ use kube::api::{Patch, PatchParams};
 use serde::Serialize;
 use serde_json::json;
 
-use super::wait::Wait;
 use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::describe_api_error;
 use crate::target::Target;
+use crate::wait::Wait;
 
 /// The field manager of `spec.recovery`. Flux removes the fields of managers whose names begin with `kubectl`.
 const FIELD_MANAGER: &str = "althing-restore";
 /// How often the signing of a group's recovery is repeated. It queries the nodes again, and one that has just started may
 /// not answer, or not yet show in its metrics that it abstains.
 const SIGNING_RETRIES: u32 = 15;
-const MANUAL_RECOVERY: &str = "docs/operations/ledger-backups.md#a-whole-group-returns";
+const MANUAL_RECOVERY: &str = "docs/guides/disaster-recovery.md#restore-a-whole-group";
 
 /// The state in which the command leaves a group.
 #[derive(Serialize)]
@@ -73,6 +73,9 @@ pub(super) async fn recover(
             !manifests.groups.is_empty(),
             "the namespace has no Group; apply your manifests"
         );
+        for wanted in start_empty {
+            althing_cli::group_arg::in_manifests(wanted, &manifests)?;
+        }
         let status = client.fetch().await?;
         let mut waiting = vec![];
         for (name, manifest) in &manifests.groups {
@@ -85,7 +88,9 @@ pub(super) async fn recover(
                     &status,
                     group,
                     installed,
-                    start_empty.iter().any(|it| it == name.as_str()),
+                    start_empty
+                        .iter()
+                        .any(|it| althing_cli::group_arg::matches(it, name, group.id)),
                 ),
                 None => Step::Wait("it has no status".to_owned()),
             };
@@ -132,11 +137,12 @@ pub(super) async fn recover(
                     None => "is running".to_owned(),
                 }),
                 Step::Shared => Outcome::done(format!(
-                    "has members elsewhere, from which your nodes catch up. If those lack a quorum, recover it together ({MANUAL_RECOVERY})"
+                    "has members elsewhere, from which your nodes catch up. If those members lack a quorum, recover the group together \
+                     with their agencies ({MANUAL_RECOVERY})"
                 )),
                 Step::Empty => Outcome::stalled(format!(
-                    "has no block in the backups. To start it at block 0, run this command again with --start-empty {name} \
-                     (docs/operations/ledger-backups.md#no-new-start-at-block-0)"
+                    "has no block in the backups. If no other member has its blocks either, you can start it empty at block 0: run this command again with --start-empty {name} \
+                     (docs/guides/disaster-recovery.md#start-a-new-group-after-a-restore)"
                 )),
                 Step::Refuse(reason) => Outcome::stalled(format!("was not recovered: {reason} ({MANUAL_RECOVERY})")),
             };
@@ -150,7 +156,7 @@ pub(super) async fn recover(
         if waiting.is_empty() || wait.pause(reasons.join("; ")).await.is_err() {
             for (name, reason) in waiting {
                 let message = format!(
-                    "is not ready after {timeout:?}: {reason}. See kubectl althing why, then run this command again"
+                    "is not ready after {timeout:?}: {reason}. See kubectl althing doctor, then run this command again"
                 );
                 outcomes.insert(name.to_string(), Outcome::stalled(message));
             }

@@ -2,8 +2,8 @@
 //! running node, and a restore reaches the volume of a stopped one.
 
 use althing_cli::describe_error;
-use althing_cli::logs::printable_lines;
 use althing_cli::terminal::output;
+use althing_cli::terminal::output::printable_lines;
 use althing_kubernetes::backup_pod::{BackupPod, Scratch, in_place_of, is_applied};
 use althing_kubernetes::lower::{CONTAINER, DATA_VOLUME};
 use althing_kubernetes::names;
@@ -47,7 +47,7 @@ impl LedgerPods<'_> {
         let other = options.iter().find_map(|it| it.strip_prefix("--from="));
         let from = other
             .or(own)
-            .with_context(|| format!("{node} has no nodeID yet; kubectl althing why says why"))?;
+            .with_context(|| format!("{node} has no nodeID yet; kubectl althing doctor names the cause"))?;
         if status.is_some_and(|it| it.groups.is_empty()) {
             return Ok((true, "it is in no group, so it has no ledger".to_owned()));
         }
@@ -58,7 +58,7 @@ impl LedgerPods<'_> {
         // The manifest may be one that the operator refuses. Only what is in the StatefulSet has passed its checks.
         ensure!(
             is_applied(&access, &json!(set)),
-            "the operator has not applied spec.backup of {node}; kubectl althing why says why"
+            "the operator has not applied spec.backup of {node}; kubectl althing doctor names the cause"
         );
         let container = template.containers.iter().find(|it| it.name == CONTAINER);
         let image = container
@@ -85,7 +85,7 @@ impl LedgerPods<'_> {
         ensure!(
             volumes.any(|it| it.name == DATA_VOLUME && it.persistent_volume_claim.is_some()),
             "{node} keeps its ledgers in an external database, so it has no volume to restore to; see \
-             docs/operations/ledger-backups.md#a-node-with-an-external-database"
+             docs/guides/disaster-recovery.md#replace-a-lost-disk"
         );
         let has_pod = self.get::<Pod>(&names::pod(node)).await?.is_some();
         ensure!(
@@ -111,7 +111,12 @@ impl LedgerPods<'_> {
 
     /// Returns the node's StatefulSet, and the spec in its pod template.
     async fn stateful_set(&self) -> anyhow::Result<(Box<StatefulSet>, Box<PodSpec>)> {
-        let missing = || format!("{} has no StatefulSet; kubectl althing why says why", self.node);
+        let missing = || {
+            format!(
+                "{} has no StatefulSet; kubectl althing doctor names the cause",
+                self.node
+            )
+        };
         let set = self
             .get::<StatefulSet>(&names::node(self.node))
             .await?

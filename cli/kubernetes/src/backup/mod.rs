@@ -1,5 +1,5 @@
-//! `kubectl althing backup FILE` and `restore`, which save and restore the state that is neither in Git nor on a
-//! volume: keys, certificates and the operator's records (docs/operations/backup.md).
+//! `kubectl althing namespace backup FILE` and `restore`, which save and restore the state that is neither in Git nor on a
+//! volume: keys, certificates and the operator's records (docs/guides/backup.md).
 //!
 //! A restore reads a file, or has `download` fetch the operator's backup through a `pod`. `age` decrypts it. The restore then
 //! creates the missing objects, and `groups` recovers the ledgers. The only key that it overwrites is one that cert-manager
@@ -11,7 +11,6 @@ mod groups;
 pub(crate) mod ledger_pods;
 mod pod;
 mod rehearse;
-mod wait;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -19,7 +18,7 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use althing_cli::logs::printable_lines;
+use althing_cli::terminal::output::printable_lines;
 use althing_cli::terminal::output::{self, Format};
 use althing_crds::v1alpha1::Consortium;
 use althing_kubernetes::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_rebuilding};
@@ -37,51 +36,45 @@ use kube::{Api, Client, ResourceExt};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
-use wait::Wait;
+use crate::wait::Wait;
 
 /// How long a restore waits for cert-manager to issue a pair.
 const ISSUER_TIMEOUT: Duration = Duration::from_mins(1);
 
+/// The subcommands of `kubectl althing namespace`.
+#[derive(Debug, clap::Subcommand)]
+pub(crate) enum Command {
+    /// Write the keys, certificates and genesis records of the namespace to an encrypted file
+    Backup(BackupArgs),
+    /// Restore a lost namespace from its backup target or from a file; no key in use is overwritten
+    Restore(RestoreArgs),
+    /// Check that the namespace could be restored from its backup target; nothing is changed
+    Rehearse(rehearse::RehearseArgs),
+}
+
+/// Runs a `namespace` subcommand, and returns whether it succeeded.
+pub(crate) async fn run(target: &Target, command: &Command, format: Format) -> anyhow::Result<bool> {
+    match command {
+        Command::Backup(options) => Box::pin(backup(target, options, format)).await,
+        Command::Restore(options) => Box::pin(restore(target, options, format)).await,
+        Command::Rehearse(options) => Box::pin(rehearse::run(target, options, format)).await,
+    }
+}
+
 #[derive(Debug, Args)]
-#[command(subcommand_negates_reqs = true, subcommand_precedence_over_arg = true)]
 pub(crate) struct BackupArgs {
-    #[command(subcommand)]
-    command: Option<BackupCommand>,
     /// The file to write; it must not exist
-    #[arg(required = true)]
-    file: Option<PathBuf>,
+    file: PathBuf,
     /// An age or SSH public key to encrypt the backup to; may be given several times
     #[arg(short, long = "recipient", value_name = "KEY", required = true)]
     recipients: Vec<String>,
 }
 
-#[derive(Debug, clap::Subcommand)]
-enum BackupCommand {
-    #[command(flatten)]
-    Shared(althing_cli::backup::Command),
-    /// Check that the newest key backup opens and is complete, and that the ledgers restore; nothing is changed
-    Rehearse(rehearse::RehearseArgs),
-    /// Replace the ledgers of suspended nodes with their backups, optionally up to a height
-    Restore(althing_cli::backup::RestoreOptions),
-}
-
-impl BackupCommand {
-    async fn run(&self, target: &Target, format: Format) -> anyhow::Result<bool> {
-        let connect = || ClusterBackend::connect(target, Purpose::Command);
-        match self {
-            Self::Shared(command) => althing_cli::backup::run(&connect().await?, command, format).await,
-            Self::Rehearse(options) => Box::pin(rehearse::run(target, options, format)).await,
-            Self::Restore(options) => althing_cli::backup::restore(&connect().await?, options, format).await,
-        }
-    }
-}
-
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
-    /// A file that `backup FILE` has written [default: the newest backup in the Consortium's target]
+    /// A file that `namespace backup` has written [default: the newest backup in the Consortium's target]
     file: Option<PathBuf>,
     /// Restore this object of the target's folder keys/ instead of the newest
     #[arg(long, value_name = "NAME", value_parser = parse_backup_name, conflicts_with = "file")]
@@ -96,7 +89,7 @@ pub(crate) struct RestoreArgs {
     /// blocks after the last backup, so the old nodes must never run again
     #[arg(long, conflicts_with = "dry_run")]
     recover: bool,
-    /// Let --recover start this Group at block 0 if the backups have none of its blocks; may be given several times
+    /// Let --recover start this group, by name or number, at block 0 if the backups have none of its blocks; may be given several times
     #[arg(long, value_name = "GROUP", requires = "recover")]
     start_empty: Vec<String>,
     /// How long --recover waits for the groups
@@ -141,11 +134,8 @@ impl RestoreReport {
     }
 }
 
-pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
-    if let Some(command) = &options.command {
-        return Box::pin(command.run(target, format)).await;
-    }
-    let file = options.file.as_ref().context("name the file to write")?;
+async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
+    let file = &options.file;
     let store = Store::connect(target).await?;
     let scope = Scope::Namespace(store.namespace.clone());
     let snapshot = snapshot::read(&store.client, &scope).await?.into_iter().next();
@@ -154,7 +144,7 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
         .manifests;
     let (archive, warnings) = Archive::of(&manifests, store.all_with_given().await?)?;
     for warning in warnings {
-        output::line_to_stderr(&format!("althing: {warning}"));
+        output::warning(warning);
     }
     let encrypted = age::encrypt(&serde_json::to_vec(&archive)?, &options.recipients)?;
     let name = file.display();
@@ -166,15 +156,15 @@ pub(crate) async fn backup(target: &Target, options: &BackupArgs, format: Format
         Format::Table => output::text(&format!("{} objects of {scope} are in {name}\n", titles.len()))?,
     }
     if declared(&manifests).is_none() {
-        output::line_to_stderr(
-            "althing: no Consortium has spec.backup, so restore this file before the manifests reach an empty namespace. Otherwise the \
-             operator generates new keys (docs/operations/backup.md)",
+        output::warning(
+            "no Consortium has spec.backup, so restore this file before the manifests reach an empty namespace. Otherwise the \
+             operator generates new keys (docs/guides/disaster-recovery.md)",
         );
     }
     Ok(true)
 }
 
-pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
+async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
     let store = Store::connect(target).await?;
     let namespace = &store.namespace;
     let mut archive = if let Some(file) = &options.file {
@@ -191,8 +181,8 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
     // An issuer's pairs come first: once the other objects exist, the operator uses whichever pair it finds.
     archive.items.sort_by_key(|item| item.authority().is_none());
     if let Err(error) = Box::pin(store.wait_for_issuer(&archive)).await {
-        output::line_to_stderr(&format!(
-            "warning: {error:#}. If cert-manager issues a new key later, a rollover follows"
+        output::warning(format!(
+            "{error:#}. If cert-manager issues a new key later, a rollover to that key follows"
         ));
     }
     // Compare first, because the operator may generate keys as soon as the restore has ended.
@@ -212,9 +202,9 @@ pub(crate) async fn restore(target: &Target, options: &RestoreArgs, format: Form
     print(&report.summary())?;
     if !newer.is_empty() {
         let source = if options.file.is_some() { "file" } else { "backup" };
-        output::line_to_stderr(&format!(
-            "althing: the {source} lacks {}, so a newer one is needed. If a Secret of yours has instead got a new key by mistake, \
-             delete that Secret and run this command again",
+        output::warning(format!(
+            "the {source} lacks {}, which the namespace has, so a newer backup is needed. If the reason is that one of your Secrets got a \
+             new key by mistake, delete that Secret and run this command again",
             newer.join(", ")
         ));
     }
@@ -266,8 +256,8 @@ async fn restore_objects(store: &Store, archive: &Archive, options: &RestoreArgs
     }
     ensure!(
         conflicts.is_empty(),
-        "nothing was restored: namespace {} has other keys or records in {}. Check the namespace and the backup; if the operator has just made \
-         them, see docs/operations/key-backups.md",
+        "nothing was restored: namespace {} has other keys or records in {} than the backup. Check the namespace and the backup; if the \
+         operator has just generated new keys, see docs/guides/disaster-recovery.md#restore-from-a-file",
         store.namespace,
         conflicts.join(", ")
     );
@@ -313,7 +303,7 @@ impl Store {
     async fn connect(target: &Target) -> anyhow::Result<Self> {
         match target.connect().await? {
             (client, Scope::Namespace(namespace)) => Ok(Self { client, namespace }),
-            (_, Scope::All) => bail!("a backup is of one namespace; name it with -n"),
+            (_, Scope::All) => bail!("a backup covers only one namespace; name it with -n"),
         }
     }
 

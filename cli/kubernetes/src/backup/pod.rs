@@ -3,8 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use althing_cli::logs::printable_lines;
 use althing_cli::terminal::output;
+use althing_cli::terminal::output::printable_lines;
 use althing_kubernetes::backup_pod::{PodOutcome, leave_ids_to_platform, outcome};
 use althing_types::key_backup::BYTES_MAX;
 use anyhow::{Context, anyhow, bail, ensure};
@@ -12,8 +12,8 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::api::{DeleteParams, LogParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 
-use super::wait::Wait;
 use crate::snapshot::describe_api_error;
+use crate::wait::Wait;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the operator may take to create the pod's ServiceAccount in a new namespace.
@@ -46,7 +46,7 @@ pub(super) async fn run(client: &Client, namespace: &str, mut pod: Pod) -> anyho
     let finished = Box::pin(wait(&api, &name, container)).await;
     if let Err(error) = api.delete(&name, &DeleteParams::default()).await {
         let cause = describe_api_error(&error);
-        output::line_to_stderr(&format!("warning: pod {name} was not deleted: {cause}"));
+        output::warning(format!("pod {name} was not deleted: {cause}"));
     }
     finished.with_context(|| format!("pod {name}"))
 }

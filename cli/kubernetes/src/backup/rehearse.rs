@@ -1,4 +1,4 @@
-//! `kubectl althing backup rehearse`, which proves that a namespace could be restored from its backup target and one private
+//! `kubectl althing namespace rehearse`, which proves that a namespace could be restored from its backup target and one private
 //! age key. It creates only short-lived pods, and writes nothing to the target.
 
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ use crate::backend::{ClusterBackend, Purpose};
 use crate::target::Target;
 
 #[derive(Debug, Args)]
-pub(super) struct RehearseArgs {
+pub(crate) struct RehearseArgs {
     /// The file with the private key of one of the backup's recipients
     #[arg(short, long, value_name = "FILE")]
     identity: PathBuf,
@@ -28,7 +28,7 @@ pub(super) async fn run(target: &Target, options: &RehearseArgs, format: Format)
     let backend = ClusterBackend::connect(target, Purpose::Command).await?;
     ensure!(
         declared(&backend.snapshot().manifests).is_some(),
-        "no Consortium has spec.backup. Check a file of keys with `restore FILE --dry-run`, and ledgers with `backup verify`"
+        "no Consortium has spec.backup. Check a file of keys with `namespace restore FILE --dry-run`, and ledgers with `backup verify`"
     );
     let store = Store::connect(target).await?;
     // Read first, so that a key which is created during the download does not count as missing.

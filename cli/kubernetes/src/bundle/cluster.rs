@@ -26,7 +26,7 @@ pub(crate) const FIELD_MANAGER: &str = "kubectl";
 pub(super) async fn export(target: &Target, args: &ExportArgs, output: Format) -> anyhow::Result<bool> {
     let (client, scope) = target.connect().await?;
     if scope == Scope::All {
-        bail!("a bundle is of one namespace; name it with -n");
+        bail!("a bundle is exported from only one namespace; name it with -n");
     }
     let snapshot = snapshot::read(&client, &scope).await?;
     let Some(snapshot) = snapshot.first() else {
@@ -52,7 +52,7 @@ async fn read_genesis_documents(
         match document_of(client, manifests.namespace.as_str(), name).await {
             Ok(document) => drop(found.insert(name.clone(), document)),
             Err(error) => notes.push(format!(
-                "Group/{name} goes without its genesis document: {}",
+                "Group/{name} is exported without its genesis document: {}",
                 althing_cli::describe_error(&error)
             )),
         }
@@ -120,7 +120,8 @@ async fn dry_run(client: &Client, namespace: &str, document: &Document) -> anyho
     };
     let path = left.field.replace('.', "/");
     bail!(
-        "{}: {} would stay as it is, because another field manager owns it; the bundle has {}. Nothing was applied. Give it up first: kubectl patch {} {} -n {namespace} --type=json --patch='[{{\"op\": \"remove\", \"path\": \"/{path}\"}}]'",
+        "{}: {} would stay as it is, because another field manager owns it; the bundle has {}. Nothing was applied. Remove the field \
+         first: kubectl patch {} {} -n {namespace} --type=json --patch='[{{\"op\": \"remove\", \"path\": \"/{path}\"}}]'",
         document.object(),
         left.field,
         left.after.as_deref().unwrap_or("no such field"),

@@ -13,13 +13,13 @@ use crate::target::Target;
 /// and addresses).
 #[derive(Debug, Subcommand)]
 pub(crate) enum Command {
-    /// Write the public facts of your agencies and nodes to standard output, as manifests for other agencies
+    /// Write the public data of your agencies and nodes to standard output, as manifests for other agencies
     ///
     /// Each of your Agencies is exported as an external one with its certificate and governance account, each of your Nodes as an external
     /// one with its nodeID, address and certificate. A Group is included only if --group names it, with its genesis pinned by hash and
     /// without the settings of this namespace. Give such a bundle only to agencies of those groups.
     ///
-    /// The operator signs the facts with the agency's key; facts that are not signed yet are left out. A group needs no pinned hash once
+    /// The operator signs this data with the agency's key; data that is not signed yet is left out. A group needs no pinned hash once
     /// the signed hashes of all its agencies are present. A request for a first certificate is not signed: the registrar compares its
     /// fingerprint with you over another channel.
     Export(ExportArgs),

@@ -74,7 +74,8 @@ fn read(node: &str, path: &Path) -> Result<String, Finding> {
     };
     text.map_err(|why| {
         let location = Subject::file(node, path);
-        Finding::problem(location, Symptom::FileUnreadable, why, "althing up writes certificates again and copies the key from identities; if the key is missing there too, restore it from a copy")
+        Finding::problem(location, Symptom::FileUnreadable, why, "althing up writes certificates again and copies the key from the state directory's folder identities/; if the key is missing \
+         there too, restore it from a copy")
     })
 }
 
@@ -128,7 +129,7 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
                 location.clone(),
                 Symptom::CertificateExpiresSoon { subject },
                 format!("it expires at {until}"),
-                "run althing up: it renews at two thirds of the lifetime",
+                "run althing up, which renews a certificate once two thirds of its lifetime have passed",
             ),
             () => return,
         };
@@ -238,7 +239,10 @@ fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret
                 location(secret),
                 Symptom::KeyUnreadable,
                 error.to_string(),
-                format!("restore {}: althing up copies it from identities", file(secret)),
+                format!(
+                    "restore {}: althing up copies it from the state directory's folder identities/",
+                    file(secret)
+                ),
             )];
         }
     };
@@ -252,13 +256,13 @@ fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret
             location(path),
             Symptom::KeyMismatch,
             format!(
-                "{} is of {}…, {} of {}…",
+                "{} belongs to the nodeID {}…, but {} to {}…",
                 file(secret),
                 short(&key_id),
                 file(path),
                 short(leaf_id.as_deref().unwrap_or_default())
             ),
-            "put key and certificate of the same node together: althing up writes both from identities",
+            "use the key and the certificate of the same node: althing up copies both from the state directory's folder identities/",
         ));
     }
     if key_id != node_id {
@@ -266,11 +270,11 @@ fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret
             location(secret),
             Symptom::ForeignKey,
             format!(
-                "the groups know this node as {}…, the key is of {}…",
+                "the groups know this node as {}…, but the key belongs to the nodeID {}…",
                 short(node_id),
                 short(&key_id)
             ),
-            "restore the node's own key; a new key is a new node, which joins like one",
+            "restore the node's own key; with a new key it is a new node, which must be voted into its groups",
         ));
     }
     findings

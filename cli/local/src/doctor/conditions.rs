@@ -46,7 +46,7 @@ pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found
                 "the last althing up left it in this state ({})",
                 condition.reason.as_str()
             );
-            let advice = "follow the message, then althing up, which also checks whether the problem remains";
+            let advice = "do what the message says, then run althing up, which also checks whether the problem remains";
             let finding = if is_stalled {
                 Finding::problem(subject, symptom, why, advice)
             } else {

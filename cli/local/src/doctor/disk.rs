@@ -41,11 +41,11 @@ fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {
         let (what, advice) = match error.kind() {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => (
                 Symptom::DiskFull,
-                "free space; a group that has halted on it resumes by itself",
+                "free space on the disk; a group that has halted because the disk was full then resumes by itself",
             ),
             io::ErrorKind::PermissionDenied => (
                 Symptom::FolderForbidden,
-                "give it back to the user who runs the nodes: chown and chmod u+rwx",
+                "make the folder writable for the user who runs the nodes: chown and chmod u+rwx",
             ),
             _ => (Symptom::FolderUnwritable, "check the disk"),
         };
@@ -93,7 +93,11 @@ mod tests {
         let found = examine_folder("node-0", Path::new("/sys/kernel")).unwrap();
         assert!(found.location.to_string().contains("/sys/kernel"));
         assert!(
-            ["the file system is read-only", "the folder may not be written"].contains(&found.what.as_str()),
+            [
+                "the file system is read-only",
+                "permission to write to the folder is denied"
+            ]
+            .contains(&found.what.as_str()),
             "{found}"
         );
     }

@@ -29,8 +29,10 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
                 Finding::warning(
                     location,
                     Symptom::GenesisDiffered,
-                    "the file is right again; the node continues with block 0 and keeps the alarm up until its next start",
-                    "nothing, if a restart ends the alarm. If it does not, the node holds another ledger under this number: declare a Group with another name and groupId",
+                    "the genesis file is correct now, but differed from block 0 when the node started; the node uses the genesis in block \
+                     0, and the alarm stays until its next start",
+                    "restart the node. If the alarm remains, the node holds a different ledger under this groupId: declare a Group with \
+                     another name and groupId",
                 )
             });
         }
@@ -41,7 +43,8 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
         location,
         what,
         why,
-        "restore the file (althing up writes the recorded one); block 0 wins and nothing has changed. A genesis never changes: a different one is a new group",
+        "restore the file (althing up writes the recorded one); the node uses the genesis in block 0, so the ledger is unaffected. A \
+         genesis cannot be changed; for a different one, declare a new group",
     ).fixed_by(UP))
 }
 

@@ -23,7 +23,7 @@ pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
             .fixed_by(UP)
         }));
         findings.extend(status.notes().map(|notes| {
-            let advice = "change the manifest, then althing up";
+            let advice = "this was found by the last althing up, so run that again to check; if the note remains, change the manifest";
             Finding::warning(
                 Subject::Object(status.object.clone()),
                 Symptom::PartlyApplied,
@@ -84,7 +84,7 @@ fn missing_permission(status: &ObjectStatus) -> Option<Finding> {
             Subject::Object(status.object.clone()),
             Symptom::PermissionNotInForce,
             &found.message,
-            "correct the entry, or get the missing votes; then althing up",
+            "if the vote has passed since, althing up clears this; otherwise correct the entry, or get the missing votes",
         )
     })
 }

@@ -37,7 +37,7 @@ fn refuses_clients(snapshot: &NodeSnapshot<'_>) -> Option<Finding> {
         Symptom::RefusesClients { port },
         unreachable.message(),
         format!(
-            "look for a program that holds its connections ({command}) and stop it; the node's groups continue meanwhile"
+            "look for a program that uses up the node's client connections ({command}) and stop it; the node's groups continue meanwhile"
         ),
     );
     Some(finding.fixed_by(command))

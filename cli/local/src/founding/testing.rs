@@ -22,14 +22,14 @@ use jiff::Timestamp;
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::program::FoundingOptions;
+use crate::program::StartOptions;
 use crate::testing::backend::FakeBackend;
 use crate::up;
 
 #[derive(Parser)]
 struct Line {
     #[command(subcommand)]
-    command: Command<FoundingOptions>,
+    command: Command<StartOptions>,
 }
 
 pub(super) struct Company {
@@ -92,7 +92,7 @@ impl Company {
         fs::write(self.path("in"), given)?;
         let shown = |name: &str| self.path(name).display().to_string();
         let mut line = format!(
-            "althing {} --timeout 0 --dir {}",
+            "althing {} --timeout 0 -f {}",
             line.replace("FILE", &shown("in")),
             shown("git")
         );

@@ -18,18 +18,20 @@ pub(crate) async fn apply(
     timeout: Duration,
 ) -> anyhow::Result<()> {
     let view = LocalView::new(&settings.state);
-    let manifests = manifests::read_whole(path)?;
+    let mut declaration = manifests::Declaration::read(path, &view)?;
+    declaration.keep_stopped(&view)?;
+    let manifests = &declaration.all;
     let mut progress = Progress::new();
     let mut remaining = converge::Remaining::default();
     let applied = async {
         let mut edge = LocalEdge::open(settings.clone())?;
-        clock::check(&mut edge, &manifests, false)?;
-        let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress, &mut remaining).await;
-        let recorded = source::record(&view, &manifests, path);
+        clock::check(&mut edge, manifests, false)?;
+        let converged = converge::converge(&mut edge, manifests, false, timeout, &mut progress, &mut remaining).await;
+        let recorded = source::record(&view, &declaration);
         converged.and(recorded)?;
         drop(edge);
         if until_blocks {
-            wait::for_first_blocks(&view, &manifests, timeout, &mut progress).await?;
+            wait::for_first_blocks(&view, manifests, timeout, &mut progress).await?;
         }
         anyhow::Ok(())
     }

@@ -15,8 +15,8 @@ pub(super) fn check(edge: &mut LocalEdge, manifests: &Manifests, is_accepted: bo
         for namespace in manifests.namespaces.values() {
             ensure!(
                 !plan_once(edge, manifests, namespace, now)?.renews_by_date(),
-                "the clock says {now:.0}, and has jumped {} hours {} since the last althing up; by it, certificates of {} would be issued anew. \
-                 Nothing was changed. Set the clock; if it is right, run this again with --accept-clock",
+                "the clock says {now:.0}, and has jumped {} hours {} since the last althing up; with this time, certificates of {} would \
+                 be reissued. Nothing was changed. Set the clock; if it is right, run this again with --accept-clock",
                 jump.as_hours().abs(),
                 if jump.is_negative() { "back" } else { "ahead" },
                 namespace.namespace

@@ -43,11 +43,13 @@ const REPEATS_MAX: u32 = 4;
 #[derive(Debug, Default)]
 pub(super) struct Remaining {
     /// A message for each object that is stalled until the user corrects its manifest.
-    pub(super) stalled: Vec<String>,
+    pub(super) stalled: Vec<(ObjectRef, String)>,
     /// A message for each object that is still being reconciled, or waits for something that does not exist yet.
-    pub(super) waiting: Vec<String>,
+    pub(super) waiting: Vec<(ObjectRef, String)>,
+    /// Whether an object refers to one that the manifests lack.
+    pub(super) lacks_object: bool,
     /// A message for each group whose chain differs from the manifests, and for each node that is not in sync.
-    pub(super) undecided: Vec<String>,
+    pub(super) undecided: Vec<(ObjectRef, String)>,
     /// A message for each restart lease that a local agency still holds because its node is not back yet. A lease is a
     /// group's permission to take one node down.
     pub(super) leases: Vec<String>,
@@ -55,22 +57,23 @@ pub(super) struct Remaining {
     pub(super) rollovers: Vec<String>,
     /// Messages about settings of ready nodes that have not taken effect, or that conflict with the result of a
     /// governance vote.
-    pub(super) notes: Vec<String>,
+    pub(super) notes: Vec<(ObjectRef, String)>,
     /// Warnings about objects that work but are at risk: a genesis account with a publicly known key, or a fault that a
     /// bridge agent reports.
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<(ObjectRef, String)>,
 }
 
 impl Remaining {
-    fn of(plans: &[NamespacePlan]) -> Self {
+    pub(super) fn of(plans: &[NamespacePlan]) -> Self {
         let notes = plans.iter().flat_map(|plan| {
             let statuses = plan.statuses.iter();
-            statuses.filter_map(|status| Some(format!("{} {}: {}", plan.namespace, status.object, status.notes()?)))
+            statuses.filter_map(|status| Some((status.object.clone(), status.notes()?.to_owned())))
         });
         Self {
             stalled: objects(plans, ConditionType::Stalled, ConditionStatus::True),
             waiting: objects(plans, ConditionType::Reconciling, ConditionStatus::True),
             undecided: objects(plans, ConditionType::InSync, ConditionStatus::False),
+            lacks_object: !waiting_for(plans, &[Reason::ReferenceMissing]).is_empty(),
             leases: held_leases(plans),
             rollovers: rollovers(plans),
             notes: notes.collect(),
@@ -107,6 +110,7 @@ pub(super) async fn converge(
     let mut founded = vec![];
     let mut repeats = 0;
     let mut is_upgrade = false;
+    let mut canary_time = Duration::ZERO;
     loop {
         let mut plans = Vec::new();
         let mut has_new_records = false;
@@ -116,8 +120,7 @@ pub(super) async fn converge(
             *received = bundle_gossip::exchange(&view, namespace, received, &mut refused, progress).await?;
             let reports = LocalReports {
                 received: received.clone(),
-                chains: chain::fetch_chains(&view, &namespace.namespace).await?,
-                nodes: chain::fetch_reports(&view, &namespace.namespace).await?,
+                ..chain::fetch_all(&view, &namespace.namespace).await?
             };
             edge.set_reports(&namespace.namespace, reports);
             let mut crashing = None;
@@ -166,9 +169,10 @@ pub(super) async fn converge(
         {
             rounds_with_steps += 1;
             if rounds_with_steps > ROUNDS_MAX {
-                bail!("the plan does not converge; its last step is always: {step}");
+                bail!("the plan does not converge; althing up keeps repeating this step: {step}");
             }
             last_step = Instant::now();
+            canary_time = Duration::ZERO;
             continue;
         }
         // Newly stored bundles need another round, which puts them in force and sends them to the nodes.
@@ -180,7 +184,7 @@ pub(super) async fn converge(
         let problems = edge.signer_problems().collect::<Vec<_>>().join("\n");
         ensure!(
             problems.is_empty(),
-            "{problems}\nRepair this (docs/operations/hsm.md), and run althing up again"
+            "{problems}\nRepair this (docs/guides/hsm.md), and run althing up again"
         );
         let unsent = vote(&view, &plans, &mut voted, progress).await;
         let changes = in_progress(&plans);
@@ -220,22 +224,21 @@ pub(super) async fn converge(
                 ""
             };
             bail!(
-                "this is still waited for, and needs you:\n{}{all_at_once}",
+                "the following cannot continue without your help:\n{}{all_at_once}",
                 blocked.join("\n")
             );
         }
         // A database that refuses a node, or a missing snapshot, is not waited for, but may explain the other waits.
         let causes = waiting_for(&plans, &[Reason::StoreRefused, Reason::SnapshotNotLoaded]);
         let waits = [blocked, passing, causes].concat();
-        let timeout = timeout
-            + if awaits_canary {
-                edge.canary_period().unsigned_abs()
-            } else {
-                Duration::ZERO
-            };
+        // The waits that follow a canary period, such as that for a lease, get the whole timeout too.
+        if awaits_canary {
+            canary_time = edge.canary_period().unsigned_abs();
+        }
+        let timeout = timeout + canary_time;
         if last_step.elapsed() > timeout {
             bail!(
-                "after {} s this is still waited for:\n{}",
+                "timed out after {} s while waiting for:\n{}\nRun the command again to continue",
                 timeout.as_secs(),
                 waits.join("\n")
             );
@@ -340,7 +343,12 @@ fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
 fn held_leases(plans: &[NamespacePlan]) -> Vec<String> {
     let leases = plans.iter().flat_map(|plan| &plan.leases);
     leases
-        .map(|lease| format!("{} still has the lease of {}", lease.node, lease.group))
+        .map(|lease| {
+            format!(
+                "{} still has the lease of {}, which keeps the group's other sealers from restarting",
+                lease.node, lease.group
+            )
+        })
         .collect()
 }
 
@@ -373,21 +381,14 @@ fn blocked<'a>(verdicts: impl Iterator<Item = (&'a NodeName, &'a Verdict)>) -> (
     (lines.collect(), needs_pause)
 }
 
-/// Returns a line for each object whose `condition` has the status `truth`, with the object's namespace, its name and
-/// the condition's message.
-fn objects(plans: &[NamespacePlan], condition: ConditionType, truth: ConditionStatus) -> Vec<String> {
-    let statuses = plans
-        .iter()
-        .flat_map(|plan| plan.statuses.iter().map(move |status| (&plan.namespace, status)));
-    statuses
-        .filter(|(_, status)| status.condition(condition).is_some_and(|found| found.status == truth))
-        .map(|(namespace, status)| {
-            let message = status
-                .condition(condition)
-                .map_or("", |condition| condition.message.as_str());
-            format!("{namespace} {}: {message}", status.object)
-        })
-        .collect()
+/// Returns each object whose `condition` has the status `truth`, with the condition's message.
+fn objects(plans: &[NamespacePlan], condition: ConditionType, truth: ConditionStatus) -> Vec<(ObjectRef, String)> {
+    let statuses = plans.iter().flat_map(|plan| &plan.statuses);
+    let found = statuses.filter_map(|status| {
+        let found = status.condition(condition).filter(|found| found.status == truth)?;
+        Some((status.object.clone(), found.message.clone()))
+    });
+    found.collect()
 }
 
 #[cfg(test)]

@@ -4,12 +4,18 @@
 //! 2. `converge` plans and applies steps until none is left, and `source` records the path of the manifests.
 //! 3. `wait` waits for the nodes and each group's first blocks, and `agents` waits for the bridge agents.
 //! 4. `converge` runs again if there is work that needs running groups, such as votes.
+//! 5. `backups` checks that the declared backups work.
+//!
+//! `dry_run` shows what these steps would do, and `lifecycle` restarts or stops one node with the same loop.
 
 mod agents;
 mod apply;
+mod backups;
 mod bundle_gossip;
 mod clock;
 mod converge;
+mod dry_run;
+pub(crate) mod lifecycle;
 mod manifests;
 mod routine;
 mod source;
@@ -23,34 +29,33 @@ use althing_cli::terminal::output::{self, Format};
 use althing_cli::terminal::paint::Painter;
 use althing_cli::terminal::progress::Progress;
 use althing_cli::terminal::wrap::COLUMNS;
-use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
+use althing_local_edge::{LocalEdge, LocalView};
 use althing_operator::manifest::Manifests;
 use althing_operator::plan::disruption::CANARY_SECONDS;
 use clap::Args;
 use jiff::SignedDuration;
 
 use crate::args::GlobalArgs;
-use crate::{binary, chain, namespace, state};
+use crate::program::StartOptions;
+use crate::{chain, namespace, state};
 
 pub(crate) use apply::apply;
 pub(crate) use manifests::{DEFAULT_NAMESPACE, read};
-pub(crate) use source::last_source;
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
     /// All manifests: a folder, or one file [default: those of the last up]
-    #[arg(short, long, value_name = "DIR")]
-    file: Option<PathBuf>,
-    /// The node's binary [default: beside this program, else on PATH]
-    #[arg(long, value_name = "FILE", env = "ALTHING_NODE_BINARY")]
-    node_binary: Option<PathBuf>,
-    /// Add this offset to all ports; it cannot change after the first node is created
-    #[arg(long, value_name = "N", env = "ALTHING_PORT_OFFSET", default_value_t = 0)]
-    port_offset: u16,
+    #[arg(short = 'f', long, value_name = "DIR")]
+    manifests: Option<PathBuf>,
+    /// Show what would be created, restarted, stopped and voted on, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    start: StartOptions,
     /// How long to wait for the groups' first blocks and for each step of a rolling restart, in seconds
     #[arg(long, value_name = "SECONDS", default_value_t = 120)]
     timeout: u64,
-    /// How long one node runs a new althing-node before the others follow, in seconds; with 0 they follow even if it crashes there
+    /// How long one node runs a new althing-node before the others follow, in seconds; with 0 they follow even if that node crashes
     #[arg(long, value_name = "SECONDS", env = "ALTHING_CANARY_SECONDS", default_value_t = CANARY_SECONDS)]
     canary_seconds: u32,
     /// Renew certificates even if the clock has jumped since the last run
@@ -61,35 +66,41 @@ pub(crate) struct Options {
 /// Applies the manifests, waits for the nodes and groups to run, and prints a summary. Returns false if an object is
 /// stalled and needs the user's intervention.
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
-    let mut settings = LocalSettings::new(state::directory(global)?, binary::find(options.node_binary.as_deref())?);
-    settings.port_offset = options.port_offset;
+    let mut settings = options.start.settings(global)?;
     settings.canary_period = SignedDuration::from_secs(options.canary_seconds.into());
     let view = LocalView::new(&settings.state);
-    let path = options.file.clone().map_or_else(|| source::only(&view), Ok)?;
-    let manifests = manifests::read_whole(&path)?;
+    let path = options
+        .manifests
+        .clone()
+        .map_or_else(|| state::required_source(&view), Ok)?;
+    let declaration = manifests::Declaration::read(&path, &view)?;
+    if options.dry_run {
+        return dry_run::run(&settings, &declaration, global.output).await;
+    }
+    let manifests = &declaration.all;
     let timeout = Duration::from_secs(options.timeout);
 
-    let left_out = agents::undeclared(&view, &manifests);
+    let left_out = agents::undeclared(&view, manifests);
     let mut progress = Progress::new();
     let mut remaining = converge::Remaining::default();
     let applied = async {
         let mut edge = LocalEdge::open(settings.clone())?;
-        clock::check(&mut edge, &manifests, options.accept_clock)?;
-        let converged = converge::converge(&mut edge, &manifests, false, timeout, &mut progress, &mut remaining).await;
+        clock::check(&mut edge, manifests, options.accept_clock)?;
+        let converged = converge::converge(&mut edge, manifests, false, timeout, &mut progress, &mut remaining).await;
         // Record the path even after a failure, because the remedy is to run `up` again.
-        let recorded = source::record(&view, &manifests, &path);
+        let recorded = source::record(&view, &declaration);
         converged.and(recorded)?;
         // Releases the state directory, so that other commands such as `down` can run during the wait.
         drop(edge);
-        wait::for_first_blocks(&view, &manifests, timeout, &mut progress).await?;
+        wait::for_first_blocks(&view, manifests, timeout, &mut progress).await?;
         let has_agents = agents::wait(&view, timeout, &mut progress).await?;
         let until_agreed =
-            declares_changes(&manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
-        if until_agreed || has_agents || has_partners(&manifests) || has_recovered_group(&view, &manifests).await? {
-            let mut edge = LocalEdge::open(settings)?;
+            declares_changes(manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
+        if until_agreed || has_agents || has_partners(manifests) || has_recovered_group(&view, manifests).await? {
+            let mut edge = LocalEdge::open(settings.clone())?;
             converge::converge(
                 &mut edge,
-                &manifests,
+                manifests,
                 until_agreed,
                 timeout,
                 &mut progress,
@@ -97,29 +108,18 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
             )
             .await?;
         }
-        for obstacle in remaining.waiting.iter().chain(&remaining.undecided) {
-            progress.done(&format!("waits: {obstacle}"));
-        }
         anyhow::Ok(())
     }
     .await;
+    progress.finish();
     // Print these messages even after a timeout, because they often explain it.
-    for note in &remaining.notes {
-        progress.done(&format!("note: {note}"));
-    }
-    for bridge in left_out.difference(&agents::undeclared(&view, &manifests)) {
-        progress.done(&format!(
-            "note: Bridge {bridge} is deployed and no longer among the manifests, so its agents here were stopped. \
-             Its contracts still accept tokens; to carry them, declare it again"
+    let is_accepted = report(&declaration, &remaining, applied.is_ok());
+    for bridge in left_out.difference(&agents::undeclared(&view, manifests)) {
+        output::note(format!(
+            "Bridge {bridge} is deployed and no longer among the manifests, so its agents here were stopped. Its contracts still accept \
+             tokens; to have those transfers delivered, declare the Bridge again"
         ));
     }
-    for warning in &remaining.warnings {
-        progress.done(&format!("warning: {warning}"));
-    }
-    for obstacle in &remaining.stalled {
-        progress.done(&format!("needs you: {obstacle}"));
-    }
-    progress.finish();
     applied?;
     let statuses = StatusClient::fetch_all(&namespace::clients(&view)?).await?;
     output::text(&match global.output {
@@ -127,7 +127,40 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         Format::Table => summary(&statuses),
     })?;
     check_not_halted(&statuses)?;
-    Ok(remaining.stalled.is_empty())
+    backups::check(&settings, &declaration.namespace).await?;
+    Ok(is_accepted)
+}
+
+/// Prints the planner's notes, warnings and errors about the objects, and with `shows_waits` also what they wait for.
+/// Returns false if a manifest must be corrected.
+fn report(declaration: &manifests::Declaration, remaining: &converge::Remaining, shows_waits: bool) -> bool {
+    let describe = |(object, message): &(_, String)| declaration.describe(object, message);
+    for it in remaining
+        .waiting
+        .iter()
+        .chain(&remaining.undecided)
+        .filter(|_| shows_waits)
+    {
+        output::line_to_stderr(&format!("waiting: {}", describe(it)));
+    }
+    remaining.notes.iter().map(describe).for_each(output::note);
+    remaining.warnings.iter().map(describe).for_each(output::warning);
+    remaining.stalled.iter().map(describe).for_each(output::error);
+    // Only a partner can supply an object later. Without one, the name is a mistake.
+    let is_complete = shows_waits && !has_partners(&declaration.all);
+    let unknown = if is_complete {
+        declaration.unknown_members(&remaining.waiting)
+    } else {
+        vec![]
+    };
+    unknown.iter().for_each(output::error);
+    let has_wrong_name = is_complete && remaining.lacks_object;
+    if has_wrong_name {
+        output::error(
+            "a manifest names an object that is not declared; correct the name or add the object, and run althing up again",
+        );
+    }
+    remaining.stalled.is_empty() && unknown.is_empty() && !has_wrong_name
 }
 
 /// Fails if a group that the manifests declare has halted on one of this machine's nodes.

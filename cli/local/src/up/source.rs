@@ -1,48 +1,42 @@
 //! Remembers the path of the manifests that `up` was last given, so that later commands work without `-f`.
 
-use std::collections::BTreeSet;
-use std::ffi::OsString;
 use std::fs;
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
-use std::path::{Path, PathBuf};
+use std::os::unix::ffi::OsStrExt;
 
+use alloy_primitives::Keccak256;
 use althing_local_edge::LocalView;
-use althing_operator::manifest::Manifests;
-use althing_operator::name::Namespace;
-use anyhow::{Context, bail};
+use anyhow::Context;
 
-/// Records `path` as the source of the manifests for each of their namespaces that already exists in the state
-/// directory.
-pub(super) fn record(view: &LocalView, manifests: &Manifests, path: &Path) -> anyhow::Result<()> {
+use super::manifests::Declaration;
+
+/// Records the path and the digest of the manifests, if their namespace exists in the state directory.
+pub(super) fn record(view: &LocalView, declaration: &Declaration) -> anyhow::Result<()> {
+    let Declaration { path, namespace, .. } = declaration;
+    let layout = view.layout();
     let path = std::path::absolute(path).with_context(|| format!("find {}", path.display()))?;
-    for namespace in manifests.namespaces.keys() {
-        let file = view.layout().source(namespace);
-        if view.layout().namespace(namespace).is_dir() && last_source(view, namespace).as_ref() != Some(&path) {
-            fs::write(&file, path.as_os_str().as_bytes()).with_context(|| format!("write {}", file.display()))?;
+    for (file, content) in [
+        (layout.source(namespace), path.as_os_str().as_bytes()),
+        (layout.source_digest(namespace), digest(declaration).as_bytes()),
+    ] {
+        if layout.namespace(namespace).is_dir() && !fs::read(&file).is_ok_and(|found| found == content) {
+            fs::write(&file, content).with_context(|| format!("write {}", file.display()))?;
         }
     }
     Ok(())
 }
 
-pub(crate) fn last_source(view: &LocalView, namespace: &Namespace) -> Option<PathBuf> {
-    let bytes = fs::read(view.layout().source(namespace)).ok()?;
-    (!bytes.is_empty()).then(|| OsString::from_vec(bytes).into())
+/// Returns whether the manifests have the same content as at the last `up`.
+pub(super) fn is_applied(view: &LocalView, declaration: &Declaration) -> bool {
+    fs::read_to_string(view.layout().source_digest(&declaration.namespace))
+        .is_ok_and(|found| found == digest(declaration))
 }
 
-/// Returns the path of the manifests that earlier runs of `up` recorded. Fails if none is recorded, or if the
-/// namespaces have different paths.
-pub(super) fn only(view: &LocalView) -> anyhow::Result<PathBuf> {
-    let all: BTreeSet<_> = view
-        .namespaces()?
-        .iter()
-        .filter_map(|it| last_source(view, it))
-        .collect();
-    match Vec::from_iter(all).as_slice() {
-        [only] => Ok(only.clone()),
-        [] => bail!("which manifests? The first up needs -f DIR"),
-        several => {
-            let paths: Vec<_> = several.iter().map(|path| path.display().to_string()).collect();
-            bail!("which manifests? -f one of {}", paths.join(", "))
-        }
+fn digest(declaration: &Declaration) -> String {
+    let mut hasher = Keccak256::new();
+    // The parsed documents are hashed, so that a changed comment does not count.
+    for file in &declaration.files {
+        let documents = serde_yaml::from_multiple::<serde_json::Value>(&file.text).unwrap_or_default();
+        documents.iter().for_each(|it| hasher.update(it.to_string()));
     }
+    hasher.finalize().to_string()
 }

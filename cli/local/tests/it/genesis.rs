@@ -1,4 +1,4 @@
-//! `althing genesis accounts`, on files in the formats of geth, Besu and Parity.
+//! `althing import accounts`, on files in the formats of geth, Besu and Parity.
 
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ fn import(text: &str) -> Outcome {
     std::fs::write(&file, text.replace("ALICE", ALICE).replace("KEY", KEY)).unwrap();
     let outcome = althing(
         folder.path(),
-        &["genesis", "accounts", "-o", "json", file.to_str().unwrap()],
+        &["import", "accounts", "-o", "json", file.to_str().unwrap()],
     );
     assert!(
         !outcome.out.contains(&KEY[..12]) && !outcome.err.contains(&KEY[..12]),

@@ -10,7 +10,7 @@ const NODE: &str = "old/10.0.0.1/node1";
 
 fn import(folder: &Path) -> Outcome {
     let [old, out] = ["old", "out"].map(|name| folder.join(name).display().to_string());
-    althing(&folder.join("state"), &["import", "fisco", &old, "--out", &out])
+    althing(&folder.join("state"), &["import", "fisco", &old, "-f", &out])
 }
 
 /// All manifests in one text, which must have these words.

@@ -72,7 +72,7 @@ fn first_up_asks_for_its_manifests() {
     let folder = tempfile::tempdir().unwrap();
     let outcome = althing(&folder.path().join("state"), &["up", "--node-binary", "/bin/sh"]);
     assert!(
-        outcome.code == Some(1) && outcome.err.contains("needs -f DIR"),
+        outcome.code == Some(1) && outcome.err.contains("althing up -f DIR"),
         "{}",
         outcome.err
     );

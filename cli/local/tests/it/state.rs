@@ -1,4 +1,4 @@
-//! `althing state import`, on good and bad files.
+//! `althing state convert`, on good and bad files.
 
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ fn import(text: &str, options: &[&str]) -> Outcome {
     let folder = tempfile::tempdir().unwrap();
     let [file, out] = ["state.json", "out"].map(|name| folder.path().join(name).to_str().unwrap().to_owned());
     std::fs::write(&file, text).unwrap();
-    let arguments = [&["state", "import", "-o", "json", &file, "--out", &out], options].concat();
+    let arguments = [&["state", "convert", "-o", "json", &file, "--out", &out], options].concat();
     let outcome = althing(folder.path(), &arguments);
     let files = std::fs::read_dir(folder.path()).unwrap().count();
     assert_eq!(files, if outcome.code == Some(0) { 2 } else { 1 }, "{}", outcome.err);
@@ -87,7 +87,7 @@ fn dump_that_is_truncated_repeated_or_changed_is_refused_with_its_line() {
     assert_refused(&format!("{DUMP}{}", lines[1]), &["twice", "lines 2 and 4"]);
     assert_refused(
         &DUMP.replace("\"64\"", "\"65\""),
-        &["line ", CONTRACT, "does not have its root"],
+        &["line ", CONTRACT, "does not match its storage root"],
     );
     assert_refused(&DUMP.replace("\"1000\"", "\"1001\""), &["state root"]);
 }

@@ -65,7 +65,10 @@ impl Refusals {
             }
         };
         if !found.is_valid_at(context.now) {
-            let dates = format!("one that is valid from {} to {}", found.not_before, found.not_after);
+            let dates = format!(
+                "a certificate that is valid from {} to {}",
+                found.not_before, found.not_after
+            );
             self.refuse(
                 CERTIFICATE,
                 &dates,
@@ -85,12 +88,12 @@ impl Checks<'_> {
             found.refuse(
                 "spec.external",
                 "none",
-                "public facts; without them it would become an own agency",
+                "the agency's public data; without this field it would become an own agency, run in this namespace",
             );
             return found.all;
         };
         if known.is_some_and(|known| known.spec.external.is_none()) {
-            let accepted = "facts of other agencies; this one is your own";
+            let accepted = "public data of other agencies only; this agency is your own";
             found.refuse("spec.external", "facts", accepted);
             return found.all;
         }
@@ -109,7 +112,7 @@ impl Checks<'_> {
             if !facts.is_ca {
                 found.refuse(
                     "spec.external.certificate",
-                    "one that may not issue",
+                    "a certificate that may not issue certificates (not a CA)",
                     "an agency certificate",
                 );
             }
@@ -150,7 +153,7 @@ impl Checks<'_> {
             found.refuse(
                 "spec.external",
                 "none",
-                "public facts; without them it would become an own node",
+                "the node's public data; without this field it would become an own node, run in this namespace",
             );
             return found.all;
         };
@@ -158,7 +161,7 @@ impl Checks<'_> {
             found.refuse(
                 "spec.external",
                 "facts",
-                "facts of other agencies' nodes; this one is your own",
+                "public data of other agencies' nodes only; this node is your own",
             );
             return found.all;
         }
@@ -167,15 +170,19 @@ impl Checks<'_> {
             return found.all;
         }
         let Some(issuer) = self.issuer(&node.spec.agency) else {
-            let accepted = "an agency of this bundle, or an external one of this namespace, with its certificate";
+            let accepted = "an agency whose certificate is in this bundle, or in an external Agency of this namespace";
             found.refuse("spec.agency", &node.spec.agency, accepted);
             return found.all;
         };
         if let Some(pem) = &external.certificate {
             let facts = found.certificate(pem, self.context);
             if let Err(error) = verify_issued_by(pem, issuer) {
-                let accepted = format!("one by Agency/{}", node.spec.agency);
-                found.refuse("spec.external.certificate", &format!("one that is {error}"), &accepted);
+                let accepted = format!("a certificate issued by Agency/{}", node.spec.agency);
+                found.refuse(
+                    "spec.external.certificate",
+                    &format!("a certificate that fails verification ({error})"),
+                    &accepted,
+                );
             }
             check_same_id(external, facts.and_then(|facts| facts.public_key), &mut found);
         }
@@ -201,10 +208,15 @@ impl Checks<'_> {
             }
         }
         let known = self.context.known.groups.get(name);
-        let is_joined = self.context.joins.iter().any(|join| join == name.as_str());
+        let is_joined = self
+            .context
+            .joins
+            .iter()
+            .any(|join| crate::group_arg::matches(join, name, group.spec.group_id));
         if known.is_none() && !is_joined && !self.has_part(group) {
-            let accepted =
-                format!("a group in which an own agency has a seat or an own node seals; to join it, --join {name}");
+            let accepted = format!(
+                "a group in which one of your agencies has a seat or a sealer; to join this group, add --join {name}"
+            );
             found.refuse("spec.genesis", "a group that you have no part in", &accepted);
         }
         if let Some(known) = known {
@@ -248,10 +260,10 @@ impl Checks<'_> {
             }
         }
         if !errors.is_empty() {
-            let accepted = format!("one under a trusted chain certificate of Consortium/{consortium}");
+            let accepted = format!("a certificate issued by a trusted chain certificate of Consortium/{consortium}");
             found.refuse(
                 "spec.external.certificate",
-                &format!("one that is {}", errors.join("; ")),
+                &format!("a certificate that fails verification ({})", errors.join("; ")),
                 &accepted,
             );
         }
@@ -288,10 +300,12 @@ impl Checks<'_> {
             let Some(taken) = known_id(node) else { continue };
             match (other == name, taken == id) {
                 (true, false) => {
-                    let accepted = format!("{taken}, which is known under this name: another key is another node");
+                    let accepted = format!(
+                        "{taken}, the nodeID that this Node already has here; a node with a new key needs a new name"
+                    );
                     found.refuse(ID, &id.to_string(), &accepted);
                 }
-                (false, true) => found.refuse(ID, &format!("that of Node/{other}"), "an identity under one name"),
+                (false, true) => found.refuse(ID, &format!("that of Node/{other}"), "a nodeID that no other Node has"),
                 _ => {}
             }
         }
@@ -327,10 +341,11 @@ fn check_same_key(known: Option<&Agency>, key: Option<PublicKey>, found: &mut Re
         && known != key
     {
         let accepted = format!(
-            "one over the key that is known under this name, {}…; two agencies claim one name, or this bundle is not the agency's",
+            "a certificate for the key that this Agency already has here, {}…; either two agencies claim one name, or this bundle is not \
+             the agency's",
             known.node_id().map(|id| id.short()).unwrap_or_default()
         );
-        found.refuse("spec.external.certificate", "a certificate over another key", &accepted);
+        found.refuse("spec.external.certificate", "a certificate for another key", &accepted);
     }
 }
 
@@ -339,7 +354,7 @@ fn check_same_id(external: &ExternalNode, certified: Option<NodeId>, found: &mut
         return;
     };
     if !stated.eq_ignore_ascii_case(&certified.to_string()) {
-        let accepted = format!("{certified}, which its certificate is of");
+        let accepted = format!("{certified}, the nodeID in the node's certificate");
         found.refuse("spec.external.nodeId", stated, &accepted);
     }
 }

@@ -236,7 +236,10 @@ fn another_key_or_nodeid_under_a_known_name_is_refused() {
     let changes = plan_import(&known, JOINS, &bundle(&other, &[])[..1]);
     let all = changes[0].refusals.join("\n");
     assert!(all.contains("two agencies claim one name"), "{all}");
-    assert!(all.contains("accepted: one under a trusted chain certificate"), "{all}");
+    assert!(
+        all.contains("accepted: a certificate issued by a trusted chain certificate"),
+        "{all}"
+    );
 
     let mut given = bundle(&exporter, &[])[1].clone();
     given["metadata"]["name"] = json!("node-7");
@@ -245,7 +248,7 @@ fn another_key_or_nodeid_under_a_known_name_is_refused() {
     let mut given = bundle(&exporter, &[])[1].clone();
     *given.pointer_mut("/spec/external/nodeId").unwrap() = json!("7".repeat(128));
     let all = plan_import(&known, JOINS, &[given])[0].refusals.join("\n");
-    assert!(all.contains("another key is another node"), "{all}");
+    assert!(all.contains("a node with a new key needs a new name"), "{all}");
 }
 
 #[test]

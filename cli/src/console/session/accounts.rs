@@ -23,13 +23,14 @@ impl Session {
             (Some(agency), _) => Ok(agency.clone()),
             (None, [only]) => Ok((*only).clone()),
             (None, []) => Err(anyhow!(
-                "no agency's governance key is in {}; sign with a key file, by --pem or loadAccount (newAccount makes one)",
+                "no agency's governance key is in {}; sign with a key file, by --key or loadAccount (newAccount makes one)",
                 index.namespace
             )),
             (None, several) => {
                 let names: Vec<_> = several.iter().map(|agency| agency.as_str()).collect();
                 Err(anyhow!(
-                    "which agency? Choose one of {} by --as, or at the prompt by loadAccount AGENCY; or sign with a key file of newAccount, by --pem",
+                    "which agency? Choose one of {} by --as, or at the prompt by loadAccount AGENCY; or sign with a key file, by --key \
+                     (newAccount makes one)",
                     names.join(", ")
                 ))
             }
@@ -56,7 +57,7 @@ impl Session {
         ensure!(
             self.loaded.is_some() || self.agency.is_some(),
             "this would run a contract's code in a transaction, and no account is chosen; \
-             choose a key file by --pem or loadAccount (newAccount makes one), or an agency's governance key by --as"
+             choose a key file by --key or loadAccount (newAccount makes one), or an agency's governance key by --as"
         );
         self.signer().await
     }
@@ -72,13 +73,14 @@ impl Session {
         ))
     }
 
-    /// Makes the key in `file` the session's signing account, for `--pem` and `loadAccount`. Fails if the key does not
+    /// Makes the key in `file` the session's signing account, for `--key` and `loadAccount`. Fails if the key does not
     /// match the consortium's cryptography.
     pub(in crate::console) fn load_key(&mut self, file: &Path) -> anyhow::Result<()> {
         let account = Account::load(file)?;
         ensure!(
             account.cryptography() == self.cryptography()?,
-            "the key of {:#x} is of the other edition than the consortium (getCryptoType); newAccount makes one that fits",
+            "the key of {:#x} is of the other edition (standard or SM) than the consortium, whose edition getCryptoType shows; newAccount \
+             makes a key that fits",
             account.address
         );
         self.loaded = Some(Arc::new(account));
@@ -92,7 +94,9 @@ impl Session {
         let file = file.display().to_string();
         let text = format!("newAccount: {address:#x}\nAccountPath: {file}");
         Ok(Reply {
-            note: Some(format!("loadAccount {file}, or --pem {file}, signs with it")),
+            note: Some(format!(
+                "to sign with this account, use loadAccount {file} or --key {file}"
+            )),
             ..Answer::Text(text, json!({"account": address, "file": file})).into()
         })
     }

@@ -42,8 +42,7 @@ impl Admissions<'_> {
             .into_iter()
             .filter(|entry| self.grantees.entries().contains(entry))
             .map(|entry| self.names.manifest_entry(&entry));
-        let by_entries =
-            entries.map(|entry| format!("by the entry {entry} (vote: revokePermission {permission} {entry})"));
+        let by_entries = entries.map(|entry| format!("by the entry {entry} (remove it in spec.agreed.permissions)"));
         let lists = self.lists.iter().filter(|(_, list)| list.contains(&account));
         let by_lists = lists.map(|(administrator, _)| {
             let keeper = self.names.agency(administrator);
@@ -80,7 +79,7 @@ mod tests {
         let found = admissions.describe(&[stranger, listed, entry, operator]);
         let remedies = [
             "bank-b runs: removePermittedAccounts deploy 0x02",
-            "revokePermission deploy account/0x03",
+            "by the entry account/0x03",
             "revokeOperator 0x04",
         ];
         assert_eq!(found.len(), remedies.len());

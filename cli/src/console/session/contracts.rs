@@ -160,7 +160,7 @@ fn report(outcome: &Outcome, abi: &JsonAbi, contract: Address, outputs: Option<&
             None => {
                 lines.push(format!("output: {}", outcome.output));
                 json["output"] = json!(outcome.output);
-                note = Some("the output does not fit the ABI; is it this contract's?".to_owned());
+                note = Some("the output does not fit the ABI; check that the ABI belongs to this contract".to_owned());
             }
         },
     }

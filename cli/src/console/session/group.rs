@@ -52,9 +52,10 @@ fn note(method: &str, group: u32, node: &RunningNode) -> Option<String> {
     let node = &node.name;
     match (method, declared) {
         ("generateGroup", _) => Some(format!(
-            "no manifest declares group {group}, and it has no committee. It runs as long as group.{group}.genesis is among the files of {node}. \
-             A manifest of kind Group, with another groupId, makes a group on every node instead, with a \
-             committee; to be rid of this one: stopGroup, removeGroup, and take group.{group}.genesis, group.{group}.ini and data/group{group} away"
+            "no manifest declares group {group}, and it has no committee. It runs as long as group.{group}.genesis is among the files of \
+             {node}. For a group that has a committee and is set up on all its nodes, write a manifest of kind Group with another groupId \
+             instead. To delete group {group}, run stopGroup and removeGroup, then remove group.{group}.genesis, group.{group}.ini and \
+             data/group{group}"
         )),
         ("stopGroup", Some(name)) => Some(format!(
             "Group {name} still declares group {group} and counts {node} as down for it until startGroup; to take {node} out for \

@@ -54,7 +54,7 @@ pub(super) struct Session {
     node: Option<NodeName>,
     /// The agency whose governance account signs, if one was selected with `--as` or `loadAccount`.
     agency: Option<AgencyName>,
-    /// The account loaded from a key file by `--pem` or `loadAccount`. It takes precedence over an agency's account.
+    /// The account loaded from a key file by `--key` or `loadAccount`. It takes precedence over an agency's account.
     loaded: Option<Arc<Account>>,
     /// Whether a vote may give a committee seat to an account that no manifest names.
     allow_unverified_seat: bool,
@@ -89,7 +89,10 @@ impl Session {
         }
         let declared = |node: RunningNode| node.groups.into_iter().map(|(id, _)| id).min();
         let first = || session.candidates().ok()?.into_iter().filter_map(declared).min();
-        session.group = options.group.or_else(first).unwrap_or(1);
+        session.group = match &options.group {
+            Some(wanted) => crate::group_arg::number(wanted, &session.backend.inventory()?)?.get(),
+            None => first().unwrap_or(1),
+        };
         Ok(session)
     }
 
@@ -116,7 +119,7 @@ impl Session {
             Action::Send(function) => self.send(command.row.name, function, arguments).await,
             Action::Read(view) => self.read(command.row.name, view, arguments).await.map(Reply::from),
             Action::Contract(action) => self.contract(action, arguments).await,
-            Action::Permission(action) => self.permission(command.row.name, action, arguments).await,
+            Action::Permission(action) => self.permission(action, arguments).await,
             Action::Sql => self.sql(arguments).await.map(Reply::from),
             Action::Trace => self.trace(arguments).await,
             Action::Connections => self.connections().map(Reply::from),
@@ -154,8 +157,9 @@ impl Session {
                 known => known.join(", "),
             };
             format!(
-                "no node {name:?} runs in {}; those that do: {known_or_none}",
-                self.index.namespace
+                "no node {name:?} runs in {}{}; those that do: {known_or_none}",
+                self.index.namespace,
+                althing_operator::name::suggestion(name, nodes.iter().map(|it| &it.name))
             )
         })
     }

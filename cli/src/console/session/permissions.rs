@@ -1,6 +1,6 @@
 //! Runs the commands for a group's `read`, `send` and `deploy` permissions.
 //!
-//! The committee changes a permission's entries by vote. An entry may name an administrator, who then maintains a list
+//! The manifests declare a permission's entries, and the committee votes on them. An entry may name an administrator, who then maintains a list
 //! of permitted accounts without further votes.
 
 use std::collections::BTreeMap;
@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use alloy_sol_types::SolCall;
 use althing_governance::abi::Lists::{addAccountsCall, listAccountsCall, removeAccountsCall};
 use althing_governance::fisco_abi::PERMISSION;
-use althing_governance::{Ballot, ChangeRequest, Governance, Subject, Value, abi};
+use althing_governance::{Governance, Subject, Value, abi};
 use althing_operator::governance::ChainView;
-use althing_operator::permissions::{of_name, resolve, unknown_readers};
+use althing_operator::permissions::of_name;
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission};
-use anyhow::{Context, anyhow};
+use anyhow::Context;
 use serde_json::json;
 
 use super::Session;
@@ -21,7 +21,7 @@ use super::admitted::Admissions;
 use crate::backend::RunningNode;
 use crate::console::answer::{Answer, Reply};
 use crate::console::argument::{Argument, texts};
-use crate::console::contract::{Call, code};
+use crate::console::contract::Call;
 use crate::console::error::Refusal;
 use crate::console::table::PermissionAction;
 
@@ -30,14 +30,9 @@ use crate::console::table::PermissionAction;
 const ACCOUNTS_AT_ONCE: usize = 100;
 
 impl Session {
-    pub(super) async fn permission(
-        &self,
-        command: &'static str,
-        action: PermissionAction,
-        arguments: &[Argument],
-    ) -> Result<Reply, Refusal> {
+    pub(super) async fn permission(&self, action: PermissionAction, arguments: &[Argument]) -> Result<Reply, Refusal> {
         let words = texts(arguments);
-        let Some((permission, entries)) = words.split_first() else {
+        let Some(permission) = words.first() else {
             return Ok(self.list_permissions().await?.into());
         };
         let permission: Permission = permission.parse().context("read the permission")?;
@@ -47,10 +42,6 @@ impl Session {
         });
         let accounts: Vec<Address> = accounts.collect();
         let answer = match action {
-            PermissionAction::Grant | PermissionAction::Revoke => {
-                let is_grant = action == PermissionAction::Grant;
-                return self.vote_on_permission(command, permission, entries, is_grant).await;
-            }
             PermissionAction::List => self.list_permissions().await?,
             PermissionAction::AddAccounts => self.change_list(permission, &accounts, true).await?,
             PermissionAction::RemoveAccounts => return self.remove_accounts(permission, &accounts).await,
@@ -82,74 +73,6 @@ impl Session {
             format!("{} (change {}): {allow}", of_name(it.permission), it.change)
         });
         Ok(Answer::Text(lines.collect::<Vec<_>>().join("\n"), json!(found)))
-    }
-
-    async fn vote_on_permission(
-        &self,
-        command: &'static str,
-        permission: Permission,
-        entries: &[&str],
-        is_grant: bool,
-    ) -> Result<Reply, Refusal> {
-        let given =
-            resolve(permission, entries, self.names().accounts).map_err(|error| Refusal::usage(error.into()))?;
-        let signer = self.signer().await?;
-        let (node, view) = self.any_view().await?;
-        let before = view.governance.permissions().get(permission).entries();
-        let given = given.entries();
-        let after = if is_grant { before | given } else { before - given };
-        let after = Grantees::new(after).map_err(|error| Refusal::usage(error.into()))?;
-        let mut notes = vec![];
-        if is_grant {
-            notes.extend(unknown_readers(entries, self.names().accounts).filter(|_| permission == Permission::Read));
-        } else {
-            let absent = given.difference(before).map(|entry| self.names().manifest_entry(entry));
-            notes.extend(absent.map(|entry| format!("{entry} is no entry of {permission} (see listPermissions)")));
-            let accounts = given.iter().filter_map(|entry| match entry {
-                Grantee::Account(account) | Grantee::Administrator(account) => Some(*account),
-                _ => None,
-            });
-            let accounts: Vec<_> = accounts.collect();
-            notes.extend(
-                self.still_admitted(&view.governance, permission, &after, &accounts)
-                    .await,
-            );
-        }
-        let stays_open = after.is_open();
-        let request = ChangeRequest::Permission(permission, after);
-        let ballot = Ballot {
-            number: view.governance.next_number(&request.subject()),
-            request,
-            force: false,
-        };
-        // Try the vote on a copy of the state first, because the chain would reject it with only an error
-        // identifier.
-        let trial = view
-            .governance
-            .clone()
-            .vote(view.now, signer.address, &ballot, view.now.height);
-        trial.map_err(|refusal| Refusal::Node {
-            code: refusal.code().into(),
-            message: [&[refusal.to_string()], notes.as_slice()].concat().join("; "),
-        })?;
-        let input = abi::vote(&ballot, view.now.height);
-        let outcome = self.transact(&node, abi::ADDRESS.into(), input, &signer).await?;
-        let code = match outcome.checked()?.get(..32).and_then(code) {
-            Some(code) if code >= 0 => code,
-            _ => return Err(anyhow!("the chain changed while the vote was under way; vote again").into()),
-        };
-        let hash = outcome.hash.unwrap_or_default().to_string();
-        let mut reply = self
-            .sent(&node, command, hash, code, Some(&ballot.request), Some(&view))
-            .await?;
-        notes.extend(reply.note.take());
-        if stays_open {
-            notes.push(format!(
-                "everybody may {permission} until a vote for revokePermission {permission} everybody"
-            ));
-        }
-        reply.note = (!notes.is_empty()).then(|| notes.join("; "));
-        Ok(reply)
     }
 
     async fn remove_accounts(&self, permission: Permission, accounts: &[Address]) -> Result<Reply, Refusal> {

@@ -303,7 +303,9 @@ impl Session {
             needed: governance.required_weight(),
             voted: named(voted),
             missing: named(missing),
-            next: format!("others vote by {command} too, {how}; see {query_hint}{program} approvals"),
+            next: format!(
+                "others vote by {command} too, {how}; for the open votes, see {query_hint}{program} approvals"
+            ),
             change: id,
         }
     }
@@ -313,7 +315,7 @@ impl Session {
         let name = self.names().subject(&request.subject());
         let what = match request {
             ChangeRequest::Role(..) => format!(
-                "{name} is to be {}, in steps that each need a live quorum; getSealerList and getObserverList show when",
+                "{name} is to be {}, in steps that each need a live quorum; getSealerList and getObserverList show when the change is complete",
                 self.names().value(&request.to())
             ),
             ChangeRequest::Config(..) => return Some(format!("passed: {name} holds from the next block")),

@@ -24,9 +24,9 @@ fn open_in(cryptography: Cryptography, answers: Answers) -> (Session, Arc<FakeBa
     });
     let options = ConsoleArgs {
         node: None,
-        group: Some(1),
+        group: Some("1".to_owned()),
         agency: None,
-        pem: None,
+        key: None,
         allow_unverified_seat: false,
         contracts: ".".into(),
         command: vec![],

@@ -68,7 +68,7 @@ fn summarize(refusals: Vec<Refusal>) -> Refusal {
     let serves_group = |refusal: &&Refusal| !refusal.code().is_some_and(|code| TRY_NEXT_NODE.contains(&code));
     let reasons: Vec<_> = refusals.iter().filter(serves_group).map(ToString::to_string).collect();
     let message = format!(
-        "none of the nodes asked can provide the block and the state that this trace needs; an archive node keeps both (docs/tracing.md). {}",
+        "none of the nodes asked can provide the block and the state that this trace needs; an archive node keeps both (docs/guides/applications.md). {}",
         reasons.join(". ")
     );
     Refusal::MissingHistory { code, message }

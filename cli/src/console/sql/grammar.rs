@@ -35,7 +35,10 @@ pub(crate) fn parse(text: &str) -> Result<Statement, SyntaxError> {
         let _ = parser.consume_token(&Token::SemiColon);
         match parser.next_token() {
             end if end.token == Token::EOF => Ok(statement),
-            more => parser.expected("the end (there is no or, order by, group by or second row)", more),
+            more => parser.expected(
+                "the end of the statement (OR, ORDER BY, GROUP BY and a second row are not supported)",
+                more,
+            ),
         }
     });
     parsed.map_err(|error| match error {
@@ -172,7 +175,7 @@ fn schema(parser: &mut Parser<'_>) -> Parsed<Schema> {
 fn filter(parser: &mut Parser<'_>) -> Parsed<Filter> {
     if !parser.parse_keyword(Keyword::WHERE) {
         return parser.expected(
-            "where with the key (there is no scan, join or expression)",
+            "WHERE with the primary key (table scans, joins and expressions are not supported)",
             parser.peek_token(),
         );
     }

@@ -1,5 +1,5 @@
 //! Validates a parsed SQL statement against its table's schema, and encodes the contract call that executes it
-//! (docs/tables.md).
+//! (spec/ledger.md 12).
 
 use std::collections::BTreeMap;
 
@@ -107,7 +107,7 @@ impl Schema {
         let key = ranges.remove(self.key.as_str()).unwrap_or_default();
         let [("eq", key)] = key[..] else {
             bail!(
-                "where must compare the key once, with =, as in: where {} = 'a'",
+                "the where clause must compare the key once, with =, as in: where {} = 'a'",
                 self.key
             );
         };
@@ -135,7 +135,7 @@ fn check_range(field: &str, sorted: &[(&str, &str)]) -> anyhow::Result<()> {
     let number = |value: &str| {
         let wrong = || {
             format!(
-                "{field} is ordered against {:?}, which is no integer of 64 bits",
+                "{field} is compared with {:?}, which is no integer of 64 bits; <, <=, > and >= work only on such integers",
                 truncated(value)
             )
         };

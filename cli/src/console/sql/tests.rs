@@ -63,7 +63,7 @@ fn statements_outside_fiscos_subset_are_refused() {
         ("insert into t (k, k) values (1, 2)", "named twice"),
         ("insert into t (k) values (1), (2)", "second row"),
         ("insert into t (k) values (null)", "no null"),
-        ("select * from t", "where with the key"),
+        ("select * from t", "WHERE with the primary key"),
         ("select c from t where k = 1", "no field c"),
         ("select * from t where k = 1 order by a", "found: order"),
         ("select * from t where k = 'a", "Unterminated"),

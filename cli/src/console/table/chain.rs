@@ -58,7 +58,7 @@ const fn peer_change(name: &'static str) -> CommandSpec {
             name,
             name,
             ResultFormat::Json,
-            "Is refused: the manifests determine the peers",
+            "Not supported: the manifests determine the peers",
         )
     }
 }
@@ -215,13 +215,13 @@ pub(super) const ROWS: &[CommandSpec] = &[
         "getTransactionByHashWithProof",
         &[TRANSACTION],
         ResultFormat::OrNothing(NO_TRANSACTION),
-        "A transaction, with the proof that its block has it",
+        "A transaction, with a Merkle proof that it is in its block",
     ),
     group_query(
         "getTransactionReceiptByHashWithProof",
         &[TRANSACTION],
         ResultFormat::OrNothing(NO_TRANSACTION),
-        "A receipt, with the proof that its block has it",
+        "A receipt, with a Merkle proof that it is in its block",
     ),
     group_query(
         "getBatchReceiptsByBlockHashAndRange",

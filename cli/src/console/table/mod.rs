@@ -37,13 +37,7 @@ pub(super) fn find(name: &str) -> Option<&'static CommandSpec> {
 
 /// Returns the command name that is closest to a mistyped `name` by edit distance, or `None` if none is close.
 pub(super) fn nearest(name: &str) -> Option<&'static str> {
-    // A long name may be mistyped in more places than a short one.
-    let limit = (name.chars().count() / 3).max(1);
-    let wanted = name.to_lowercase();
-    let names = rows().map(|row| row.name);
-    let ranked = names.map(|known| (strsim::damerau_levenshtein(&wanted, &known.to_lowercase()), known));
-    let best = ranked.filter(|(distance, _)| *distance <= limit).min();
-    best.map(|(_, known)| known)
+    althing_operator::name::nearest(name, rows().map(|row| row.name))
 }
 
 #[cfg(test)]

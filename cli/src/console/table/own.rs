@@ -9,7 +9,7 @@ pub(super) const ROWS: &[CommandSpec] = &[
         "getCurrentAccount",
         &[],
         Action::CurrentAccount,
-        "The account that signs; --as, --pem and loadAccount choose it",
+        "The account that signs; --as, --key and loadAccount choose it",
     ),
     CommandSpec::new(
         Section::Accounts,
@@ -25,7 +25,7 @@ pub(super) const ROWS: &[CommandSpec] = &[
         Action::NewAccount,
         "Creates an account and writes its key to a new file",
     )
-    .details("Without a file, the key is stored beside the console's history. The current account stays."),
+    .details("Without a file, the key is stored beside the console's history. The console keeps signing with the current account."),
     CommandSpec::new(
         Section::Accounts,
         "loadAccount",

@@ -80,8 +80,6 @@ pub(crate) enum Kind {
     Setting,
     /// The name of a permission: `read`, `send` or `deploy`.
     Permission,
-    /// The party to which a permission is granted, such as `everybody` or `agency/NAME`.
-    Grantee,
     /// The voting weight of a committee member.
     Weight,
     /// The committee's voting threshold, as a percentage from 50 to 99.
@@ -145,9 +143,6 @@ impl Kind {
                 "1 to 100000 for tx_count_limit, 10000000 to 2^53 - 1 for tx_gas_limit, 3 to 60 for consensus_timeout, 0 to 3600 for heartbeat, 10 to 1000000 for snapshot_interval, a higher one for protocol_version"
             }
             Self::Permission => "read, send or deploy",
-            Self::Grantee => {
-                "everybody or agency/NAME; for read certificate/AGENCY/NAME; otherwise account/0x... or administrator/0x...; for deploy factory/0x..."
-            }
             Self::Weight => "a whole number from 1 to 1000000",
             Self::Percent => "a whole number from 50 to 99",
             Self::Timestamp => "milliseconds since 1970, such as 1767225600000",
@@ -227,7 +222,7 @@ impl Kind {
                 .parse::<Permission>()
                 .is_ok()
                 .then(|| Argument::Text(word.to_owned())),
-            Self::Value | Self::Grantee => Some(Argument::Text(word.to_owned())),
+            Self::Value => Some(Argument::Text(word.to_owned())),
             Self::Artifact
             | Self::Function
             | Self::Peer

@@ -4,11 +4,9 @@ use super::parameter::{Kind, Parameter};
 use super::spec::{Action, CommandSpec, PermissionAction, Section};
 
 const PERMISSION: Parameter = Parameter::new("permission", Kind::Permission);
-const ENTRIES: &[Parameter] = &[PERMISSION, Parameter::several("entry", Kind::Grantee)];
 const ACCOUNTS: &[Parameter] = &[PERMISSION, Parameter::several("account", Kind::Account)];
-const VOTES: &str = "A vote of this agency for the permission's whole new list. Others vote with the same entries.";
-const KEEPS: &str =
-    "The signing account must be an administrator of send or deploy, as an agency in its list is. Needs no vote.";
+const KEEPS: &str = "The signing account must be an administrator of the permission (send or deploy); every agency that the permission names is one. Needs \
+     no vote.";
 
 const fn row(
     name: &'static str,
@@ -32,20 +30,6 @@ pub(super) const ROWS: &[CommandSpec] = &[
         PermissionAction::List,
         "The voted entries of the permissions read, send and deploy",
     ),
-    row(
-        "grantPermission",
-        ENTRIES,
-        PermissionAction::Grant,
-        "Votes to add entries to a permission",
-    )
-    .details(VOTES),
-    row(
-        "revokePermission",
-        ENTRIES,
-        PermissionAction::Revoke,
-        "Votes to remove entries from a permission; removing everybody closes it",
-    )
-    .details(VOTES),
     row(
         "addPermittedAccounts",
         ACCOUNTS,

@@ -139,8 +139,6 @@ pub(in crate::console) enum ContractAction {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::console) enum PermissionAction {
     List,
-    Grant,
-    Revoke,
     AddAccounts,
     RemoveAccounts,
     ListAccounts,

@@ -94,7 +94,7 @@ fn origin(cx: &Context, open: &Open<'_>) -> String {
     } else {
         t!(
             cx,
-            "The manifests of {namespace} do not declare it.",
+            "The manifests of {namespace} do not declare this change.",
             "本命名空间的清单未声明该变更。"
         )
     };

@@ -50,7 +50,7 @@ impl<'a> Open<'a> {
         if approval.force {
             let text = t!(
                 cx,
-                "It is forced: no liveness attestations are awaited, so it can stop the group.",
+                "This change is forced: it does not wait for the sealers' liveness attestations, so it can stall the group.",
                 "这是强制变更：不等待在线证明，可能导致群组停止出块。"
             );
             consequences.say(Tone::Bad, text);
@@ -177,13 +177,10 @@ impl<'a> Open<'a> {
 
     /// Returns the command line that casts or withdraws the same vote as `offer`.
     pub(super) fn command(&self, cx: &Context, offer: &Offer<'_>) -> String {
-        let program = cx.status.platform.program();
         let id = short(&self.approval.id);
         let withdraw = if offer.is_withdrawal { " --withdraw" } else { "" };
-        format!(
-            "{program} vote {id} --as {}{withdraw} -n {}",
-            offer.agency, cx.status.namespace
-        )
+        let words = format!("vote {id} --as {}{withdraw}", offer.agency);
+        cx.status.platform.command(&cx.status.namespace, &words)
     }
 }
 

@@ -52,7 +52,7 @@ pub(super) fn confirmation(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> 
         ),
         (false, _) => t!(
             cx,
-            "The change then lacks {it}. You can take the vote back until it passes.",
+            "After this vote, the change still needs {it}. You can take the vote back until it passes.",
             "此后还差 {it}。变更通过之前可以撤回投票。",
             it = words::count(cx.language, lacking, ["vote", "votes", "票"])
         ),
@@ -62,7 +62,7 @@ pub(super) fn confirmation(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> 
         p { (outlook) }
         @if offer.is_withdrawal && is_voted_by_manifest(cx, open, offer) {
             (ui::callout(Tone::Warning, t!(cx, "The vote will come back", "该投票会被重新投出"), html! {
-                p { (t!(cx, "{agency} votes for all that its manifests declare. Take the entry out of the Group first.", "{agency} 会为清单中声明的变更自动投票。请先从群组清单中删除该条目。")) }
+                p { (t!(cx, "{agency} automatically votes for every change that its manifests declare. Remove the entry from the Group's manifest first.", "{agency} 会为清单中声明的变更自动投票。请先从群组清单中删除该条目。")) }
             }))
         }
         form.stack.needs-script method="post" {
@@ -80,7 +80,7 @@ pub(super) fn confirmation(cx: &Context, open: &Open<'_>, offer: &Offer<'_>) -> 
         }
         p.muted.small {
             span.needs-script { (t!(cx, "This program signs it; the key never reaches the browser. ", "由本程序签名，密钥不会进入浏览器。")) }
-            span.no-script { (t!(cx, "A vote from this page needs scripts. ", "在页面上投票需要启用脚本。")) }
+            span.no-script { (t!(cx, "A vote from this page needs JavaScript. ", "在页面上投票需要启用脚本。")) }
             (t!(cx, "At the command line:", "等效的命令："))
         }
         (ui::command(cx, &open.command(cx, offer)))
@@ -163,7 +163,8 @@ pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyh
     }
     // The call names the block that was just read, so the chain rejects it if the vote or the committee changes before
     // it is executed (ADR 0030).
-    let act = althing_cli::vote::act(&cx.status, open.approval, offer.agency, offer.is_withdrawal)?;
+    let voter = althing_cli::vote::Voter::agency(&cx.status, offer.agency)?;
+    let act = althing_cli::vote::act(&cx.status, open.approval, &voter, offer.is_withdrawal)?;
     let hash = backend.client().submit(&cx.status, &act).await?;
     let receipt = tokio::time::timeout(TIMEOUT, receipt(cx, backend, &open, hash))
         .await
@@ -215,7 +216,7 @@ fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receip
             Tone::Warning,
             t!(
                 cx,
-                "Sent, and in no block yet. It may still be recorded.",
+                "The vote was sent, but is not in a block yet. It may still be recorded.",
                 "已发送，但尚未入块，之后仍可能被记录。"
             ),
         )
@@ -236,7 +237,7 @@ fn result(cx: &Context, before: &Open<'_>, offer: &Offer<'_>, hash: B256, receip
             Tone::Bad,
             t!(
                 cx,
-                "The chain refused it: something else came first",
+                "The chain refused it: another vote or change took effect first",
                 "链已拒绝：其他操作先一步生效"
             ),
         )

@@ -135,7 +135,7 @@ pub(super) fn closure(view: View<'_>) -> Option<String> {
             problems.find(|it| it.cause == Cause::WrongContracts).map(|_| {
                 t!(
                     view,
-                    "An agent doubts the contracts. This page sends nothing until that is settled.",
+                    "An agent reports that the contracts are not the expected ones. This page sends nothing until that is resolved.",
                     "有代理对合约存疑。在问题解决之前，本页面不会发送转账。"
                 )
             })
@@ -293,8 +293,8 @@ pub(super) fn words(language: Language) -> Value {
         "wouldFail": t!(language, "This was not sent, because it would fail:", "该交易会失败，因此未发送："),
         "waiting": t!(language, "Waiting for the block of the transaction", "正在等待交易上链："),
         "reverted": t!(language, "The chain has refused the transaction", "链拒绝了该交易："),
-        "late": t!(language, "Look in your wallet before you send again. After ten minutes there is no block with", "再次发送之前，请先在钱包中查看。该交易十分钟后仍未上链："),
-        "noPlan": t!(language, "The console gave no transaction, and nothing was sent. Try again.", "控制台未能生成交易，未发送任何内容。请重试。"),
+        "late": t!(language, "Check your wallet before you send again. After ten minutes, this transaction is still not in a block:", "再次发送之前，请先在钱包中查看。该交易十分钟后仍未上链："),
+        "noPlan": t!(language, "The console could not prepare the transaction, and nothing was sent. Try again.", "控制台未能生成交易，未发送任何内容。请重试。"),
     })
 }
 

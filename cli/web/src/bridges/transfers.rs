@@ -42,7 +42,7 @@ pub(super) fn card(view: View<'_>) -> Markup {
         } @else { (table) }
         @if let Some(hash) = waiting {
             div.stack.tight.no-wallet {
-                p.muted.small { (t!(cx, "The agents deliver by themselves. If they cannot, anybody may:", "代理会自动投递。若代理无法投递，任何人都可以代为投递：")) }
+                p.muted.small { (t!(cx, "The agents deliver by themselves. If they cannot, anybody can deliver the transfer with this command:", "代理会自动投递。若代理无法投递，任何人都可以代为投递：")) }
                 (ui::command(cx, &format!("{} bridge deliver {} --bridge {} --key FILE", cx.status.platform.program(), hash, view.bridge.name)))
             }
         }

@@ -243,7 +243,7 @@ fn interface(view: View<'_>, address: Address) -> Markup {
                 (value(file)) br; span.muted.small {
                     @match fit {
                         Fit::Address => (t!(view, "The file names this address.", "文件中写有此地址。")),
-                        Fit::Code => (t!(view, "The code ends as the file's does. That is no verification.", "代码结尾与文件一致，但这不是源码验证。")),
+                        Fit::Code => (t!(view, "The end of the contract's bytecode matches the file. This does not verify the source code.", "代码结尾与文件一致，但这不是源码验证。")),
                         Fit::Functions(_) => (t!(view, "The code has the file's functions. Other contracts may have them too.", "代码包含文件中的函数，其他合约也可能包含。")),
                     }
                 }
@@ -358,11 +358,11 @@ fn transactions(view: View<'_>, account: Address, listing: &Listing) -> Markup {
         @if indexed_from.is_none() && !listing.is_pruned {
             @let blocks = count(view.language(), 1_000, ["block", "blocks", "个区块"]);
             details #scan {
-                summary { (t!(view, "The index of accounts is off: a page searches at most {blocks}, this one back to block {n}", "账户索引未开启：每页最多搜索 {blocks}，本页搜索到区块 {n}", n = number(reached))) }
+                summary { (t!(view, "The index of accounts is off: each page searches at most {blocks}, and this page reached back to block {n}", "账户索引未开启：每页最多搜索 {blocks}，本页搜索到区块 {n}", n = number(reached))) }
                 div.stack {
                     p { (t!(view, "To index new blocks, add this to the Group's manifest and apply it. The nodes restart one after the other.", "要为新区块建立索引，请把以下内容加入群组的清单并应用。节点会依次重启。")) }
                     (ui::listing(view.cx, "spec:\n  local:\n    settings:\n      storage.index_accounts: \"true\""))
-                    p { (t!(view, "In a group that can spare no sealer, they wait for an announced pause: also set spec.local.pauseUntil to a time within the next hour.", "如果群组不能缺少任何共识节点，节点会等待已宣布的暂停：请同时把 spec.local.pauseUntil 设为一小时内的某个时间。")) }
+                    p { (t!(view, "If the group needs all its sealers for a quorum, the restarts wait until you allow a pause: also set spec.local.pauseUntil to a time within the next hour.", "如果群组不能缺少任何共识节点，节点会等待已宣布的暂停：请同时把 spec.local.pauseUntil 设为一小时内的某个时间。")) }
                 }
             }
         }

@@ -114,7 +114,7 @@ pub(super) async fn card(
             }
         }
         @if let Some(next) = next {
-            p.muted { (t!(cx, "These are the tokens of its transfers back to block {n}.", "以上是直到区块 {n} 的转账所涉及的代币。", n = number(next.height))) }
+            p.muted { (t!(cx, "This list covers only the tokens in the account's transfers back to block {n}.", "以上是直到区块 {n} 的转账所涉及的代币。", n = number(next.height))) }
         }
         (events::omissions(view, &found))
         (view.older(next))

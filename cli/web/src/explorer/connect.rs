@@ -24,10 +24,10 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
             .as_ref()
             .map(|url| (t!(cx, "RPC URL", "RPC 地址"), whole(cx, url))),
     );
-    facts.extend(url_in_cluster(chain).map(|url| {
+    facts.extend(group.endpoint_in_cluster.as_ref().map(|url| {
         (
             t!(cx, "RPC URL inside the cluster", "集群内的 RPC 地址"),
-            whole(cx, &url),
+            whole(cx, url),
         )
     }));
     facts.push((t!(cx, "Chain id", "链 ID"), whole(cx, &chain_id.to_string())));
@@ -57,12 +57,11 @@ fn credentials(cx: &Context, chain: Chain<'_>) -> Markup {
         .and_then(|node| node.agency.as_ref())
         .map_or("AGENCY", |it| it.as_str());
     let command = format!(
-        "{} token create NAME --as {agency} --group {} -n {}",
+        "{} token create NAME --as {agency} --group {}",
         status.platform.program(),
-        group.label(),
-        status.namespace
+        group.label()
     );
-    let url = group.endpoint.clone().or_else(|| url_in_cluster(chain));
+    let url = group.endpoint.clone().or_else(|| group.endpoint_in_cluster.clone());
     ui::callout(
         Tone::Info,
         t!(cx, "This group has a read permission", "此群组设有读取权限"),
@@ -78,18 +77,6 @@ fn credentials(cx: &Context, chain: Chain<'_>) -> Markup {
     )
 }
 
-/// Returns the URL at which pods reach the group's preferred node, or `None` if the nodes do not run on a cluster.
-fn url_in_cluster(chain: Chain<'_>) -> Option<String> {
-    if chain.status.platform != althing_cli::status::Platform::Cluster {
-        return None;
-    }
-    let running = chain.backend.client().backend().inventory().ok()?.running;
-    let node = running
-        .iter()
-        .find(|it| Some(&it.name) == chain.group.source.as_ref())?;
-    Some(format!("https://{}/group/{}", node.end_point, chain.id()))
-}
-
 fn wallet_button(cx: &Context, chain: Chain<'_>, chain_id: u64) -> Markup {
     if cx.status.edition == Cryptography::Sm {
         return html! { p.muted { (t!(cx, "Browser wallets cannot sign with SM2.", "浏览器钱包不支持 SM2 签名。")) } };
@@ -97,7 +84,7 @@ fn wallet_button(cx: &Context, chain: Chain<'_>, chain_id: u64) -> Markup {
     let Some(network) = wallet::network(chain.group, chain_id) else {
         return html! {
             p.muted {
-                (t!(cx, "A wallet needs a URL outside the cluster. A shared console offers the one in ", "钱包需要集群之外的地址。共享控制台会提供以下字段中的地址："))
+                (t!(cx, "A wallet needs a URL outside the cluster. A shared console offers the URL that is set in ", "钱包需要集群之外的地址。共享控制台会提供以下字段中的地址："))
                 code { "spec.console.rpcUrl" }
             }
         };

@@ -114,7 +114,7 @@ fn newest(view: View<'_>, journal: &Journal) -> Markup {
         return ui::empty(
             t!(view, "No names are registered", "尚未注册任何名称"),
             html! {
-                p { (t!(view, "A name keeps a contract's address and ABI on the chain, so that every agency's pages can decode its calls.", "名称把合约的地址和 ABI 保存在链上，各机构的页面都能据此解码调用。")) }
+                p { (t!(view, "Registering a name stores a contract's address and ABI on the chain, so that every agency's pages can decode its calls.", "名称把合约的地址和 ABI 保存在链上，各机构的页面都能据此解码调用。")) }
                 (ui::command(view.cx, &console_line(view, "deployByCNS Token 1.0")))
             },
         );

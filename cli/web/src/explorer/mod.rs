@@ -1,5 +1,5 @@
 //! The block explorer, with search and pages for blocks, transactions, events, accounts, contracts, tables and permissions
-//! (docs/explorer.md).
+//! (docs/guides/web-console.md).
 //!
 //! It keeps no copy of the chain, and queries the nodes for every page. `known` finds the names and ABIs of
 //! contracts, and `view` renders the parts that pages share. `tokens` recognises token contracts, `filter`
@@ -103,7 +103,7 @@ fn without_groups(cx: &Context) -> Answer {
 
 fn unreachable(cx: &Context, group: &GroupState) -> Answer {
     let help = html! {
-        p { (t!(cx, "Its ledger is read from a sealer or an observer of this namespace.", "账本数据须从本命名空间的共识节点或观察节点读取。")) }
+        p { (t!(cx, "The explorer reads the group's ledger from a sealer or an observer of this namespace.", "账本数据须从本命名空间的共识节点或观察节点读取。")) }
         p { a href={ "/network/groups/" (group.id) } { (t!(cx, "Show its nodes", "查看其节点")) } }
     };
     let body = ui::card(

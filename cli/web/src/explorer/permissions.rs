@@ -37,7 +37,9 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
             let lists = lists(chain, &state.governance).await?;
             html! { (holders(view, &state.governance, &lists)) (ui::facts(roles(view, &state.governance))) }
         }
-        None => html! { p.muted { (t!(cx, "No node gives the state of this group.", "没有节点提供该群组的状态。")) } },
+        None => {
+            html! { p.muted { (t!(cx, "No node reports the state of this group.", "没有节点提供该群组的状态。")) } }
+        }
     };
     let of_contract = |contract: Address| view.href(format_args!("transactions?account={contract:#x}"));
     let without_votes = html! {

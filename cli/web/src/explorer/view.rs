@@ -522,9 +522,8 @@ pub(super) fn whole(cx: &Context, text: &str) -> Markup {
 /// Returns the shell command that runs `command` in the `console` for this page's namespace and group.
 pub(super) fn console_line(view: View<'_>, command: &str) -> String {
     let status = &view.cx.status;
-    let program = status.platform.program();
-    format!(
-        "{program} console -n {} --group {} {command}",
-        status.namespace, view.group.id
+    status.platform.command(
+        &status.namespace,
+        &format!("console --group {} {command}", view.group.id),
     )
 }

@@ -167,7 +167,7 @@ pub(crate) fn hidden_votes(cx: &Context) -> Option<Markup> {
 pub(crate) fn unread_manifests(cx: &Context) -> Markup {
     let advice = t!(
         cx,
-        "This command names the fault, and applies them once it is fixed:",
+        "This command shows the error, and applies the manifests once it is fixed:",
         "以下命令会指出错误，并在错误修正后应用清单："
     );
     html! { p { (advice) } (ui::command(cx, "althing up")) }
@@ -180,7 +180,7 @@ pub(crate) fn gap(cx: &Context, gap: &Gap) -> Markup {
         Gap::PortForward => (
             t!(
                 cx,
-                "You see the operator's last statuses. Heights, links, blocks and votes need the nodes.",
+                "You see the operator's last statuses. Block heights, peer connections, blocks and votes need a connection to the nodes.",
                 "当前显示的是控制器最近记录的状态。块高、连接、区块和投票需要直接询问节点。"
             ),
             Some("get, create pods/portforward".to_owned()),

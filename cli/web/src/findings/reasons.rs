@@ -16,13 +16,13 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         SignerUnavailable => ("硬件安全模块中的密钥无法使用", "请按详细信息修复签名服务、令牌或 PIN。"),
         AwaitingKeyBackup => ("正在等待密钥备份", "请等待；如果密钥备份失败，请先处理该问题。"),
         KeyBackupFailed => ("密钥备份失败", "请修正联盟的 `spec.backup`、其 Secret 或备份目标。"),
-        RestoreRequired => ("需要先恢复密钥", "请按 `docs/operations/backup.md` 恢复密钥。"),
+        RestoreRequired => ("需要先恢复密钥", "请按 `docs/guides/disaster-recovery.md` 恢复密钥。"),
         CertificateInvalid => ("证书无效", "请修正详细信息中指出的证书。"),
         CertificateExpired => ("证书已过期", "请让签发方恢复就绪，证书随后会自动续签。"),
         AttestationInvalid | AttestationMissing => ("机构的签名缺失或无效", "请直接向该机构重新索取其导出的文件。"),
         BoughtElsewhere => (
             "链证书即将到期，且不会自动续签",
-            "请按 `docs/operations/rotate.md` 及时签发下一张链证书。",
+            "请按 `docs/guides/keys.md` 及时签发下一张链证书。",
         ),
         AwaitingCertificate => ("正在等待机构证书", "请把申请或证书请求交给注册方，并应用其答复。"),
         GenesisHashDiffers => (
@@ -87,7 +87,7 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         SnapshotNotLoaded => ("快照尚未加载", "需要由一家机构运行 `state load` 加载快照。"),
         Forked => (
             "群组已分叉",
-            "请停止客户端，联系其他机构，并按 `docs/operations/fork.md` 处理。在此之前，不要移除任何节点或存储卷。",
+            "请停止客户端，联系其他机构，并按 `docs/guides/quorum-recovery.md` 处理。在此之前，不要移除任何节点或存储卷。",
         ),
         WellKnownKey => ("使用了公开已知的密钥", "请只把该群组用于测试，或转走其中的资产。"),
         Joining => ("节点正在加入群组", "请让委员会投票将其加入，之后它会自行同步。"),
@@ -98,7 +98,7 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         GroupUndeclared => ("节点运行着没有清单的群组", "请重新应用该群组的清单。"),
         Halted => (
             "群组已在节点上中止",
-            "磁盘写满时，请调大 `spec.storage.size`，群组会自行恢复。其他情况请排除原因后重启节点；删除存储卷之前，请先阅读 `docs/operations/lost.md`。",
+            "磁盘写满时，请调大 `spec.storage.size`，群组会自行恢复。其他情况请排除原因后重启节点；删除存储卷之前，请先阅读 `docs/guides/disaster-recovery.md`。",
         ),
         Moving => (
             "账本正在迁移",
@@ -131,7 +131,7 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         ),
         Deficit => (
             "锁定的代币不足以覆盖映射代币",
-            "请立即联系其他机构，并按 `docs/operations/alerts.md` 处理。",
+            "请立即联系其他机构，并按 `docs/reference/alerts.md` 处理。",
         ),
         Unreconciled => (
             "两条链需要对账",
@@ -164,7 +164,7 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         ),
         VolumeDeleted => (
             "存储卷正在被删除",
-            "请把存储卷的回收策略设为 `Retain`，再按 `docs/operations/lost.md` 处理。",
+            "请把存储卷的回收策略设为 `Retain`，再按 `docs/guides/disaster-recovery.md` 处理。",
         ),
         PodRefused => ("Pod 被拒绝创建", "配额或准入策略拒绝了该 Pod。请按详细信息处理。"),
         PodCannotStart => ("Pod 无法启动", "请修复详细信息中指出的存储卷、Secret 或网络。"),

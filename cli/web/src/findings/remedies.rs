@@ -32,7 +32,7 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         }
         SnapshotNotLoaded => "创世配置指定了一份快照。需要由一家机构运行 `state load` 加载该文件。",
         Forked { .. } => {
-            "同一块高上有两个不同的区块获得了认证。请停止客户端，联系其他机构，并按 `docs/operations/fork.md` 处理。在此之前，不要移除任何节点或数据。"
+            "同一块高上有两个不同的区块获得了认证。请停止客户端，联系其他机构，并按 `docs/guides/quorum-recovery.md` 处理。在此之前，不要移除任何节点或数据。"
         }
         Halted => {
             "请排除详细信息或日志中指出的原因；如果群组没有自行恢复，再重启节点。除非确认数据已损坏，否则不要移动数据。"
@@ -109,7 +109,7 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         NamespaceUnprotected => "请用以下命令为命名空间加上保护标签。",
         KeysUnprotected => "命名空间一旦丢失，清单只能重建出使用新密钥的空链。请为联盟添加 `spec.backup`。",
         NoOperator | OperatorUnknown => "没有控制器时，任何故障都不会被修复，状态也不会更新。请检查控制器的 Pod。",
-        OperatorRefuses => "控制器拒绝处理此命名空间，原因见详细信息。请参阅 `docs/operations/platform.md`。",
+        OperatorRefuses => "控制器拒绝处理此命名空间，原因见详细信息。请参阅 `docs/guides/platform.md`。",
         Unexamined => "目前无法询问该节点。请稍后再试。",
         Condition {
             reason: Some(reason), ..

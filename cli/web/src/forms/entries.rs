@@ -54,7 +54,7 @@ impl<'a> Target<'a> {
                 found.ok_or_else(|| {
                     t!(
                         cx,
-                        "The number of a change comes from the chain, and no node answers for {name}.",
+                        "The change's sequence number must be read from the chain, but no node answers for {name}.",
                         "变更序号取自链上，但没有节点为 {name} 应答。"
                     )
                 })

@@ -99,7 +99,7 @@ pub(super) fn node(cx: &Context, sources: &Sources<'_>) -> Filled {
         consequences.say(Tone::Info, certified);
         let free = t!(
             cx,
-            "It starts as a free node. No quorum changes, and no vote is needed.",
+            "It starts as a free node, which is in no group. No quorum changes, and no vote is needed.",
             "它以游离节点启动，不影响法定人数，也无需投票。"
         );
         consequences.say(Tone::Good, free);

@@ -222,7 +222,7 @@ fn describe(cx: &Context, excerpt: &Excerpt, event: &GovernanceEvent) -> (Tone, 
                 "Recovered" => t!(cx, "The group was recovered since.", "此后群组经历了恢复。"),
                 _ => t!(
                     cx,
-                    "It was blocked for ten minutes, and can be resumed.",
+                    "The change could not proceed for ten minutes, so it has expired. It can be resumed.",
                     "受阻超过十分钟，之后可以继续执行。"
                 ),
             };

@@ -33,7 +33,7 @@ pub(crate) fn not_found(cx: &Context) -> Page {
 /// Builds the page that replaces the forms for a person who may see only some groups.
 pub(crate) fn needs_all_groups(cx: &Context) -> Page {
     let help = html! {
-        p { (t!(cx, "They start from all manifests of the namespace. Ask somebody who may see all groups.", "这些表单以命名空间的全部清单为基础。请联系可以查看所有群组的人员。")) }
+        p { (t!(cx, "The forms need access to all manifests of the namespace. Ask somebody who may see all groups.", "这些表单以命名空间的全部清单为基础。请联系可以查看所有群组的人员。")) }
     };
     let body = ui::empty(t!(cx, "You may not use the forms", "您无权使用这些表单"), help);
     Page::new(Section::Other, t!(cx, "Change", "变更"), body).status(StatusCode::FORBIDDEN)
@@ -47,7 +47,7 @@ pub(crate) fn failed(cx: &Context, error: &str, is_change: bool) -> Page {
             t!(cx, "The request failed", "请求失败"),
             t!(
                 cx,
-                "Look whether it had an effect before you repeat it.",
+                "Check whether the request took effect before you repeat it.",
                 "重试之前，请先确认它是否已生效。"
             ),
         )
@@ -97,7 +97,7 @@ pub(super) fn ended(cx: &Context) -> Markup {
 pub(super) fn banners(cx: &Context, frame: &Frame) -> Markup {
     let last_known = html! {
         @if let Some(at) = frame.last_heard {
-            p { (t!(cx, "Grey parts show the last known state, of ", "灰色部分为最后已知的状态，时间为 ")) (ui::time(cx, at)) }
+            p { (t!(cx, "Grey parts show the last known state, as of ", "灰色部分为最后已知的状态，时间为 ")) (ui::time(cx, at)) }
         }
     };
     if let Some(failure) = &frame.failure {

@@ -66,7 +66,7 @@ fn silent_sealers(cx: &Context, group: &GroupState) -> Markup {
 
 fn committee(cx: &Context, group: &GroupState) -> Markup {
     let Some(chain) = &group.chain else {
-        return html! { p.muted { (t!(cx, "No node gives the state of this group.", "没有节点提供该群组的状态。")) } };
+        return html! { p.muted { (t!(cx, "No node reports the state of this group.", "没有节点提供该群组的状态。")) } };
     };
     let governance = &chain.governance;
     let all: u64 = governance.seats().values().copied().map(u64::from).sum();

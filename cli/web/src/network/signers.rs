@@ -68,7 +68,7 @@ pub(super) fn card(cx: &Context, group: &GroupState, title: &Markup) -> Markup {
             MISSED,
             t!(
                 cx,
-                "Not among its signatures: a block keeps only a quorum's",
+                "Not among the block's signatures: a block keeps only enough for a quorum",
                 "不在签名之列：区块只保留达到法定人数的签名"
             ),
         ),

@@ -214,7 +214,7 @@ fn waiting(cx: &Context) -> Markup {
         @if !mine.is_empty() {
             ul.list { @for it in mine.iter().take(WAITING_MAX) { (approval(cx, it)) } }
         } @else if is_partial {
-            (note(Tone::Unknown, &t!(cx, "Not known", "无法确定"), &t!(cx, "No node gives the votes of some groups.", "部分群组的投票情况没有节点提供。")))
+            (note(Tone::Unknown, &t!(cx, "Not known", "无法确定"), &t!(cx, "For some groups, no node reports the votes.", "部分群组的投票情况没有节点提供。")))
         } @else if hidden.is_none() { (note(Tone::Good, &t!(cx, "Nothing waits for you", "没有等待您的事项"), &remark)) }
     };
     let aside =

@@ -3,23 +3,20 @@
 
 use althing_cli::status::Platform;
 
-/// The commands of `althing` that pages offer and that take `-n`. Others, such as `up`, act on the whole state directory.
-const NAMESPACED: [&str; 7] = ["approvals", "approve", "bridge", "console", "logs", "recover", "vote"];
-
-/// Inserts the options in `selectors` and, where it applies, `-n namespace` into an `althing` or `kubectl` command
+/// Inserts the options in `selectors` and, on a cluster, `-n namespace` into an `althing` or `kubectl` command
 /// line. Commands of other programs are unchanged.
 pub(super) fn aimed(platform: Platform, namespace: &str, selectors: &[String], line: &str) -> String {
     let aim = |command: &str| {
         let mut words: Vec<&str> = command.split(' ').collect();
         // Insert the options after the subcommand, because kubectl finds a plugin only if no option precedes its name.
-        let (at, is_namespaced) = match (platform, words.as_slice()) {
-            (Platform::Machine, ["althing", verb, ..]) => (2, NAMESPACED.contains(verb)),
-            (Platform::Cluster, ["kubectl", "althing", _, ..]) => (3, true),
-            (Platform::Cluster, ["kubectl", ..]) => (1, true),
+        let at = match (platform, words.as_slice()) {
+            (Platform::Machine, ["althing", _, ..]) => 2,
+            (Platform::Cluster, ["kubectl", "althing", _, ..]) => 3,
+            (Platform::Cluster, ["kubectl", ..]) => 1,
             _ => return command.to_owned(),
         };
         let mut options: Vec<&str> = selectors.iter().map(String::as_str).collect();
-        if is_namespaced && !words.contains(&"-n") {
+        if platform == Platform::Cluster && !words.contains(&"-n") {
             options.extend(["-n", namespace]);
         }
         let options = shlex::try_join(options).unwrap_or_default();
@@ -43,7 +40,7 @@ mod tests {
     fn commands_keep_the_state_the_context_and_the_namespace() {
         let here = |line: &str| aimed(Platform::Machine, "trade", &["--state".into(), "/a b".into()], line);
         assert_eq!(here("althing up -f m"), "althing up --state '/a b' -f m");
-        assert_eq!(here("althing approvals"), "althing approvals --state '/a b' -n trade");
+        assert_eq!(here("althing approvals"), "althing approvals --state '/a b'");
         assert_eq!(here("kill 7"), "kill 7");
         let there = |line: &str| aimed(Platform::Cluster, "trade", &["--context".into(), "c".into()], line);
         assert_eq!(

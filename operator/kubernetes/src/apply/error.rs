@@ -19,7 +19,9 @@ pub enum WriteError {
         why: String,
     },
     /// The operator lacks the RBAC permission for the request.
-    #[error("{what}: the operator may not: {why}; give its Role the verb the message names")]
+    #[error(
+        "{what}: the operator lacks the permission: {why}; add the verb that this message names to the operator's Role"
+    )]
     Forbidden {
         /// The attempted operation, such as `apply Service node0`.
         what: String,

@@ -86,7 +86,7 @@ impl<'a> Signer<'a> {
         };
         let location = self.locations.get(identity);
         let name = &location
-            .ok_or_else(|| missing(format!("the key of {identity} is not this namespace's")))?
+            .ok_or_else(|| missing(format!("the key of {identity} is not kept in this namespace")))?
             .secret;
         let secret = self.writer.secret(self.manifests.namespace.as_str(), name).await?;
         let secret = secret.ok_or_else(|| missing(format!("Secret {name} is gone")))?;

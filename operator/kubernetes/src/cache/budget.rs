@@ -126,7 +126,7 @@ impl MemoryBudget {
         }
         if template_copies(manifests(objects)) > self.0 {
             return Some(format!(
-                "the namespace is not reconciled: the copies of spec.template on its objects would exceed {} MiB. Shorten it",
+                "the namespace is not reconciled: the copies of spec.template on its objects would exceed {} MiB. Shorten spec.template",
                 self.0 >> 20
             ));
         }

@@ -24,8 +24,6 @@ use crate::names;
 
 /// The label in which the StatefulSet controller names the revision of a pod's template.
 const REVISION: &str = "controller-revision-hash";
-/// The annotation by which `kubectl rollout restart` changes a template.
-const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 
 /// The kind of a watched object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -256,7 +254,7 @@ impl ObservedStatefulSet {
 }
 
 fn restarted_at(metadata: &ObjectMeta) -> Option<String> {
-    metadata.annotations.as_ref()?.get(RESTARTED_AT).cloned()
+    metadata.annotations.as_ref()?.get(names::RESTARTED_AT).cloned()
 }
 
 /// The fields of a pod that the operator caches. The container fields describe the container of the node or bridge

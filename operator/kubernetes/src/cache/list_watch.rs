@@ -150,7 +150,7 @@ where
                     Ok(WatchEvent::Deleted(object)) => Some(Ok(watcher::Event::Delete(object))),
                     other => {
                         tracing::warn!(
-                            "a resumed watch was interrupted, and a list follows: {:.500}",
+                            "a resumed watch was interrupted, so all objects are listed again: {:.500}",
                             format!("{other:?}")
                         );
                         None

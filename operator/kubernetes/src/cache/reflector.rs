@@ -163,7 +163,7 @@ impl<K: WatchedResource> Reflector<K> {
             let is_unusable = object.bytes() > OBJECT_BYTES_MAX || !is_cacheable(&object.name_any());
             // The namespace's list may never finish, so no other namespace must wait for it.
             if self.scope.is_none() {
-                info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own");
+                info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own, so that its objects do not delay other namespaces");
                 self.set_unlisted(&namespace);
                 let version = object.resource_version().filter(|_| is_change);
                 list_watch.exclude(&namespace, version);
@@ -182,7 +182,8 @@ impl<K: WatchedResource> Reflector<K> {
                 });
             } else if is_unusable || state.first.is_some() {
                 if is_unusable {
-                    warn!(%namespace, "a watch is suspended until {} {:.253} is deleted: it is too long, or its name is unusable", K::kind(&()), object.name_any());
+                    warn!(%namespace, "a watch is suspended until {} {:.253} is deleted: the object is too large, or its name is too long \
+                        or not ASCII", K::kind(&()), object.name_any());
                     list_watch.suspend();
                 }
                 self.set_unlisted(&namespace);

@@ -11,8 +11,8 @@ use crate::child::{Child, ChildKind};
 const RECREATE: &str = "delete it, and it is made again";
 const RECREATE_SET: &str = "delete it with --cascade=orphan, and it is made again around the running pod";
 const RECORD: &str = "it is a record and is kept as it is; restore it from a backup if somebody replaced it";
-const CLASS: &str = "a volume keeps its class and its modes; put the manifest back, or move the data to a new node";
-const SIZE: &str = "a volume never shrinks; put the size of the manifest back";
+const CLASS: &str = "the storage class and the modes of a volume cannot change; undo the change to the manifest, or move the data to a new node";
+const SIZE: &str = "a volume never shrinks; restore the previous size in the manifest";
 
 /// Returns the path of each immutable field in which `live` differs from the desired `child`, with advice for the user.
 pub(super) fn conflicts(child: &Child, live: &Value) -> Vec<(String, &'static str)> {

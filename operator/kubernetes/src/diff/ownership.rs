@@ -28,9 +28,9 @@ pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
     match live.controller() {
         Some(controller) if controller.uid == child.owner.uid => Ownership::Owned,
         // The owner was deleted and recreated, so the garbage collector is about to delete this object.
-        Some(controller) if controller.kind == kind && controller.name == name => {
-            Ownership::Foreign(format!("of an earlier {kind}/{name} and about to be collected"))
-        }
+        Some(controller) if controller.kind == kind && controller.name == name => Ownership::Foreign(format!(
+            "left over from an earlier {kind}/{name} and about to be garbage-collected"
+        )),
         // The API server does not bound these fields, and no budget counts an unwatched object.
         Some(controller) => Ownership::Foreign(format!(
             "controlled by {:.63}/{:.253}",

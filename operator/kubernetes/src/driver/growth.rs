@@ -51,7 +51,7 @@ fn decide(volume: &Volume, disk: DiskStatus, limit: &str, now: Timestamp) -> Opt
     let next = volume.grown_at.and_then(|at| at.checked_add(PAUSE).ok());
     let obstacle = if is_pending {
         format!(
-            "is to have {}: the events of its PersistentVolumeClaim say what that waits for",
+            "is waiting to be expanded to {}: the events of its PersistentVolumeClaim say why",
             volume.request
         )
     } else if capacity_bytes >= limit_bytes {
@@ -60,7 +60,7 @@ fn decide(volume: &Volume, disk: DiskStatus, limit: &str, now: Timestamp) -> Opt
         format!("grows again at {next:.0}: raise spec.storage.size if that is too late")
     } else if disk_bytes < capacity_bytes / 5 * 4 {
         // A file system takes far less than a fifth for itself, and one that has missed an expansion lacks a third.
-        "its file system has not grown with it: see the events of its pod, or restart the node".to_owned()
+        "its file system has not grown with the volume: see the events of its pod, or restart the node".to_owned()
     } else {
         let gibibytes = (capacity_bytes * 3 / 2).div_ceil(GIB);
         let size = if gibibytes * GIB < limit_bytes {
@@ -193,7 +193,7 @@ mod tests {
     #[test]
     fn status_says_why_a_volume_does_not_grow() {
         for (request, capacity, disk, words) in [
-            ("15Gi", "10Gi", "10Gi", "is to have 15Gi"),
+            ("15Gi", "10Gi", "10Gi", "expanded to 15Gi"),
             ("15Gi", "15Gi", "10Gi", "has not grown"),
             ("10Gi", "10Gi", "500Gi", "larger file system"),
             ("30Gi", "30Gi", "30Gi", "has reached"),

@@ -65,7 +65,8 @@ pub(super) async fn open_restore(
         }
     }
     context.metrics.count_write();
-    warn!(%namespace, "the keys or records are copies, so restore {id} is open (docs/operations/key-backups.md#copies-by-other-tools)");
+    warn!(%namespace, "the keys or records of this namespace were restored or copied, so restore {id} is open until you complete it \
+        (docs/guides/disaster-recovery.md)");
     Ok(true)
 }
 

@@ -140,9 +140,9 @@ pub(super) fn reason(snapshot: &NamespaceSnapshot, pod: &OutdatedPod<'_>) -> Str
         (false, Some(DisruptionReason::ContainerChanged)) => {
             "the image or the resources of its container changed".to_owned()
         }
-        (false, Some(DisruptionReason::RestartRequested)) => "a person asked for it".to_owned(),
+        (false, Some(DisruptionReason::RestartRequested)) => "a user requested the restart".to_owned(),
         (false, Some(DisruptionReason::GroupHalted)) => {
-            "a group has halted on it, and the cause may be gone".to_owned()
+            "a group has halted on this node, and a restart may resume it".to_owned()
         }
         (false, Some(DisruptionReason::SettingsChanged)) => "the settings of a group changed".to_owned(),
         (false, _) => "its configuration changed".to_owned(),

@@ -82,7 +82,8 @@ impl Reconciliation<'_> {
         let in_force = in_force(&cached.manifests, &state.observed, &state.placement, now);
         if let Cow::Owned(manifests) = &in_force.manifests {
             if !context.cache.budget.covers_restored(manifests) {
-                let text = "the namespace is not reconciled: the accepted specs of invalid manifests exceed its budget. Correct the manifests that were changed last";
+                let text = "the namespace is not reconciled: some manifests are invalid, and their last accepted specs exceed the \
+                    namespace's memory budget. Correct the manifests that were changed last";
                 return Err(WriteError::OverBudget(text.to_owned()));
             }
             // Facts from peers or an earlier accepted spec are in force, and may refer to other keys and records.

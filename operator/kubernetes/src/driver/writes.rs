@@ -166,7 +166,7 @@ impl Reconciliation<'_> {
                             Effect::AsWritten => {}
                             Effect::Unclear => round.allow_repeat(&apply.child),
                             Effect::Admitted(deviation) => {
-                                info!(%namespace, "admission changes {kind} {}, and that is left as it is", apply.child.name);
+                                info!(%namespace, "an admission controller modifies {kind} {}; the operator accepts the modification", apply.child.name);
                                 self.admitted.insert(&apply.child, deviation);
                             }
                         }

@@ -339,7 +339,7 @@ impl Archive {
                 );
                 ensure!(
                     identity.kind().is_replaceable(),
-                    "{fault}, so the backup would be incomplete; put it back from an earlier one"
+                    "{fault}, so the backup would be incomplete; restore the Secret from an earlier backup"
                 );
                 // A damaged client key must not prevent the backup of all other keys, and restoring its Secret would
                 // bring the fault back.
@@ -352,7 +352,7 @@ impl Archive {
             let is_new = location.recorded.is_none() && !matches!(identity, Identity::ChainCa(_));
             ensure!(
                 exists || is_retired(manifests, &identity) || is_new,
-                "Secret {} with the key of {identity} is missing or not labelled, so the backup would be incomplete; kubectl althing why \
+                "Secret {} with the key of {identity} is missing or not labelled, so the backup would be incomplete; kubectl althing doctor \
                  says what it waits for",
                 location.secret
             );

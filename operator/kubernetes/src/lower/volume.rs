@@ -102,7 +102,8 @@ impl LoweringContext<'_> {
         let class = storage.and_then(|storage| storage.storage_class_name.as_deref());
         if let Some(class) = class.filter(|class| *class != has) {
             found.push(format!(
-                "spec.storage.storageClassName is {class}, its volume has {has} and keeps it: put the manifest back, or move the ledger to a new Node"
+                "spec.storage.storageClassName is {class}, but its volume has the class {has}, which cannot change: undo the change to the \
+                 manifest, or move the ledger to a new Node"
             ));
         }
         let size = storage.and_then(|storage| storage.size.as_deref());
@@ -113,7 +114,7 @@ impl LoweringContext<'_> {
                     "spec.storage.size is {size}, its volume has {capacity} and never shrinks"
                 )),
                 Some(Ordering::Greater) => found.push(format!(
-                    "its volume has {capacity} and is to have {size}: the events of PersistentVolumeClaim {} say what that waits for",
+                    "its volume has {capacity} and is waiting to be expanded to {size}: the events of PersistentVolumeClaim {} say why",
                     names::data(node)
                 )),
                 _ => {}

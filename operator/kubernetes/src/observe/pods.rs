@@ -240,7 +240,10 @@ impl PodObserver<'_> {
                 Some(fault) => (ObstructionKind::PodRefused, format!("{fault}: {why}")),
                 None => (
                     ObstructionKind::NotAccepted,
-                    format!("a change would reach it only in part: {why}"),
+                    format!(
+                        "a restart would apply only part of the change, because not all of the node's Kubernetes objects are up to \
+                        date: {why}"
+                    ),
                 ),
             }
         } else {
@@ -317,20 +320,20 @@ impl PodObserver<'_> {
         let Some(claim) = child(self.input.objects, ChildKind::PersistentVolumeClaim, &name) else {
             return pod.is_running.then(|| {
                 format!(
-                    "PersistentVolumeClaim {name} is gone, or has lost its labels, while the pod still writes to its volume. Read docs/operations/lost.md before the pod is deleted"
+                    "PersistentVolumeClaim {name} is gone, or has lost its labels, while the pod still writes to its volume. Read docs/guides/disaster-recovery.md before the pod is deleted"
                 )
             });
         };
         let time = |field| claim.pointer(field).and_then(Value::as_str);
         if time("/metadata/deletionTimestamp").is_some() {
             return Some(format!(
-                "PersistentVolumeClaim {name} is being deleted: the volume goes when the pod does, and the ledger with it. Set the reclaim policy of its PersistentVolume to Retain to keep it, and read docs/operations/lost.md before the pod is deleted"
+                "PersistentVolumeClaim {name} is being deleted: the volume goes when the pod does, and the ledger with it. Set the reclaim policy of its PersistentVolume to Retain to keep it, and read docs/guides/disaster-recovery.md before the pod is deleted"
             ));
         }
         let created: Timestamp = time("/metadata/creationTimestamp")?.parse().ok()?;
         (created > pod.started?).then(|| {
             format!(
-                "PersistentVolumeClaim {name} was made anew while the pod ran: the pod writes to the former volume and would come back with an empty one. Read docs/operations/lost.md before the pod is deleted"
+                "PersistentVolumeClaim {name} was made anew while the pod ran: the pod writes to the former volume and would come back with an empty one. Read docs/guides/disaster-recovery.md before the pod is deleted"
             )
         })
     }

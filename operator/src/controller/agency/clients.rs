@@ -46,7 +46,9 @@ pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEviden
         found.is_some_and(|found| found.certificate.is_some())
     });
     KeyEvidence {
-        found: certified.next().map(|it| format!("{it} has a certificate under it")),
+        found: certified
+            .next()
+            .map(|it| format!("{it} has a certificate that this key signed")),
         recorded: recorded.and_then(|certificate| certificate.facts.public_key),
     }
 }

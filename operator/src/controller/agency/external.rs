@@ -141,7 +141,8 @@ fn check_attested(
     let known_key = known.and_then(known_certificate).and_then(|it| it.facts.key());
     if let Some(known) = known_key.filter(|known| Some(*known) != key) {
         let text = format!(
-            "Agency/{}: spec.external.certificate: found a certificate over another key; accepted: one over the key that is known under this name, {}…. Two agencies claim one name, or this bundle is not the agency's",
+            "Agency/{}: spec.external.certificate: found a certificate for another key; accepted: a certificate for the key that is already \
+             known for this agency, {}…. Two agencies claim one name, or this bundle is not from the agency",
             agency.name,
             known.node_id().map(|id| id.short()).unwrap_or_default()
         );
@@ -220,7 +221,7 @@ fn sign_request(
         if chain.consortium.registrar.is_some() {
             return kept_certificate(ctx, agency, chain);
         }
-        let text = "spec.external has a request and no certificate yet; the registrar is elsewhere";
+        let text = "spec.external has a request and no certificate yet; this namespace is not the registrar and cannot issue one";
         return Err(Hold::pending(Reason::AwaitingCertificate, text));
     };
     match chain.consortium.admitted.get(&agency.name) {

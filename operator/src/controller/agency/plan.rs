@@ -151,7 +151,12 @@ fn chain_of<'a>(
     match chains.get(&agency.consortium) {
         Some(Ok(chain)) => Ok(chain),
         Some(Err(_)) => Err(Hold::not_ready("spec.consortium", "Consortium", &agency.consortium)),
-        None => Err(Hold::missing("spec.consortium", "Consortium", &agency.consortium)),
+        None => Err(Hold::missing(
+            "spec.consortium",
+            "Consortium",
+            agency.consortium.as_str(),
+            chains.keys(),
+        )),
     }
 }
 
@@ -228,7 +233,7 @@ fn node_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> 
     });
     certified
         .next()
-        .map(|(name, _)| format!("Node {name} has a certificate under it"))
+        .map(|(name, _)| format!("Node {name} has a certificate that this key signed"))
 }
 
 /// Describes a recorded genesis that gives this agency a committee seat, which proves that its governance key has
@@ -364,19 +369,22 @@ fn certificate_from_elsewhere(
         });
     }
     let Some(answer) = answer else {
-        let text = "status.certificateSigningRequest waits for the registrar; after `join`, send the application, then `accept` the welcome; else put its answer into spec.certificate";
+        let text = "status.certificateSigningRequest waits for the registrar to sign it. If you ran `join`, send the registrar the \
+            application file and run `accept` on the welcome file that you get back; otherwise put the signed certificate into \
+            spec.certificate";
         return Err(Hold::pending(Reason::AwaitingCertificate, text));
     };
     let field = "spec.certificate";
     check_under_chain(field, answer, chain)?;
     if answer.facts.public_key != Some(key) && ctx.is_rekeyed_elsewhere(&identity) {
-        let text = "the agency's Secret has a new key: status.certificateSigningRequest waits for the registrar; put its answer into spec.certificate";
+        let text = "the agency's Secret has a new key: status.certificateSigningRequest waits for the registrar to sign it; put the signed \
+            certificate into spec.certificate";
         return Err(Hold::pending(Reason::AwaitingCertificate, text));
     }
     if answer.facts.public_key != Some(key) {
         return Err(Hold::field(
             field,
-            "a certificate over another key",
+            "a certificate for another key",
             "the answer to status.certificateSigningRequest",
         ));
     }
@@ -426,7 +434,8 @@ fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, an
     };
     (issuer(present)? != issuer(answer)? && present.facts.is_valid_at(ctx.now)).then(|| {
         let text = format!(
-            "spec.certificate is under another chain certificate, and is used when all trust that one: {untrusting}"
+            "spec.certificate is signed by another chain certificate than the current agency certificate, and is not used until all nodes \
+             trust that chain certificate: {untrusting}"
         );
         Hold::pending(Reason::RolloverWaits, text)
     })
@@ -439,7 +448,7 @@ pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certifi
         Err(Hold::stalled(
             Reason::CertificateExpired,
             format!(
-                "{field}: is valid from {} to {}; a new one is needed",
+                "{field}: the certificate is valid only from {} to {}; a new one is needed",
                 certificate.facts.not_before, certificate.facts.not_after
             ),
         ))
@@ -456,7 +465,7 @@ pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &
             Ok(()) => {
                 return Err(Hold::field(
                     field,
-                    "a certificate that may not issue",
+                    "a certificate that may not issue other certificates",
                     "an agency certificate",
                 ));
             }
@@ -464,7 +473,7 @@ pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &
         }
     }
     let text = format!(
-        "{field}: not under a trusted chain certificate of {}: {}",
+        "{field}: not signed by a trusted chain certificate of {}: {}",
         chain.consortium.name,
         errors.join("; ")
     );

@@ -85,7 +85,7 @@ pub fn plan(
                 return Err(Hold::field(
                     "spec.foreign.chainId",
                     given,
-                    &format!("{id}, that of Group {name}, or none"),
+                    &format!("{id}, the chain id of Group {name}, or no value"),
                 ));
             }
             (Some(found), id)
@@ -113,7 +113,7 @@ pub fn plan(
             let pause = "the bridge must pause, which its agents do if enough of them run";
             Hold::stalled(
                 Reason::UnsafeGroup,
-                format!("{pause} (otherwise see docs/operations/bridge-emergency.md): {why}"),
+                format!("{pause} (otherwise see docs/add-ons/bridge-emergency.md): {why}"),
             )
         }),
     };
@@ -164,7 +164,7 @@ pub fn group_hazard(name: &GroupName, tolerance: &AgencyTolerance) -> Option<Str
     (!hazards.is_empty()).then(|| {
         format!(
             "in Group {name}, {}, and could thereby take or freeze tokens. A bridge needs PBFT or Aura, not Raft, with less than a third \
-             of the sealers at each agency, and a committee in which none decides alone (docs/bridge.md#requirements)",
+             of the sealers at each agency, and a committee in which none decides alone (docs/add-ons/bridge.md)",
             clauses.join("; ")
         )
     })
@@ -181,8 +181,8 @@ impl BridgeFacts {
 fn lack(bridge: &ValidatedBridge, accounts: &BTreeMap<AgencyName, Address>) -> Option<Hold> {
     if let Some(agency) = bridge.signers.keys().find(|it| !accounts.contains_key(*it)) {
         let text = format!(
-            "spec.signers: the account of {agency} is not known yet; that of an external Agency is in status.signers of its own Bridge, \
-             and belongs into the field account here"
+            "spec.signers: the account of {agency} is not known yet; for an external Agency, copy the account from status.signers of that \
+             agency's own Bridge into the field account here"
         );
         return Some(Hold::pending(Reason::AwaitingAccount, text));
     }
@@ -202,7 +202,7 @@ fn group<'a>(
     let found = known
         .groups
         .get(name)
-        .ok_or_else(|| Hold::missing(field, "Group", name))?;
+        .ok_or_else(|| Hold::missing(field, "Group", name.as_str(), known.groups.keys()))?;
     let found = found.as_ref().map_err(|_| Hold::not_ready(field, "Group", name))?;
     if ctx.manifests.edition(found.group.consortium.as_str()) == Some(Cryptography::Sm) {
         let accepted =
@@ -238,7 +238,12 @@ fn signers(
         .keys()
         .find(|it| !ctx.manifests.agencies.contains_key(*it))
     {
-        return Err(Hold::missing("spec.signers", "Agency", agency));
+        return Err(Hold::missing(
+            "spec.signers",
+            "Agency",
+            agency.as_str(),
+            ctx.manifests.agencies.keys(),
+        ));
     }
     let agents = ctx
         .observed
@@ -285,7 +290,7 @@ fn own_account(
         (Some(given), Ok(key)) if given != *key => Err(Hold::field(
             &field,
             format!("{given:#x}"),
-            &format!("{key:#x}, that of its key, or none"),
+            &format!("{key:#x}, the account of the agent's key, or no value"),
         )),
         _ => Ok(key),
     }
@@ -299,7 +304,7 @@ fn check_distinct(accounts: &BTreeMap<AgencyName, Address>) -> Outcome<()> {
             return Err(Hold::field(
                 "spec.signers",
                 found,
-                "an account of its own for each, so that no key counts twice",
+                "a different account for each agency, so that no key counts twice",
             ));
         }
     }

@@ -120,7 +120,7 @@ fn address(field: &str, text: &str) -> Outcome<Address> {
     let found = text.parse::<Address>().ok().filter(|it| !it.is_zero());
     let found = found.ok_or_else(|| Hold::field(field, text, "an address other than 0"))?;
     if is_mistyped(found, text) {
-        let accepted = "an address in one case, or with the right checksum in its capitals; look for a typing error";
+        let accepted = "an address in all lower or all upper case, or in mixed case with a valid EIP-55 checksum; look for a typing error";
         return Err(Hold::field(field, text, accepted));
     }
     Ok(found)
@@ -163,7 +163,7 @@ fn signers(spec: &BridgeSpec) -> Outcome<BTreeMap<AgencyName, Option<Address>>> 
             .filter(|it| !signers.contains_key(it));
         let agency = agency.ok_or_else(|| Hold::field(&field("agency"), &signer.agency, "each Agency once"))?;
         if let (Some(secret), Some(_)) = (&signer.endpoints_secret_name, &spec.foreign.group) {
-            let accepted = "none with spec.foreign.group, because an agent then asks its agency's nodes";
+            let accepted = "no value if spec.foreign.group is set, because an agent then uses its agency's nodes";
             return Err(Hold::field(&field("endpointsSecretName"), secret, accepted));
         }
         let account = signer.account.as_ref().map(|it| address(&field("account"), it));

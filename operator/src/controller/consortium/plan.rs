@@ -291,7 +291,7 @@ fn chain_key(
             && certificate_of(ctx, &Identity::AgencyCa((*name).clone())).is_some_and(|pem| !is_under_another(pem))
     });
     let evidence = KeyEvidence {
-        found: agencies.map(|(name, _)| format!("Agency {name} has a certificate under it")),
+        found: agencies.map(|(name, _)| format!("Agency {name} has a certificate that this key signed")),
         recorded,
     };
     key::identity(ctx, identity, Ok(consortium.cryptography), &evidence, keys)
@@ -327,7 +327,10 @@ fn provided(
     if !is_valid(&certificate) && handed_out(ctx, consortium).iter().any(is_valid) {
         let from = certificate.facts.not_before;
         let to = certificate.facts.not_after;
-        let text = format!("{}: is valid from {from} to {to}, and not now", what("tls.crt"));
+        let text = format!(
+            "{}: the certificate is not valid now, only from {from} to {to}",
+            what("tls.crt")
+        );
         return Err(Hold::stalled(Reason::CertificateExpired, text));
     }
     if certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
@@ -339,7 +342,7 @@ fn provided(
     } else {
         Err(Hold::stalled(
             Reason::CertificateInvalid,
-            format!("Secret {secret_name}: tls.crt is not a certificate authority's over the key in tls.key"),
+            format!("Secret {secret_name}: tls.crt is not a CA certificate for the key in tls.key"),
         ))
     }
 }

@@ -341,7 +341,9 @@ impl<'a> Members<'a> {
         for (agency, member) in with_nodes {
             match member.certificate.as_ref().filter(|it| is_under(it, wanted)) {
                 Some(certificate) => found.extend(self.outdated_nodes(agency, member, certificate)),
-                None => found.push(format!("{agency} has no certificate under a newer one")),
+                None => found.push(format!(
+                    "{agency} has no certificate signed by a newer chain certificate"
+                )),
             }
         }
         found
@@ -387,8 +389,9 @@ impl<'a> Members<'a> {
             Err(Hold::stalled(
                 Reason::RolloverWaits,
                 format!(
-                    "spec.trust.certificates: the certificate of {} is under none of them, and its nodes are connected; nothing is \
-                     changed until the chain certificate it is under is listed again, it has a new one, or spec.trust.waivers names it",
+                    "spec.trust.certificates: none of the listed chain certificates has signed the certificate of {}, whose nodes are \
+                     connected and would be cut off; the change is not applied until you list that agency's chain certificate again, the \
+                     agency gets a new certificate, or spec.trust.waivers names the agency",
                     names.join(", ")
                 ),
             ))

@@ -118,7 +118,7 @@ pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<Validated
         return Err(Hold::field(
             "spec.trust.issuing",
             "nothing",
-            "the fingerprint of the certificate that signs now, because several are trusted",
+            "the fingerprint of the chain certificate that signs new certificates, which must be named because several are trusted",
         ));
     }
     let registrar = spec.registrar.as_ref().map(|it| key_sources(name, it)).transpose()?;

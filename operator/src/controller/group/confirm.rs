@@ -48,7 +48,9 @@ pub(super) fn conflicting_hash(
     };
     let name = &group.name;
     let text = format!(
-        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {cause}The agency that corrects its manifest first deletes Group {name} (with spec.local.allowDelete) and then the recorded genesis (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
+        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {cause}Before it applies a corrected \
+         manifest, the agency with the wrong genesis must delete Group {name} (with spec.local.allowDelete) and then the recorded genesis \
+         (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
         other.hash
     );
     let obstacle = Obstacle::new(Reason::GenesisHashDiffers, text);
@@ -86,7 +88,9 @@ pub(super) fn unconfirmed(
         unsigned.join(", ")
     };
     let text = format!(
-        "the genesis of Group {} has hash {}; Node {external} is another agency's, whose nodes bring its signed hash once it has applied the same manifest. Without a connection, take the bundle with the signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",
+        "the genesis of Group {} has hash {}, which is not confirmed yet: Node {external} belongs to another agency, whose nodes send that \
+         agency's signed genesis hash once it has applied the same manifest. If the nodes are not connected, import the bundle with the \
+         signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",
         group.name, genesis.hash
     );
     Some(Obstacle::new(Reason::GenesisUnconfirmed, text))

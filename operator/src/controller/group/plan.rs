@@ -174,7 +174,7 @@ fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) ->
     }
     let text = format!(
         "spec.genesis: the recorded genesis applies: {difference}. A genesis never changes: undo the edit. Change members and settings in \
-         spec.agreed (docs/operations/changes.md), or move its state into a new Group (docs/operations/moving-state.md)"
+         spec.agreed (docs/guides/members.md), or move its state into a new Group (docs/guides/import-state.md)"
     );
     Obstacle::new(Reason::GenesisRecordDiffers, text)
 }
@@ -223,8 +223,8 @@ fn check_record(group: &ValidatedGroup, record: &GenesisDocument, manifest: &alt
         return Ok(());
     }
     let text = format!(
-        "spec.genesis: the record of {} differs, and no node here runs it: {}. If it is this group's, as after a restore, set \
-         spec.genesis.hash to {}; else delete the record",
+        "spec.genesis: the recorded genesis of {} differs from the manifest, and no node here runs it: {}. If the recorded genesis is the \
+         right one, as after a restore, set spec.genesis.hash to {}; else delete the record",
         group.name,
         record.difference(manifest).unwrap_or_default(),
         record.hash
@@ -236,7 +236,8 @@ fn check_record(group: &ValidatedGroup, record: &GenesisDocument, manifest: &alt
 /// recorded genesis cannot be compared with the manifest because a founding Node was deleted long ago.
 fn with_pin_advice(mut hold: Hold) -> Hold {
     let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = &mut hold;
-    obstacle.message += "; with spec.genesis.hash the recorded genesis is accepted without it";
+    obstacle.message +=
+        "; or set spec.genesis.hash to accept the recorded genesis without comparing it with the manifest";
     hold
 }
 
@@ -284,7 +285,14 @@ pub(crate) fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: 
 
 fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'_>) -> Outcome<althing_types::Genesis> {
     let consortium = ctx.manifests.consortiums.get(&group.consortium);
-    let consortium = consortium.ok_or_else(|| Hold::missing("spec.consortium", "Consortium", &group.consortium))?;
+    let consortium = consortium.ok_or_else(|| {
+        Hold::missing(
+            "spec.consortium",
+            "Consortium",
+            group.consortium.as_str(),
+            ctx.manifests.consortiums.keys(),
+        )
+    })?;
     for name in &group.members {
         if !ctx.manifests.nodes.contains_key(name) {
             let field = if group.sealers.contains(name) {
@@ -292,7 +300,8 @@ fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'
             } else {
                 "spec.agreed.members"
             };
-            return Err(Hold::missing(field, "Node", name));
+            let others = ctx.manifests.nodes.keys().filter(|it| !group.members.contains(*it));
+            return Err(Hold::missing(field, "Node", name.as_str(), others));
         }
     }
     if let Some(Err(_)) = known.chains.get(&group.consortium) {
@@ -329,7 +338,7 @@ fn without_deleted_nodes(
             if is_gone {
                 let node = &member.node;
                 gone.push(format!(
-                    "spec.agreed.members[{node}]: there is no Node {node}, and no member without a Node"
+                    "spec.agreed.members[{node}]: there is no Node {node}, and every member of the group has a Node, so this entry is ignored"
                 ));
             }
             !is_gone

@@ -21,7 +21,7 @@ pub(crate) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<Group
     let section_of = |section: &str, _: &str| SECTIONS.iter().copied().find(|known| *known == section);
     let refuse = |field: &str| {
         let accepted = format!("section.key with a section of {}", SECTIONS.join(", "));
-        Hold::field(field, "no key of group.N.ini", &accepted)
+        Hold::field(field, "a key that group.N.ini does not have", &accepted)
     };
     let text = ini_text(FIELD, settings, section_of, refuse)?;
     let config = parse_group_config(FIELD, &text).map_err(|error| refusal(FIELD, error))?;

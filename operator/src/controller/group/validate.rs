@@ -184,7 +184,7 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
                 "{}, which Group {other} had until it was ended or its manifest was removed",
                 object.spec.group_id
             ),
-            "a number that no group has had: nodes keep the ledger of the other one",
+            "a number that no group has had: nodes still keep the former group's ledger under this number",
         ));
     }
     let id = evm_chain_id(ctx, object).filter(|_| !recorded(name));

@@ -90,7 +90,7 @@ pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) ->
 /// Describes any evidence that the node's key has existed.
 fn evidence(ctx: &Context<'_>, node: &ValidatedNode) -> Option<String> {
     if ctx.observed.data.contains(&node.name) {
-        return Some("its data is there".to_owned());
+        return Some("the node already has data".to_owned());
     }
     if ctx.observed.processes.contains_key(&node.name) {
         return Some("it has run".to_owned());
@@ -111,7 +111,12 @@ pub(super) fn agency_of<'a>(
     match agencies.get(&node.agency) {
         Some(Ok(agency)) => Ok(agency),
         Some(Err(_)) => Err(Hold::not_ready("spec.agency", "Agency", &node.agency)),
-        None => Err(Hold::missing("spec.agency", "Agency", &node.agency)),
+        None => Err(Hold::missing(
+            "spec.agency",
+            "Agency",
+            node.agency.as_str(),
+            agencies.keys(),
+        )),
     }
 }
 

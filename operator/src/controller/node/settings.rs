@@ -49,7 +49,7 @@ pub(super) fn node_config(settings: &BTreeMap<String, String>) -> Outcome<NodeCo
             "{}; ports, addresses and the log have fields of their own",
             keys.join(", ")
         );
-        Hold::field(field, "no key that a manifest may set", &accepted)
+        Hold::field(field, "a key that a manifest may not set", &accepted)
     };
     // Check this first, because the parser's error would name a lower minimum.
     check_manageable(settings)?;
@@ -115,9 +115,9 @@ mod tests {
                 "1",
                 "accepted: rpc.cors_origin.N, rpc.max_connections",
             ),
-            ("rpc.tls_client_ca", "other.crt", "no key that a manifest may set"),
-            ("p2p.node.0", "elsewhere:30300", "no key that a manifest may set"),
-            ("log.max_log_files", "1", "no key that a manifest may set"),
+            ("rpc.tls_client_ca", "other.crt", "a key that a manifest may not set"),
+            ("p2p.node.0", "elsewhere:30300", "a key that a manifest may not set"),
+            ("log.max_log_files", "1", "a key that a manifest may not set"),
             (
                 "rpc.max_connections",
                 "many",

@@ -40,7 +40,7 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
             return refuse(
                 "spec.storage.connection is missing, but the database may have ledgers that the disk lacks. Set engine: RocksDB, and keep the connection \
                  until status.store.phase is MovedOut. If the server has never answered, see \
-                 docs/operations/storage-on-kubernetes.md#give-up-a-store-that-never-answered"
+                 docs/guides/databases.md"
                     .to_owned(),
             );
         }

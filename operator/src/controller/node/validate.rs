@@ -66,7 +66,7 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
         ));
     }
     if spec.service_account_name.as_deref() == Some(name.as_str()) {
-        let found = "the Node's own name, under which the operator creates a ServiceAccount";
+        let found = "the Node's own name, which the operator uses for the ServiceAccount that it creates itself";
         return Err(Hold::field("spec.serviceAccountName", found, "another name, or none"));
     }
     let agency = AgencyName::new(spec.agency.clone())

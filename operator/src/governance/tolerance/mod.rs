@@ -1,5 +1,5 @@
 //! Counts a group's fault tolerance by agencies: which of them can alone stop the group, fork it, make its blocks,
-//! decide a vote or block one (docs/tolerance.md).
+//! decide a vote or block one (docs/concepts/trust.md).
 //!
 //! [`Shares`] says who holds the sealers and seats of a chain or of a genesis, and [`Shares::tolerance`] is the rule.
 //! [`unaccepted`] selects what `doctor` warns about, and [`ToleranceChange`] shows the effect of a vote.

@@ -126,17 +126,17 @@ fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
 enum Rejection {
     #[error(transparent)]
     Bundle(#[from] BundleError),
-    #[error("it is signed by another key than the one that is known under this name")]
+    #[error("it is not signed by the key that is already known for this agency")]
     OtherKey,
     #[error("the agency is revoked")]
     Revoked,
-    #[error("a field is not as the schema of manifests wants it")]
+    #[error("a field does not match the schema of the manifests")]
     Schema,
-    #[error("its facts contradict its certificate")]
+    #[error("its contents contradict its certificate")]
     ContradictsCertificate,
-    #[error("its certificate is not an agency's under a trusted chain certificate")]
+    #[error("its certificate is not an agency certificate signed by a trusted chain certificate")]
     UntrustedCertificate,
-    #[error("it speaks for Agency {agency} of Consortium {consortium}")]
+    #[error("it describes a different agency, Agency {agency} of Consortium {consortium}")]
     OtherAgency {
         agency: AgencyName,
         consortium: ConsortiumName,
@@ -148,7 +148,7 @@ enum Rejection {
         node: NodeName,
         error: inspect::InspectError,
     },
-    #[error("its certificate is valid from {from} to {to}")]
+    #[error("its certificate is valid only from {from} to {to}")]
     OutsideValidity { from: jiff::Timestamp, to: jiff::Timestamp },
     #[error("{}", .0.message)]
     InvalidFacts(Obstacle),

@@ -76,7 +76,8 @@ impl Overlay<'_, '_> {
         let newest = merged(written, contents.facts);
         let object = ObjectRef::Agency(name.clone());
         if effective_account(written) != effective_account(&newest) {
-            let why = "it names another governance account than spec.external does, and that is written once";
+            let why =
+                "it names another governance account than spec.external does, and an agency's account never changes";
             self.result.refusals.insert(object, why.to_owned());
             return None;
         }
@@ -104,7 +105,9 @@ impl Overlay<'_, '_> {
         // A manifest with an empty `external` takes the first gossiped nodeID, which the status then pins.
         let refusal = match external_id(written).or_else(|| status?.facts.node_id) {
             Some(pinned) if pinned == id => None,
-            Some(_) => Some("it has another nodeID under this name, and names are never reassigned".to_owned()),
+            Some(_) => {
+                Some("it gives this Node a different nodeID than before, and names are never reassigned".to_owned())
+            }
             None => self
                 .name_of(&id)
                 .map(|other| format!("it gives this Node the nodeID of Node {other}")),

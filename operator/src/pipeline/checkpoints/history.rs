@@ -46,7 +46,7 @@ impl History {
         match self {
             Self::Presumed => Some(format!(
                 "the group may have had blocks before the restore, so it does not start at block 0 by itself. Only if no member and no \
-                 backup has a block, add \"startAtBlock0: {id}\" to spec.local (docs/operations/ledger-backups.md)"
+                 backup has a block, add \"startAtBlock0: {id}\" to spec.local (docs/guides/disaster-recovery.md)"
             )),
             Self::Denied => Some(
                 "spec.local.startAtBlock0 is in force; delete the pods of sealers that started before it was set, one at a time"

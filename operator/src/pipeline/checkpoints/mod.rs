@@ -211,7 +211,7 @@ impl<'a> GroupCheckpoints<'a> {
             let height = offer.checkpoint.height;
             let waits = |it: &Member<'_>| it.is_provisional && it.report.is_none_or(|report| report.height < height);
             return self.members.values().any(waits).then(|| format!(
-"your nodes have yet to reach block {height}, the checkpoint that {} has signed; if they do not, see docs/operations/checkpoints.md", offer.agency));
+"your nodes have yet to reach block {height}, the checkpoint that {} has signed; if they do not, see docs/guides/history.md", offer.agency));
         }
         if self.of_partners.is_ok() && !self.members.is_empty() {
             return self.history.note(ctx);

@@ -85,7 +85,7 @@ impl std::fmt::Display for Disagreement {
         write!(
             f,
             "the partners' checkpoints contradict each other: {}. Import their current bundles, give the nodes that have left the role Free in \
-         spec.agreed.members, or set spec.local.checkpoint (docs/operations/checkpoints.md)",
+         spec.agreed.members, or set spec.local.checkpoint (docs/guides/history.md)",
             abridge_list(claims).join(", ")
         )
     }

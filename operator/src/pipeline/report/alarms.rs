@@ -15,7 +15,7 @@ impl StatusContext<'_> {
             .filter_map(|(node, it)| Some((node, it.forked_at?)));
         let (nodes, heights): (Vec<_>, Vec<_>) = forked.unzip();
         let text = format!(
-            "two blocks are certified at height {}; the evidence is on {}. Vote no sealer out, and follow docs/operations/fork.md",
+            "two blocks are certified at height {}; the evidence is on {}. Vote no sealer out, and follow docs/guides/quorum-recovery.md",
             heights.into_iter().min()?,
             abridge_list(nodes.into_iter()).join(", ")
         );

@@ -295,8 +295,8 @@ fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> Cond
     if !changes.is_empty() {
         update(ConditionStatus::False, Reason::ChainDiffers, &changes.join("; "))
     } else if !declared.paused && Side::BOTH.iter().any(|side| in_force[*side].paused) {
-        let text = "the contracts are paused although the manifest has no spec.paused; agents do not end a pause by hand \
-                    (docs/operations/bridge-emergency.md)";
+        let text = "the contracts are paused although the manifest has no spec.paused; agents do not lift a pause that was set by hand \
+            (docs/add-ons/bridge-emergency.md)";
         update(ConditionStatus::False, Reason::ChainDiffers, text)
     } else if Side::BOTH.iter().any(|side| in_force[*side] != declared) {
         // A kubelet takes up to two minutes to bring a changed file into a pod.

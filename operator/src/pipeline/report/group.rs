@@ -183,7 +183,7 @@ impl StatusContext<'_> {
         );
         if let Some((machine, nodes)) = overloaded_machine {
             text.push_str(&format!(
-                "; machine {machine} has {}: the loss of one machine stops the group",
+                "; machine {machine} runs {}: the loss of one machine stops the group",
                 nodes.join(", ")
             ));
         }
@@ -305,7 +305,7 @@ impl StatusContext<'_> {
         if up(snapshot) + unreachable.len() >= snapshot.quorum() {
             let agencies: BTreeSet<_> = down(snapshot).filter_map(missing_agency).collect();
             let text = format!(
-                "it is not known whether blocks are made: {} cannot be asked without Agency {}",
+                "it is not known whether blocks are made: the operator cannot query {} without the manifest of Agency {}",
                 names(unreachable),
                 Vec::from_iter(agencies).join(", ")
             );
@@ -353,7 +353,7 @@ impl StatusContext<'_> {
             ) if !is_new => Progress::Reconciling(self.lack_of_quorum(snapshot)),
             (Progress::Ready, None) => match snapshot.and_then(|snapshot| snapshot.non_participants.as_ref()) {
                 Some(non_participants) if self.ctx.observed.queries_nodes => {
-                    let text = format!("no own node takes part in it: {}", non_participants.why);
+                    let text = format!("none of your nodes takes part in the group: {}", non_participants.why);
                     let halt = snapshot.and_then(|snapshot| self.halt(snapshot));
                     Progress::Reconciling(halt.unwrap_or_else(|| Obstacle::new(Reason::NotInSync, text)))
                 }
@@ -373,7 +373,8 @@ fn is_not_run(snapshot: &GroupSnapshot) -> bool {
 }
 
 fn not_run(kind: ConditionType) -> ConditionUpdate {
-    let text = "no own node runs the group, so its state is not known here; a node that is a member needs its entry in spec.agreed.members";
+    let text = "none of your nodes runs the group, so its state is not known here; a node that is a member needs its entry in \
+        spec.agreed.members";
     ConditionUpdate::new(kind, ConditionStatus::Unknown, Reason::NotRunHere, text)
 }
 
@@ -430,7 +431,7 @@ fn name_of(sealer: &Sealer) -> String {
         (None, Some(id)) => {
             format!("{id}, which no manifest here names (removeNode of kubectl althing console votes it out)")
         }
-        (None, None) => "one that is not known yet".to_owned(),
+        (None, None) => "a sealer whose nodeID is not known yet".to_owned(),
     }
 }
 
@@ -441,7 +442,9 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
     let mismatch = snapshot.and_then(|snapshot| snapshot.genesis_mismatches.first_key_value());
     if let Some((node, hash)) = mismatch {
         let text = format!(
-            "Node {node} runs group {} with the genesis {hash}, the record has {}: it is another chain under the same number. The node is left as it is; find out which of the two is the group's, and give the other one another number or folder",
+            "Node {node} runs group {} with the genesis {hash}, but the recorded genesis is {}: it is another chain under the same number. \
+             The node is left as it is; find out which of the two chains is the right one, and give the other chain another group number or \
+             folder",
             facts.group.id, facts.genesis.hash
         );
         return Progress::Stalled(Obstacle::new(Reason::GenesisRecordDiffers, text));
@@ -468,8 +471,8 @@ fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
         Some(_) => "is another document",
     };
     let text = format!(
-        "spec.recovery {state}: the chain resumed with recovery {} in block {}, and a new node or one with a new disk stops before that \
-         block. Put the output of the command recover {} --recorded there",
+        "spec.recovery {state}: the chain resumed with recovery {} in block {}, and without that document a new node or one with a new disk \
+         stops before that block. Put the output of the command recover {} --recorded into spec.recovery",
         newest.digest, newest.height, group.group.name
     );
     Some(Obstacle::new(Reason::RecoveryMissing, text))

@@ -214,7 +214,7 @@ impl StatusContext<'_> {
             );
         }
         let text = format!(
-            "the chain certificate is valid until {} and is not renewed automatically: all nodes refuse each other when it expires. Have the next one issued in time, and follow \"A key pair bought from a certificate authority\" in docs/operations/rotate.md",
+            "the chain certificate is valid until {} and is not renewed automatically: all nodes refuse each other when it expires. Have the next one issued in time, and follow \"A key pair bought from a certificate authority\" in docs/guides/keys.md",
             facts.not_after
         );
         ConditionUpdate::new(

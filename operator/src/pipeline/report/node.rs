@@ -345,7 +345,7 @@ fn problem_progress(problem: &PodProblem) -> Progress {
         PodProblemKind::VolumeOutOfReach => (
             Reason::VolumeCannotBind,
             "its volume is on an unschedulable machine",
-            "uncordon that machine or bring it back, and read docs/operations/lost.md before the claim is deleted",
+            "uncordon that machine or bring it back, and read docs/guides/disaster-recovery.md before the claim is deleted",
         ),
         PodProblemKind::PodRefused => (
             Reason::PodRefused,

@@ -67,10 +67,11 @@ impl StatusContext<'_> {
         let remedy = if self.ctx.observed.queries_nodes {
             format!("kubectl -n {} delete pod {name}-0", self.ctx.manifests.namespace)
         } else {
-            format!("stop this one, move its data/group{group} away and start it")
+            format!("stop this node, move its data/group{group} away and start it again")
         };
         let text = format!(
-            "group {group}: another process with this node's key has claimed the database at {address}. If this one is to continue, end the other, then {remedy}"
+            "group {group}: another process with this node's key has claimed the database at {address}. To continue with this node, stop \
+             the other process, then {remedy}"
         );
         Obstacle::new(Reason::Fenced, text)
     }
@@ -88,7 +89,7 @@ impl StatusContext<'_> {
             .map(|(id, store)| format!("group {id}{}", percent(store)))
             .collect();
         let detail = if groups.is_empty() {
-            "this needs its restart, and each of its groups must run".to_owned()
+            "the move needs a restart of the node, and each of its groups must be running".to_owned()
         } else {
             abridge_list(groups.into_iter()).join(", ")
         };
@@ -126,7 +127,7 @@ impl StatusContext<'_> {
         nodes.sort_unstable();
         let nodes = abridge_list(nodes.into_iter()).join(", ");
         Some(format!(
-            "the database at {address} has {nodes}: the loss of one database stops the group"
+            "the database at {address} holds the ledgers of {nodes}: the loss of one database stops the group"
         ))
     }
 }

@@ -66,7 +66,7 @@ pub(super) fn condition(removed: &[NodeName], voters: &[String]) -> Option<Condi
         voters => format!(" with the votes of {}", voters.join(", ")),
     };
     let text = format!(
-        "the committee has removed {}{votes}, and no entry here asks for that",
+        "the committee has removed {}{votes}, and no entry of spec.agreed.members here asks for that",
         names.join(", ")
     );
     (!removed.is_empty())

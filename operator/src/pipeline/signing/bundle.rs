@@ -89,7 +89,8 @@ pub(super) fn sign(
     };
     if bundle.bytes() > BUNDLE_BYTES_MAX {
         let why = format!(
-            "its bundle has {} bytes, and nodes pass on {BUNDLE_BYTES_MAX} at most; send partners the file of bundle export",
+            "its bundle has {} bytes, but nodes forward bundles of at most {BUNDLE_BYTES_MAX} bytes; run bundle export and send the file to \
+             the partners",
             bundle.bytes()
         );
         signed.gossip_faults.insert(agency.name.clone(), why);

@@ -67,7 +67,8 @@ impl<'a> Budget<'a> {
         let count = group.sealers.len();
         let why = match group.pause_until {
             None => format!(
-                "group {name} of {count} sealers tolerates no fault; set spec.local.pauseUntil on it to let it stall until then"
+                "group {name} of {count} sealers tolerates no fault; to allow the group to stall for the restart, set its \
+                 spec.local.pauseUntil to the end of a maintenance window"
             ),
             Some(until) => format!(
                 "group {name} of {count} sealers tolerates no fault and its announced pause expired at {until}; set a later spec.local.pauseUntil on it"
@@ -102,7 +103,7 @@ impl<'a> Budget<'a> {
                 "ready"
             };
             let why = format!(
-                "{other} is not {lacks} in group {name} yet; {node} follows when it is (kubectl althing why {other} says what it lacks)"
+                "{other} is not {lacks} in group {name} yet; {node} follows when it is (`doctor {other}` says what it lacks)"
             );
             Some((Rule::InSyncFirst, why))
         })
@@ -176,7 +177,7 @@ impl<'a> Budget<'a> {
                 (Some(name), _) if self.snapshot.suspended.contains(name) => format!("{name} (suspended)"),
                 (Some(name), _) => name.to_string(),
                 (None, Some(id)) => format!("{}…", id.short()),
-                (None, None) => "one that is not known yet".to_owned(),
+                (None, None) => "a sealer whose nodeID is not known yet".to_owned(),
             })
             .collect();
         let why = format!(

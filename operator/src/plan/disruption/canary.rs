@@ -90,7 +90,7 @@ pub(super) fn stopped(snapshot: &NamespaceSnapshot, node: &NodeName, now: Timest
     };
     let remedy = if snapshot.has_pods {
         format!(
-            "read kubectl logs --previous {other}-0, then set spec.image back to {from}, or try again with kubectl rollout restart statefulset/{other}"
+            "read kubectl logs --previous {other}-0, then set spec.image back to {from}, or try again with kubectl althing restart {other}"
         )
     } else {
         format!(

@@ -89,7 +89,7 @@ fn key_fault(observed: &Observed, found: &ObservedProcess, wanted: &Process) -> 
     let status = observed.statuses.iter().find(|it| it.object == object)?;
     let was_failing = status.conditions.iter().any(|it| it.message.contains(KEY_WARNING));
     (was_failing && found.state == ProcessState::Ready)
-        .then(|| format!("{KEY_WARNING}: it has not answered since it reported that"))
+        .then(|| format!("{KEY_WARNING}: the node reported this earlier and has not answered since"))
 }
 
 /// Describes an unusable external database of a group that the node has open, unless the node is about to get other

@@ -75,7 +75,7 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     assert!(taken.acts.is_empty(), "it is asked already: {taken:?}");
     let why = waits(&decided, 0);
     assert!(
-        why.contains("when 3 other sealers of it have proved their liveness"),
+        why.contains("when 3 other sealers of the group have proved their liveness"),
         "{why}"
     );
     world.blocks();
@@ -92,7 +92,7 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     let (_, taken) = world.turn(0, 0, 3);
     assert_eq!(
         describe_acts(&taken),
-        ["agency-0 marks the lease of group-1 for node-0 for return"]
+        ["agency-0 announces that it will give back the restart lease of group-1 for node-0"]
     );
     world.block(5_000, |_| true);
     let (_, taken) = world.turn(0, 0, 3);
@@ -266,7 +266,7 @@ fn higher_lease_is_released_when_a_lower_one_is_missing() {
         describe_acts(&taken),
         [
             "agency-0 asks for the lease of group-1 for node-0: ConfigurationChanged",
-            "agency-0 marks the lease of group-2 for node-0 for return"
+            "agency-0 announces that it will give back the restart lease of group-2 for node-0"
         ]
     );
 }

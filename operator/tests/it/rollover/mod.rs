@@ -100,7 +100,7 @@ fn missing_report_blocks_each_step() {
     assert!(
         waits_for(&plan)
             .unwrap()
-            .contains("agency-e has no certificate under a newer one")
+            .contains("agency-e has no certificate signed by a newer chain certificate")
     );
     fixture.agency_e(2);
     let plan = fixture.settle();
@@ -367,7 +367,7 @@ fn outside_certificate_waits_until_all_trust_its_issuer() {
     });
     let said = format!("{:?}", fixture.converge().statuses);
     assert!(
-        said.contains("used when all trust that one: node-0 has not loaded it"),
+        said.contains("not used until all nodes trust that chain certificate: node-0 has not loaded it"),
         "{said}"
     );
     // This fails as soon as one node refuses another.

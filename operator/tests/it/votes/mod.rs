@@ -375,7 +375,13 @@ fn a_number_that_comes_too_early_votes_for_nothing() {
     let plan = fixture.plan();
     assert!(plan.acts.is_empty());
     assert_eq!(stages(&plan), [Stage::TooEarly]);
-    assert!(in_sync(&plan).2.contains("after change 1"), "{}", in_sync(&plan).2);
+    assert!(
+        in_sync(&plan)
+            .2
+            .contains("must wait, because the next change has number 1"),
+        "{}",
+        in_sync(&plan).2
+    );
 }
 
 #[test]

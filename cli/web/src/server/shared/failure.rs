@@ -137,7 +137,7 @@ impl Failure {
                 t!(cx, "You may not use this console", "您无权使用此控制台"),
                 t!(
                     cx,
-                    "None of its grants matches your claims. Ask its administrator for access.",
+                    "None of the console's grants matches the claims of your sign-in. Ask its administrator for access.",
                     "控制台的授权规则均与您的身份声明不符。请向其管理员申请访问权限。"
                 ),
             ),

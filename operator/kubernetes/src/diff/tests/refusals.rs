@@ -83,7 +83,7 @@ fn foreign_object_is_not_overwritten_and_blocks_its_pod() {
             body["metadata"]["ownerReferences"][0]["name"] = json!("other");
             body["metadata"]["ownerReferences"][0]["uid"] = json!("uid-of-nodes-other");
         }),
-        ("of an earlier Node/node-0", |body| {
+        ("from an earlier Node/node-0", |body| {
             body["metadata"]["ownerReferences"][0]["uid"] = json!("earlier")
         }),
     ];

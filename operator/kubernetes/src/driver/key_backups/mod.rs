@@ -174,7 +174,7 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
         Action::AwaitDecision(number) => {
             let text = match &situation.open_restore {
                 Some(id) => format!(
-                    "the target's backup {} is newer than the restored one; {restore} restores it; {}",
+                    "the target's backup {} is newer than the restored one; to restore the newer backup, run {restore}; {}",
                     record.file_name(*number),
                     how_to_complete(id)
                 ),

@@ -117,7 +117,7 @@ impl Survey {
             let secret = secret.filter(|it| has_observed_key(snapshot, name, it));
             let secret = secret.ok_or_else(|| WriteError::Conflict {
                 what: format!("read Secret {name}"),
-                why: "it is gone, or has another key".to_owned(),
+                why: "the Secret was deleted, or its key has changed since the operator last read it".to_owned(),
             })?;
             items.push(counted(&secret, &mut bytes)?);
         }

@@ -183,7 +183,10 @@ impl Transfer<'_> {
 
     /// Returns the command that restores the namespace.
     pub(super) fn restore_command(&self) -> String {
-        format!("kubectl althing restore -n {} --identity FILE", self.namespace())
+        format!(
+            "kubectl althing namespace restore -n {} --identity FILE",
+            self.namespace()
+        )
     }
 
     /// Tells the user what to do about the backup `number`, which is newer than the namespace.

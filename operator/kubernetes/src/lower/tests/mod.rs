@@ -428,7 +428,7 @@ fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
     assert!(kept == "20Gi" && said.contains("never shrinks"), "{kept} {said}");
     request(&mut fixture, "20Ti");
     let (asked, said) = size(&fixture);
-    assert!(asked == "20Ti" && said.contains("is to have 20Ti"), "{asked} {said}");
+    assert!(asked == "20Ti" && said.contains("expanded to 20Ti"), "{asked} {said}");
     has(&mut fixture, "20Ti", "20Gi");
     request(&mut fixture, "30Gi");
     assert_eq!(size(&fixture).0, "30Gi");
@@ -491,7 +491,10 @@ fn a_volume_keeps_its_class_whatever_the_manifest_says_by_now() {
     fixture.facts.volumes.insert(node("node-0"), volume);
     assert_eq!(claim(&fixture), "standard");
     let said = fixture.lowering().volume_differences(&node("node-0")).concat();
-    assert!(said.contains("is fast, its volume has standard"), "{said}");
+    assert!(
+        said.contains("is fast, but its volume has the class standard"),
+        "{said}"
+    );
 }
 
 #[test]

@@ -60,7 +60,7 @@ fn the_remedy_fits_the_refusal() {
         ("maximum memory usage per Container is 512Mi", "fit spec.resources"),
         (
             "ValidatingAdmissionPolicy 'registries' denied request",
-            "the named policy",
+            "satisfy the policy",
         ),
     ] {
         assert!(PodProblem::remedy_for_refusal(why).contains(remedy), "{why}");

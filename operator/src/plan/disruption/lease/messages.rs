@@ -37,13 +37,16 @@ pub(super) fn requested(group: &GroupName, node: &NodeName, agency: &AgencyName)
 /// for the node `other`.
 pub(super) fn requested_for_another(group: &GroupName, node: &NodeName, other: &str) -> String {
     format!(
-        "group {group} allows one disruption at a time, and its lease is asked for {other}; {node} follows when it is given back"
+        "group {group} allows one disruption at a time, and its restart lease has been requested for {other}; {node} follows when that \
+         lease is given back"
     )
 }
 
 /// Returns the status message for when the chain would reject the request for a restart lease, quoting its `refusal`.
 pub(super) fn refused(group: &GroupName, refusal: &str) -> String {
-    format!("the chain of group {group} grants no lease at present: {refusal}; it is asked again when that changes")
+    format!(
+        "the chain of group {group} grants no lease at present: {refusal}; the lease is requested again when that changes"
+    )
 }
 
 /// Returns the status message for when `node` must wait because another restart lease is already requested or granted
@@ -95,15 +98,16 @@ pub(super) fn not_granted(
             missing.join(", ")
         )
     } else {
-        "their nodes do so by themselves every ten seconds".to_owned()
+        "running sealers send a liveness attestation automatically every ten seconds".to_owned()
     };
     let others = if lease.pause {
         "of its sealers"
     } else {
-        "other sealers of it"
+        "other sealers of the group"
     };
     format!(
-        "the lease of group {} is asked for {node}, and the chain grants it when {} {others} have proved their liveness; {remedy}",
+        "the restart lease of group {} has been requested for {node}, and the chain grants it when {} {others} have proved their liveness; \
+         {remedy}",
         shared.name,
         view.governance.quorum()
     )

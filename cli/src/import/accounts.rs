@@ -1,39 +1,26 @@
-//! The `althing genesis` command, which converts the genesis files of other Ethereum clients into parts of a Group
-//! manifest.
+//! `althing import accounts`, which converts the genesis file of another Ethereum client into a part of a Group manifest.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use althing_execution::genesis_snapshot::Entry;
 use althing_types::genesis::{ACCOUNTS_BYTES_MAX, AccountText, Accounts};
 use anyhow::{Context, ensure};
-use clap::Subcommand;
 
 use crate::state::builder::{Builder, Summary};
 use crate::state::{alloc, open};
 use crate::terminal::output::{self, Format};
 
-/// The subcommands of `althing genesis`.
-#[derive(Debug, Subcommand)]
-pub enum Command {
-    /// Print spec.genesis.accounts from a genesis file of geth or Besu, or a chain specification of Parity
-    Accounts {
-        /// The JSON file; - is the standard input
-        file: PathBuf,
-    },
-}
-
-/// Runs `althing genesis accounts`, which prints the converted accounts. Returns `true` on success.
+/// Runs `althing import accounts`, which prints the converted accounts. Returns `true` on success.
 ///
 /// # Errors
 ///
 /// Fails if the file cannot be read or its accounts cannot be converted.
-pub fn run(command: &Command, format: Format) -> anyhow::Result<bool> {
-    let Command::Accounts { file } = command;
+pub(super) fn run(file: &Path, format: Format) -> anyhow::Result<bool> {
     let (accounts, summary) = read(file).with_context(|| file.display().to_string())?;
     for warning in &summary.warnings {
-        output::line_to_stderr(&format!("warning: {warning}"));
+        output::warning(warning);
     }
     match format {
         Format::Json => output::json(&serde_json::json!({"accounts": accounts}))?,
@@ -78,7 +65,7 @@ fn read(file: &Path) -> anyhow::Result<(Accounts, Summary)> {
     })?;
     ensure!(
         !is_too_large,
-        "it has more than a genesis can list; make a snapshot with `althing state import`"
+        "the file has more state than a genesis can list; make a snapshot with `althing state convert`"
     );
     Ok((Accounts::try_from(texts)?, summary))
 }

@@ -2,14 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use althing_cli::logs::printable_lines;
 use althing_cli::terminal::output;
+use althing_cli::terminal::output::printable_lines;
 use anyhow::ensure;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of one polling loop with a time limit.
-pub(super) struct Wait {
+pub(crate) struct Wait {
     started: Instant,
     limit: Duration,
     /// The reason that was printed last.
@@ -17,7 +17,7 @@ pub(super) struct Wait {
 }
 
 impl Wait {
-    pub(super) fn new(limit: Duration) -> Self {
+    pub(crate) fn new(limit: Duration) -> Self {
         Self {
             started: Instant::now(),
             limit,
@@ -26,7 +26,7 @@ impl Wait {
     }
 
     /// Prints `reason` if it has changed, and sleeps until the next attempt. Fails with `reason` after the time limit.
-    pub(super) async fn pause(&mut self, reason: String) -> anyhow::Result<()> {
+    pub(crate) async fn pause(&mut self, reason: String) -> anyhow::Result<()> {
         ensure!(
             self.started.elapsed() < self.limit,
             "timed out after {:?}: {reason}",

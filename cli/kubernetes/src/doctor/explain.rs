@@ -4,154 +4,86 @@
 use std::collections::BTreeSet;
 
 use althing_cli::metrics::RECOVERY_REFUSED;
-use althing_cli::status::{Answers, ObjectState, Phase};
+use althing_cli::status::{Answers, ObjectState, Phase, object_state};
 use althing_crds::Kind;
 use althing_crds::v1alpha1::Group;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{GroupName, NodeName};
 use althing_operator::plan::disruption::Rule;
+use althing_operator::severity::Severity;
 use althing_operator::status::{ObjectRef, Reason};
-use jiff::Timestamp;
-use serde::Serialize;
 
-use super::advice::{advice, rule_remedy};
+use super::advice;
 use super::evidence::RelatedObjects;
-use super::subject::{Subject, state_of};
 use crate::snapshot::{NamespaceSnapshot, Presence};
 use crate::warnings::unhealthy_conditions;
 
-/// The conclusion of `why` about an object: whether it is healthy, is waiting, or needs manual intervention.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) enum Verdict {
-    /// The object is ready or deliberately suspended.
-    Fine,
-    /// The object is not healthy, but will recover automatically once the cause is resolved.
-    Waits,
-    /// The object is stalled or missing, and needs manual intervention.
-    Stuck,
-}
-
-/// The output of `why` for one object: its state, the cause with its evidence, and the remedy.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) struct Explanation {
-    pub namespace: String,
-    /// The object that is explained, as `Kind/name`.
-    pub object: String,
-    pub verdict: Verdict,
-    pub state: Phase,
+/// The problem of an unhealthy object, with its evidence and the remedy.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Explanation {
     /// The machine-readable reason of the status condition that makes the object unhealthy.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason: Option<String>,
-    /// A description of the object's problem or, for a healthy object, a statement that it has none.
+    pub reason: Option<Reason>,
+    /// The message of that condition.
     pub what: String,
-    /// The name of the safety rule that blocks the node's restart, if that is the problem.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub rule: Option<String>,
     pub evidence: Vec<String>,
-    /// The suggested remedy.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub unblock: Option<String>,
-    /// A sentence that says when the blocked step will next be attempted.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub next: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub since: Option<Timestamp>,
+    pub remedy: &'static str,
 }
 
-/// Explains the state of `subject`. For an unhealthy object, adds advice, and evidence from the nodes' `reports` and
-/// the `related` resources.
-pub(crate) fn explain(
+/// Explains the problem of `subject`, with evidence from the nodes' `reports` and the `related` resources. Returns `None` if
+/// the object is healthy.
+pub(super) fn explain(
     snapshot: &NamespaceSnapshot,
     reports: &Answers,
     related: &RelatedObjects,
-    subject: &Subject,
-) -> Explanation {
-    let state =
-        state_of(&snapshot.manifests, subject).unwrap_or_else(|| ObjectState::missing("it is not there".to_owned()));
-    let mut explanation = Explanation {
-        namespace: snapshot.manifests.namespace.to_string(),
-        object: subject.to_string(),
-        verdict: verdict(&state),
-        state: state.state,
-        reason: state.reason.clone(),
-        what: String::new(),
-        rule: None,
-        evidence: vec![],
-        unblock: None,
-        next: None,
-        since: state.since,
-    };
-    if state.is_ready() {
-        explanation.what = state
-            .message
-            .unwrap_or_else(|| describe_healthy(&snapshot.manifests, subject));
-        return explanation;
-    }
-    explanation.what = state.message.clone().unwrap_or_default();
-    add_advice(&mut explanation, &state, blocking_rule(&snapshot.manifests, subject));
+    subject: &ObjectRef,
+) -> Option<Explanation> {
+    let state = state_of(&snapshot.manifests, subject).filter(|it| !it.is_ready())?;
     let found = EvidenceContext {
         snapshot,
         reports,
         related,
     };
-    explanation.evidence.extend(found.of(subject, &state));
-    explanation
+    Some(Explanation {
+        reason: state.reason.as_deref().and_then(advice::known),
+        what: state.message.clone().unwrap_or_default(),
+        evidence: found.of(subject, &state),
+        remedy: remedy(&state, blocking_rule(&snapshot.manifests, subject)),
+    })
 }
 
-fn verdict(state: &ObjectState) -> Verdict {
-    match state.state {
-        Phase::Ready | Phase::Suspended => Verdict::Fine,
-        Phase::Stalled | Phase::Missing => Verdict::Stuck,
-        _ => Verdict::Waits,
-    }
+/// Summarises the status conditions of `subject`. Returns `None` if the object does not exist.
+pub(super) fn state_of(manifests: &NamespaceManifests, subject: &ObjectRef) -> Option<ObjectState> {
+    let it = manifests.get(subject)?;
+    let found = object_state(it.metadata().generation, it.observed_generation(), it.conditions());
+    // An object may be usable and in sync, and still have a problem.
+    let worst = unhealthy_conditions(manifests, subject).into_iter().next();
+    Some(
+        match worst.filter(|(severity, _)| *severity == Severity::Problem && found.is_ready()) {
+            Some((_, condition)) => ObjectState::at_risk(condition),
+            None => found,
+        },
+    )
 }
 
-/// Returns a one-line description of a healthy object, including any warnings in its conditions.
-fn describe_healthy(manifests: &NamespaceManifests, subject: &Subject) -> String {
-    let warnings = unhealthy_conditions(manifests, subject)
-        .into_iter()
-        .map(|(_, it)| match it.reason {
-            Reason::NoFaultTolerated => {
-                "it tolerates no fault: blocks wait while one sealer is down, and its sealers are \
-            restarted only in a pause that spec.local.pauseUntil announces"
-                    .to_owned()
-            }
-            _ => it.message,
-        });
-    let warnings: Vec<_> = warnings.collect();
-    match subject {
-        _ if !warnings.is_empty() => format!("ready; {}", warnings.join("; ")),
-        ObjectRef::Node(_) if manifests.get(subject).is_some_and(|it| it.is_external()) => {
-            "an external node; its facts are in use".to_owned()
-        }
-        ObjectRef::Node(_) | ObjectRef::Group(_) => "ready and in sync; nothing is in its way".to_owned(),
-        _ => "ready; nothing is in its way".to_owned(),
-    }
-}
-
-fn blocking_rule(manifests: &NamespaceManifests, subject: &Subject) -> Option<Rule> {
+fn blocking_rule(manifests: &NamespaceManifests, subject: &ObjectRef) -> Option<Rule> {
     let ObjectRef::Node(name) = subject else { return None };
     let id = manifests.nodes.get(name)?.status.as_ref()?.blocked_by.as_deref()?;
     Rule::ALL.into_iter().find(|rule| rule.id() == id)
 }
 
-fn add_advice(explanation: &mut Explanation, state: &ObjectState, rule: Option<Rule>) {
-    if state.state == Phase::NotSeen {
-        let remedy = "check that an operator runs and watches this namespace: kubectl get pods -A -l app.kubernetes.io/name=althing-operator";
-        explanation.unblock = Some(remedy.to_owned());
-    } else if let Some(reason) = &state.reason {
+fn remedy(state: &ObjectState, rule: Option<Rule>) -> &'static str {
+    match (state.reason.as_deref(), rule) {
+        _ if state.state == Phase::NotSeen => {
+            "check that an operator runs and watches this namespace: kubectl get pods -A -l app.kubernetes.io/name=althing-operator"
+        }
         // A node with a blocked restart may have a graver problem, which is then the one to explain.
-        let rule = rule.filter(|_| reason == Reason::DisruptionBlocked.as_str());
-        let advice = advice(reason);
-        explanation.rule = rule.map(|rule| rule.to_string());
-        explanation.unblock = Some(rule.map_or(advice.unblock, rule_remedy).to_owned());
-        explanation.next = Some(advice.next.as_str().to_owned());
+        (Some(reason), Some(rule)) if reason == Reason::DisruptionBlocked.as_str() => advice::rule_remedy(rule),
+        (Some(reason), _) => advice::remedy(reason),
+        (None, _) => "",
     }
 }
 
-/// The data in which `why` looks for evidence about an unhealthy object.
+/// The data in which to look for evidence about an unhealthy object.
 struct EvidenceContext<'a> {
     snapshot: &'a NamespaceSnapshot,
     reports: &'a Answers,
@@ -159,7 +91,7 @@ struct EvidenceContext<'a> {
 }
 
 impl EvidenceContext<'_> {
-    fn of(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
+    fn of(&self, subject: &ObjectRef, state: &ObjectState) -> Vec<String> {
         let mut lines = self.missing_references(subject, state);
         lines.extend(self.missing_secrets());
         lines.extend(state.further.iter().map(|message| format!("also: {message}")));
@@ -195,7 +127,7 @@ impl EvidenceContext<'_> {
     }
 
     /// Returns a line of evidence for each object that `subject` refers to but that does not exist in the namespace.
-    fn missing_references(&self, subject: &Subject, state: &ObjectState) -> Vec<String> {
+    fn missing_references(&self, subject: &ObjectRef, state: &ObjectState) -> Vec<String> {
         let manifests = &self.snapshot.manifests;
         let mut needed = manifests.get(subject).map(|it| it.references()).unwrap_or_default();
         // The objects named in the genesis count only while the Group waits for them, because founders may leave once
@@ -314,7 +246,7 @@ impl EvidenceContext<'_> {
     }
 
     /// Returns the nodes that `subject` may be waiting for, such as the sealers of its groups.
-    fn dependencies(&self, subject: &Subject, state: &ObjectState) -> BTreeSet<&NodeName> {
+    fn dependencies(&self, subject: &ObjectRef, state: &ObjectState) -> BTreeSet<&NodeName> {
         let manifests = &self.snapshot.manifests;
         match subject {
             ObjectRef::Group(name) => manifests
@@ -380,12 +312,15 @@ mod tests {
     use althing_cli::status::{Answer, Unreachable};
     use althing_operator::status::{ConditionStatus, ConditionType};
 
-    use super::super::subject::subjects;
     use super::*;
     use crate::testing::{condition, healthy, node_name, set_condition, variants};
     use crate::warnings::notes;
 
-    fn node(number: usize) -> Subject {
+    fn subjects(manifests: &NamespaceManifests) -> Vec<ObjectRef> {
+        manifests.objects().map(|(object, _)| object).collect()
+    }
+
+    fn node(number: usize) -> ObjectRef {
         ObjectRef::Node(node_name(number))
     }
 
@@ -393,12 +328,7 @@ mod tests {
     fn nothing_is_in_the_way_of_a_whole_consortium() {
         let (snapshot, reports) = healthy();
         for subject in subjects(&snapshot.manifests) {
-            let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
-            assert_eq!(found.verdict, Verdict::Fine, "{found:?}");
-            assert!(
-                found.what.contains("nothing is in its way") && found.evidence.is_empty(),
-                "{found:?}"
-            );
+            assert_eq!(explain(&snapshot, &reports, &RelatedObjects::default(), &subject), None);
         }
     }
 
@@ -422,10 +352,16 @@ mod tests {
                 );
                 set_condition(&mut snapshot, 0, unhealthy);
                 let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
-                // The doctor lists both.
-                let is_listed = found.verdict != Verdict::Fine || notes(&snapshot.manifests).len() == 1;
-                let is_told = found.what.contains("its words") || reason == Reason::NoFaultTolerated;
-                assert!(is_listed && is_told, "{kind:?} {truth:?} {reason:?}: {found:?}");
+                // The doctor lists both problems and warnings.
+                let warnings = notes(&snapshot.manifests);
+                let mut messages = found
+                    .iter()
+                    .map(|it| &it.what)
+                    .chain(warnings.iter().map(|(_, it)| &it.message));
+                assert!(
+                    messages.any(|it| it.contains("its words")),
+                    "{kind:?} {truth:?} {reason:?}: {found:?}"
+                );
             }
         }
         assert!(variants::<Reason>().count() > 50);
@@ -438,9 +374,8 @@ mod tests {
         let risk = condition("QuorumAtRisk", "True", "SealersDown", "down: node-4 of agency-c");
         group.status.as_mut().unwrap().conditions.push(risk);
         let subject = ObjectRef::Group(GroupName::new("group-1").unwrap());
-        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
-        assert_eq!((found.verdict, found.state), (Verdict::Waits, Phase::AtRisk));
-        assert!(found.what.contains("node-4 of agency-c") && found.unblock.unwrap().contains("their agencies"));
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject).unwrap();
+        assert!(found.what.contains("node-4 of agency-c") && found.remedy.contains("their agencies"));
     }
 
     #[test]
@@ -462,9 +397,7 @@ mod tests {
             ),
         );
         snapshot.pods.get_mut(&node_name(2)).unwrap().is_ready = false;
-        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
-        assert_eq!(found.verdict, Verdict::Waits);
-        assert_eq!(found.rule.as_deref(), Some("quorum first"));
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0)).unwrap();
         assert_eq!(found.what, text);
         assert_eq!(
             found.evidence,
@@ -475,11 +408,9 @@ mod tests {
         );
         assert!(
             found
-                .unblock
-                .unwrap()
+                .remedy
                 .starts_with("bring back the sealers that are down, or set spec.local.pauseUntil")
         );
-        assert!(found.next.unwrap().contains("every 5 s"));
     }
 
     #[test]
@@ -491,14 +422,10 @@ mod tests {
             secrets: [("node-1-key".to_owned(), Presence::Missing)].into(),
             ..RelatedObjects::default()
         };
-        let found = explain(&snapshot, &reports, &related, &node(1));
-        assert_eq!(found.verdict, Verdict::Stuck);
+        let found = explain(&snapshot, &reports, &related, &node(1)).unwrap();
         assert_eq!(found.evidence, ["Secret/node-1-key is not there"]);
         assert_eq!(found.what, message);
-        assert_eq!(
-            found.unblock.as_deref(),
-            Some("put the Secret with the first key back from a backup")
-        );
+        assert_eq!(found.remedy, "restore the Secret with the original key from a backup");
     }
 
     #[test]
@@ -517,8 +444,7 @@ mod tests {
             secrets: [("node-1-key".to_owned(), Presence::Unknown("forbidden".to_owned()))].into(),
             ..RelatedObjects::default()
         };
-        let found = explain(&snapshot, &reports, &related, &node(1));
-        assert_eq!(found.state, Phase::NotInSync);
+        let found = explain(&snapshot, &reports, &related, &node(1)).unwrap();
         assert_eq!(
             found.evidence,
             [
@@ -537,7 +463,7 @@ mod tests {
             condition("InSync", "False", "Halted", "group 1 has halted"),
             condition("RestartPending", "True", "DisruptionBlocked", "a restart waits"),
         ];
-        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0)).unwrap();
         assert_eq!(found.what, "group 1 has halted");
         assert_eq!(found.evidence, ["also: a restart waits"]);
     }
@@ -557,7 +483,7 @@ mod tests {
                 .as_mut()
                 .unwrap();
             status.conditions = vec![condition("Ready", "False", reason, "")];
-            let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
+            let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject).unwrap();
             assert_eq!(found.evidence.len(), lines, "{found:?}");
         }
     }
@@ -571,6 +497,7 @@ mod tests {
         reports.get_mut("node-2").unwrap().samples.extend(refused);
         let subject = ObjectRef::Group(GroupName::new("group-1").unwrap());
         let [line] = explain(&snapshot, &reports, &RelatedObjects::default(), &subject)
+            .unwrap()
             .evidence
             .try_into()
             .unwrap();
@@ -594,7 +521,7 @@ mod tests {
             .into_iter()
             .find(|it| matches!(it, ObjectRef::Group(_)))
             .unwrap();
-        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject);
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &subject).unwrap();
         assert_eq!(
             found.evidence,
             [
@@ -608,13 +535,7 @@ mod tests {
     fn an_object_that_no_operator_has_seen_asks_for_one() {
         let (mut snapshot, reports) = healthy();
         snapshot.manifests.nodes.get_mut("node-0").unwrap().metadata.generation = Some(2);
-        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0));
-        assert_eq!((found.verdict, found.state), (Verdict::Waits, Phase::NotSeen));
-        assert!(
-            found
-                .unblock
-                .unwrap()
-                .contains("an operator runs and watches this namespace")
-        );
+        let found = explain(&snapshot, &reports, &RelatedObjects::default(), &node(0)).unwrap();
+        assert!(found.remedy.contains("an operator runs and watches this namespace"));
     }
 }

@@ -1,4 +1,10 @@
 //! The checks that `doctor` adds on a cluster: the operator, the conditions of objects, and the nodes' pods and volumes.
+//!
+//! `explain` describes an unhealthy object, with the related resources that `evidence` fetches and a remedy from `advice`.
+
+mod advice;
+mod evidence;
+mod explain;
 
 use althing_cli::doctor::{Finding, Subject, Symptom};
 use althing_cli::metrics::{Sample, named};
@@ -18,7 +24,6 @@ use kube::{Api, Client, ResourceExt};
 use crate::reports::TIMEOUT;
 use crate::snapshot::NamespaceSnapshot;
 use crate::warnings::{self, OperatorStatus};
-use crate::why;
 
 /// The number of lines that `doctor` reads from the end of a node's log, to search for alarms and refused peers.
 const LOG_LINES: i64 = 2_000;
@@ -37,7 +42,7 @@ pub(crate) async fn examine(
 ) -> Vec<Finding> {
     let (namespace, objects) = tokio::join!(
         examine_namespace(client, snapshot),
-        why::findings(client, snapshot, answers)
+        object_problems(client, snapshot, answers)
     );
     let conditions = notes(snapshot).chain(objects).filter(|(object, finding)| {
         !shared
@@ -52,6 +57,36 @@ pub(crate) async fn examine(
         .chain(pods)
         .chain(conditions.map(|(_, finding)| finding))
         .collect()
+}
+
+/// Returns a problem for each unhealthy object. Related Secrets, volume claims and events are fetched only with a `client`.
+async fn object_problems(
+    client: Option<&Client>,
+    snapshot: &NamespaceSnapshot,
+    answers: &Answers,
+) -> Vec<(ObjectRef, Finding)> {
+    let problem = async |object: ObjectRef| {
+        explain::state_of(&snapshot.manifests, &object).filter(|it| !it.is_ready())?;
+        let related = match client {
+            Some(client) => evidence::fetch(client, snapshot, &object).await,
+            None => evidence::RelatedObjects::default(),
+        };
+        let found = explain::explain(snapshot, answers, &related, &object)?;
+        let symptom = Symptom::Condition {
+            reason: found.reason,
+            message: found.what,
+        };
+        let finding = Finding::problem(
+            Subject::Object(object.clone()),
+            symptom,
+            found.evidence.join("\n"),
+            found.remedy,
+        );
+        Some((object, finding))
+    };
+    let objects: Vec<_> = snapshot.manifests.objects().map(|(object, _)| object).collect();
+    let problems = futures::future::join_all(objects.into_iter().map(problem)).await;
+    problems.into_iter().flatten().collect()
 }
 
 /// Returns whether `finding`, which comes from the platform-independent checks, concerns `object` or a part of it.
@@ -97,7 +132,7 @@ fn notes(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (ObjectRef, Findi
         .into_iter()
         .map(|(object, condition)| {
             let location = Subject::Object(object.clone());
-            let advice = why::remedy(condition.reason);
+            let advice = advice::remedy(condition.reason.as_str());
             let finding = match (Some(condition.reason), condition.message) {
                 (Some(Reason::NoFaultTolerated), message) => {
                     Finding::warning(location, Symptom::NoSpareSealer, message, advice)
@@ -122,7 +157,7 @@ async fn examine_namespace(client: Option<&Client>, snapshot: &NamespaceSnapshot
             subject(),
             Symptom::OperatorRefuses,
             why,
-            "see docs/operations/platform.md",
+            "see docs/guides/platform.md",
         )),
         OperatorStatus::Unknown(why) => Some(Finding::warning(subject(), Symptom::OperatorUnknown, why, advice)),
     };
@@ -141,7 +176,7 @@ fn keys_unprotected(snapshot: &NamespaceSnapshot, subject: Subject) -> Option<Fi
     }
     let why = "no Consortium has spec.backup. If the namespace is lost, its manifests bring back an empty chain with new keys and \
                the same chain id";
-    let advice = "add spec.backup to the Consortium (docs/operations/backup.md)";
+    let advice = "add spec.backup to the Consortium (docs/guides/backup.md)";
     Some(Finding::warning(subject, Symptom::KeysUnprotected, why, advice))
 }
 
@@ -155,7 +190,8 @@ async fn unprotected(client: &Client, namespace: &str, subject: Subject) -> Opti
         .get(KEEP_LABEL)
         .is_none_or(|value| value != "true")
         .then(|| {
-            let why = format!("the namespace lacks the label {KEEP_LABEL}, by which the API server refuses that");
+            let why =
+                format!("the namespace lacks the label {KEEP_LABEL}, which makes the API server refuse to delete it");
             Finding::warning(subject, Symptom::NamespaceUnprotected, why, &command).fixed_by(&command)
         })
 }
@@ -171,7 +207,7 @@ fn examine_pod(snapshot: &NamespaceSnapshot, node: &NodeName, answer: &Answer) -
     match &answer.report {
         Ok(_) => volume_filling(node.as_str(), &answer.samples),
         Err(Unreachable::Stopped(why)) => {
-            let command = format!("kubectl althing why Node/{node} -n {namespace}");
+            let command = format!("kubectl -n {namespace} describe pod {}", names::pod(node));
             let advice = format!("if it does not start by itself, {command} names the cause");
             Some(Finding::problem(location, Symptom::NotRunning, why, advice).fixed_by(command))
         }
@@ -181,7 +217,7 @@ fn examine_pod(snapshot: &NamespaceSnapshot, node: &NodeName, answer: &Answer) -
             location,
             Symptom::Unexamined,
             why.message(),
-            "run doctor again when it can be asked",
+            "run doctor again when the node can be reached",
         )),
     }
 }

@@ -9,10 +9,9 @@ use althing_operator::status::ObjectRef;
 use futures::future::join_all;
 use kube::Client;
 
-use super::subject::Subject;
 use crate::snapshot::{self, NamespaceSnapshot, Presence};
 
-/// The maximum number of Kubernetes warning events that `why` shows for one object.
+/// The maximum number of Kubernetes warning events that `doctor` shows for one object.
 const WARNINGS_MAX: usize = 3;
 
 /// The Secrets, volume claim and Kubernetes warning events that may explain why an object is unhealthy.
@@ -27,7 +26,7 @@ pub(crate) struct RelatedObjects {
 }
 
 /// Looks up the key Secrets of `subject` and, for a Node of this namespace, its volume claim and warning events.
-pub(crate) async fn fetch(client: &Client, snapshot: &NamespaceSnapshot, subject: &Subject) -> RelatedObjects {
+pub(crate) async fn fetch(client: &Client, snapshot: &NamespaceSnapshot, subject: &ObjectRef) -> RelatedObjects {
     let namespace = snapshot.manifests.namespace.as_str();
     let secrets = key_locations(&snapshot.manifests);
     let own = secrets
