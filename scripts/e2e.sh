@@ -137,6 +137,8 @@ for kind in "${kinds[@]}"; do
   elif has_cluster; then
     scripts/setup.sh cluster kube-checks
     [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java postgres vault seaweedfs browser npm bridge cert-manager
+    # The tutorials use Foundry and solc, which come from npm.
+    [ -n "$fast" ] || [ "$kind" != install ] || scripts/setup.sh npm
     step 'images' scripts/release/images.sh
   fi
   case $kind in

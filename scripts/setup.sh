@@ -26,7 +26,7 @@
 #   scripts/setup.sh gitops    the controller of the GitOps cases
 #   scripts/setup.sh cert-manager  cert-manager's controllers, for a case of disaster recovery
 #   scripts/setup.sh scale     what plays thousands of pods
-#   scripts/setup.sh book      mdBook, for make book
+#   scripts/setup.sh book      mdBook, and Mermaid for its diagrams, for make book
 #   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
 #   scripts/setup.sh solc      of the clients, only FISCO's compilers
 #   scripts/setup.sh java      every SDK in e2e/clients/java/sdks
@@ -399,7 +399,10 @@ for part in "$@"; do
     gitops) gitops ;;
     cert-manager) step "cert-manager's controllers (the first time takes some minutes)" cert_manager ;;
     scale) scale ;;
-    book) step 'mdBook' mdbook ;;
+    book)
+      step 'mdBook' mdbook
+      step 'Mermaid' unpacked @mermaid-js/tiny@11.12.0 7cd00157439dbd5d33e3071c15e5995d81de11258c703740347eec4d45f0f1b5 "$cache/mermaid-11.12.0"
+      ;;
     peers) peers ;;
     conformance) conformance ;;
     *)

@@ -101,6 +101,8 @@ run_part() {
       check_sources try_step
       try_step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
       try_step 'the book' make --no-print-directory book
+      step 'install the browser' scripts/setup.sh browser
+      try_step "the book's search, diagrams and layout" node e2e/clients/browser/book.mjs target/book
       step 'install the chart tools' scripts/setup.sh cluster kube-checks helm3
       try_step 'charts, GitOps examples, alerts, dashboards' scripts/check/charts.sh
       try_step 'charts with Helm 3' scripts/check/charts.sh helm3

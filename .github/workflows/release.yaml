@@ -1,6 +1,6 @@
 # A tag vX.Y.Z on a commit of main publishes what `make dist` makes on a machine of each architecture, once all tests have passed.
 #
-# The files of a release and the images in the registry are attested; docs/operations/install.md says how they are verified. Images go to
+# The files of a release and the images in the registry are attested; docs/guides/install.md says how they are verified. Images go to
 # IMAGE_REGISTRY/althing/{node,operator} and charts to IMAGE_REGISTRY/charts, where IMAGE_REGISTRY is a variable of the repository with what
 # the chart takes as `image.registry`, such as registry.example.com. The variable REGISTRY_USER and the secret REGISTRY_PASSWORD log in there.
 # Keep these three in the environment `release`, let it be used only by tags that a second person approves, protect the tags v* by a

@@ -6,7 +6,7 @@ crds:
 
 admissionPolicies:
   # Refuse to delete live Nodes and Groups, definitions, and objects labelled althing.dev/keep, unless they are annotated althing.dev/allow-delete.
-  # They also guard governance fields and refuse malformed objects. An operator that tenants share needs them (docs/security.md).
+  # They also guard governance fields and refuse malformed objects. An operator that tenants share needs them (docs/reference/security.md).
   enabled: true
 
 userRoles:

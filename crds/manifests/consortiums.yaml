@@ -62,7 +62,7 @@ spec:
               backup:
                 description: |-
                   Backs up the namespace's keys before they are used, and the ledgers of its nodes on a schedule. A namespace
-                  without keys that finds a backup in the target waits for `kubectl althing restore`. Only on Kubernetes, and
+                  without keys that finds a backup in the target waits for `kubectl althing namespace restore`. Only on Kubernetes, and
                   only if the namespace has no other Consortium.
                 nullable: true
                 properties:
@@ -339,7 +339,7 @@ spec:
                 type: integer
               completedRestore:
                 description: |-
-                  Completes the restore with this id, which `kubectl althing restore` prints. Keys that the restored backup lacks
+                  Completes the restore with this id, which `kubectl althing namespace restore` prints. Keys that the restored backup lacks
                   are then generated. It has no effect on any other restore.
                 maxLength: 16
                 minLength: 1
@@ -964,7 +964,7 @@ spec:
               rule: self.chainId == oldSelf.chainId
             - message: "spec.cryptography is immutable: every key and hash depends on it"
               rule: self.cryptography == oldSelf.cryptography
-            - message: "spec.registrar: the chain key moves between managed and secretName by a rollover. First give both fields, then wait until the Consortium is InSync, then remove the old field (docs/operations/rotate.md)"
+            - message: "spec.registrar: the chain key moves between managed and secretName by a rollover. First give both fields, then wait until the Consortium is InSync, then remove the old field (docs/guides/keys.md)"
               rule: "!has(self.registrar) || !has(oldSelf.registrar) || (has(self.registrar.managed) && has(oldSelf.registrar.managed)) || (has(self.registrar.secretName) && has(oldSelf.registrar.secretName))"
             - message: "spec.registrar.managed.keys: a chain key rolls over in two changes, first the next number beside the old one, then without the old one"
               rule: "!has(self.registrar) || !has(self.registrar.managed) || !has(oldSelf.registrar) || !has(oldSelf.registrar.managed) || (self.registrar.managed.keys.exists(k, k in oldSelf.registrar.managed.keys) && self.registrar.managed.keys.max() >= oldSelf.registrar.managed.keys.max())"

@@ -95,7 +95,7 @@ const GROUPS: DeletionGuard = DeletionGuard {
     message: "the group is live: without its manifest the operator no longer changes its nodes; set spec.local.allowDelete to true",
     message_expression: "'group ' + oldObject.metadata.name + ' is live with genesis ' + oldObject.status.genesisHash \
         + ': without its manifest the nodes of this namespace run it as it is, and are changed no more. They leave it when \
-        the record of its genesis says that it has ended (docs/operations/install.md). To delete it anyway: \
+        the record of its genesis says that it has ended (docs/guides/install.md). To delete it anyway: \
         kubectl patch ledgergroup ' + oldObject.metadata.name + ' -n ' + request.namespace \
         + ' --type=merge -p \"spec: {local: {allowDelete: true}}\", then delete it again'",
 };
@@ -173,7 +173,7 @@ const LEDGERS: DeletionGuard = DeletionGuard {
     message: "the claim holds a node's ledger and vote log; annotate it althing.dev/allow-delete=true",
     message_expression: "'PersistentVolumeClaim ' + oldObject.metadata.name + ' holds a ledger and the vote log of its node. Without it a \
         group that tolerates no fault stops for good, and a larger one may if its other sealers are not all in sync. \
-        Read docs/operations/lost.md first. To delete it anyway: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace \
+        Read docs/guides/disaster-recovery.md first. To delete it anyway: kubectl annotate pvc ' + oldObject.metadata.name + ' -n ' + request.namespace \
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 

@@ -46,7 +46,7 @@ pub use clock::faketime_library;
 pub use consortium::Consortium;
 pub use java::{JavaSdk, SdkFolder};
 pub use manifests::{BackupPlan, Edition, GroupPlan, Manifests, StateKind, StorePlan};
-pub use member::{Member, own_cpu};
+pub use member::{Member, copy_folder, own_cpu};
 pub use pace::{Intervals, Pace};
 pub use pages::{Page, Shell};
 pub use phrases::phrase_options;

@@ -1,7 +1,7 @@
 //! Pages of the documentation, followed word by word from an empty folder.
 //!
 //! ```text
-//! docs/operations/*.md ──▶ Page ──▶ section ──▶ blocks("sh") ──▶ Shell (an empty folder, the programs on the path) runs them
+//! docs/guides/*.md ──▶ Page ──▶ section ──▶ blocks("sh") ──▶ Shell (an empty folder, the programs on the path) runs them
 //! ```
 
 use std::ffi::OsString;
@@ -26,7 +26,7 @@ pub struct Page {
 }
 
 impl Page {
-    /// A page of `docs`, such as `operations/start.md`.
+    /// A page of `docs`, such as `guides/found.md`.
     pub fn read(name: &str) -> anyhow::Result<Self> {
         let path = repository().join("docs").join(name);
         let text = std::fs::read_to_string(&path).with_context(|| format!("read {}", path.display()))?;
@@ -60,6 +60,16 @@ impl Page {
 
     /// The blocks in this language, in their order, also those in the steps of a list; at least one.
     pub fn blocks(&self, language: &str) -> anyhow::Result<Vec<String>> {
+        let all = self.all_blocks().into_iter();
+        let blocks: Vec<_> = all
+            .filter_map(|(found, block)| (found == language).then_some(block))
+            .collect();
+        ensure!(!blocks.is_empty(), "{}: there is no block of {language}", self.name);
+        Ok(blocks)
+    }
+
+    /// Returns the language and the text of every code block, in the page's order.
+    pub fn all_blocks(&self) -> Vec<(&str, String)> {
         let mut blocks = Vec::new();
         let mut lines = self.lines.iter();
         while let Some(line) = lines.next() {
@@ -72,12 +82,9 @@ impl Page {
                 .map(|line| line.strip_prefix(indent).unwrap_or(line))
                 .take_while(|line| *line != FENCE)
                 .collect();
-            if found == language {
-                blocks.push(block.join("\n") + "\n");
-            }
+            blocks.push((found, block.join("\n") + "\n"));
         }
-        ensure!(!blocks.is_empty(), "{}: there is no block of {language}", self.name);
-        Ok(blocks)
+        blocks
     }
 
     /// Returns the lines of the page's tables, without the rule below each heading.
@@ -216,6 +223,19 @@ mod tests {
         assert_eq!(section.section("### B").unwrap().commands().unwrap(), "two\n\nthree\n");
         assert!(page.section("## C").unwrap().commands().is_err());
         assert!(page.section("## D").unwrap_err().to_string().contains("## D"));
+    }
+
+    #[test]
+    fn chinese_pages_have_the_commands_and_outputs_of_the_english_ones() {
+        for (english, chinese) in [
+            ("tutorials/first-ledger.md", "zh/quickstart.md"),
+            ("../README.md", "../README.zh-CN.md"),
+        ] {
+            for language in ["sh", "text"] {
+                let blocks = |name: &str| Page::read(name).unwrap().blocks(language).unwrap();
+                assert_eq!(blocks(chinese), blocks(english), "{chinese} differs from {english}");
+            }
+        }
     }
 
     #[tokio::test]

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tools and test suites of others against a consortium of this script's own (docs/conformance/).
+# Tools and test suites of others against a consortium of this script's own (docs/contributing/conformance/).
 #
 #   scripts/check/conformance.sh tools          libraries and deployment tools on an idle group
 #   scripts/check/conformance.sh openzeppelin   OpenZeppelin's tests of votes and governors, on a group and on anvil

@@ -8,7 +8,13 @@ maven_download() {
       "$2/downloader/bin/python" -m pip install --quiet --disable-pip-version-check --only-binary=:all: --require-hashes -r "$root/scripts/setup/maven.txt" ||
       return
   fi
-  "$2/downloader/bin/maven-artifact" "$1" "$2/artifact.jar" >/dev/null
+  # An SDK has dozens of jars, and one dropped connection should not fail the whole installation.
+  local attempt
+  for attempt in 1 2 3; do
+    "$2/downloader/bin/maven-artifact" "$1" "$2/artifact.jar" >/dev/null && return
+    say "attempt $attempt of 3 to download $1 has failed" >&2
+  done
+  return 1
 }
 
 # java_sdk NAME installs the jars that e2e/clients/java/sdks/NAME.txt pins into $cache/java/NAME.

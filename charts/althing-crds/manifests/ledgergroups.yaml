@@ -245,7 +245,7 @@ spec:
                 properties:
                   accounts:
                     description: |-
-                      Accounts with a balance, and contracts with their storage, in block 0; at most 192 KiB of JSON in all. `althing genesis accounts`
+                      Accounts with a balance, and contracts with their storage, in block 0; at most 192 KiB of JSON in all. `althing import accounts`
                       writes this list from a file of geth, Besu or Parity.
                     items:
                       description: An account or contract that exists from block 0 on.
@@ -537,7 +537,7 @@ spec:
                     x-kubernetes-list-type: set
                   snapshot:
                     description: |-
-                      The state of another chain or group, of any size, with which this group begins. `althing state import` and `althing state
+                      The state of another chain or group, of any size, with which this group begins. `althing state convert` and `althing state
                       export` print this field. The group serves no client until the snapshot is loaded. Not allowed with `accounts`.
                     nullable: true
                     properties:
@@ -730,7 +730,7 @@ spec:
                     type: object
                   startAtBlock0:
                     description: |-
-                      Lets the group start at block 0 after the restore with this id, which `kubectl althing restore` prints. Every
+                      Lets the group start at block 0 after the restore with this id, which `kubectl althing namespace restore` prints. Every
                       new Group of a restored namespace needs it. If the group did have blocks, that forks it. It has no effect once a
                       block of the group is known, or on any other restore.
                     maxLength: 16
@@ -1029,7 +1029,7 @@ spec:
                     type: integer
                   alone:
                     description: |-
-                      The agencies that can do something to the group alone. Unknown sealers and seats count for every entry, because
+                      The agencies that can, on their own, stop or fork the group, or decide or block a vote. Unknown sealers and seats count for every entry, because
                       they could belong to anybody.
                     items:
                       description: An agency, and what it can do to a group alone.

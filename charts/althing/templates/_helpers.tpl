@@ -78,7 +78,7 @@ true
 {{- end -}}
 {{- end -}}
 
-{{/* The operator's rights in a watched namespace. docs/operations/install.md says what each rule is for. */}}
+{{/* The operator's rights in a watched namespace. docs/guides/install.md says what each rule is for. */}}
 {{- define "althing.rules" -}}
 - apiGroups: [althing.dev]
   resources: [agencies, bridges, consortiums, ledgergroups, ledgernodes]

@@ -14,7 +14,7 @@ use super::template::Template;
 
 /// The message that refuses a direct switch between `spec.registrar.managed` and `spec.registrar.secretName`.
 pub const REGISTRAR_MOVE_STEPS: &str = "spec.registrar: the chain key moves between managed and secretName by a rollover. \
-    First give both fields, then wait until the Consortium is InSync, then remove the old field (docs/operations/rotate.md)";
+    First give both fields, then wait until the Consortium is InSync, then remove the old field (docs/guides/keys.md)";
 
 /// The identity of a chain: its id, its cryptography, and the root certificate that all nodes trust.
 #[derive(CustomResource, KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq)]
@@ -87,11 +87,11 @@ pub struct ConsortiumSpec {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspend: bool,
     /// Backs up the namespace's keys before they are used, and the ledgers of its nodes on a schedule. A namespace
-    /// without keys that finds a backup in the target waits for `kubectl althing restore`. Only on Kubernetes, and
+    /// without keys that finds a backup in the target waits for `kubectl althing namespace restore`. Only on Kubernetes, and
     /// only if the namespace has no other Consortium.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<ConsortiumBackup>,
-    /// Completes the restore with this id, which `kubectl althing restore` prints. Keys that the restored backup lacks
+    /// Completes the restore with this id, which `kubectl althing namespace restore` prints. Keys that the restored backup lacks
     /// are then generated. It has no effect on any other restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 16))]

@@ -189,13 +189,13 @@ pub struct GroupGenesis {
     /// Requires a committee. Use `spec.agreed.permissions` for later changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub permissions: Option<GenesisPermissions>,
-    /// Accounts with a balance, and contracts with their storage, in block 0; at most 192 KiB of JSON in all. `althing genesis accounts`
+    /// Accounts with a balance, and contracts with their storage, in block 0; at most 192 KiB of JSON in all. `althing import accounts`
     /// writes this list from a file of geth, Besu or Parity.
     // An atomic list: with a key, the API server would repeat every address and storage key in `managedFields`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4096))]
     pub accounts: Vec<GenesisAccount>,
-    /// The state of another chain or group, of any size, with which this group begins. `althing state import` and `althing state
+    /// The state of another chain or group, of any size, with which this group begins. `althing state convert` and `althing state
     /// export` print this field. The group serves no client until the snapshot is loaded. Not allowed with `accounts`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot: Option<GenesisSnapshot>,
@@ -499,7 +499,7 @@ pub struct GroupLocal {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 65536))]
     pub checkpoint: Option<String>,
-    /// Lets the group start at block 0 after the restore with this id, which `kubectl althing restore` prints. Every
+    /// Lets the group start at block 0 after the restore with this id, which `kubectl althing namespace restore` prints. Every
     /// new Group of a restored namespace needs it. If the group did have blocks, that forks it. It has no effect once a
     /// block of the group is known, or on any other restore.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -39,7 +39,7 @@ pub struct AgencyPowers {
 pub struct AgencyTolerance {
     /// The number of known agencies that have a sealer or a committee seat.
     pub agencies: i32,
-    /// The agencies that can do something to the group alone. Unknown sealers and seats count for every entry, because
+    /// The agencies that can, on their own, stop or fork the group, or decide or block a vote. Unknown sealers and seats count for every entry, because
     /// they could belong to anybody.
     // One entry for each of 1,024 sealers and 256 seats, and one without a name.
     #[schemars(length(max = 1281))]

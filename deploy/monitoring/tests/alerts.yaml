@@ -26,7 +26,7 @@ tests:
           - exp_labels: {namespace: trade, group: group-1, severity: critical}
             exp_annotations:
               summary: "Group trade/group-1 stops if one more sealer fails"
-              description: "Restore the unavailable sealers; until then the operator restarts no other sealer. `kubectl althing status -n trade` names them. See docs/operations/alerts.md#althingquorumatrisk"
+              description: "Restore the unavailable sealers; until then the operator restarts no other sealer. `kubectl althing status -n trade` names them. See docs/reference/alerts.md#althingquorumatrisk"
 
   - name: a group without new blocks that has work to do is stalled, one without work is not
     interval: 1m
@@ -56,7 +56,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, group: "1", severity: critical}
             exp_annotations:
               summary: "Group 1 of trade in trade produces no blocks although transactions are pending"
-              description: "It has been at block 30 for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing why -n trade` names the cause. See docs/operations/alerts.md#althinggroupstalled"
+              description: "It has been at block 30 for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing doctor -n trade` names the cause. See docs/reference/alerts.md#althinggroupstalled"
 
   - name: a group without quorum is reported whether or not transactions are pending
     interval: 1m
@@ -80,7 +80,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, group: "1", severity: critical}
             exp_annotations:
               summary: "Group 1 of trade in trade has no quorum: 2 sealers are live"
-              description: "No blocks are produced until more sealers are available. `kubectl althing status -n trade` lists the unavailable ones. See docs/operations/alerts.md#althingnoquorum"
+              description: "No blocks are produced until more sealers are available. `kubectl althing status -n trade` lists the unavailable ones. See docs/reference/alerts.md#althingnoquorum"
 
   - name: a node that stays behind lags, one that catches up does not
     interval: 1m
@@ -98,7 +98,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-1 is 100 blocks behind in group 1"
-              description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing why -n trade node/node-1`. See docs/operations/alerts.md#althingnodelagging"
+              description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing doctor -n trade node/node-1`. See docs/reference/alerts.md#althingnodelagging"
 
   - name: a fork is reported at once, until it is settled
     interval: 1m
@@ -112,7 +112,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
               summary: "Group 1 has forked at block 6, as trade/node-0 can prove"
-              description: "Two different blocks are certified at one height, so acknowledged transactions may be lost. Stop the clients, call the other agencies, and vote no node out. See docs/operations/alerts.md#althinggroupforked"
+              description: "Two different blocks are certified at one height, so acknowledged transactions may be lost. Stop the clients, call the other agencies, and vote no node out. See docs/reference/alerts.md#althinggroupforked"
       - eval_time: 10m
         alertname: AlthingGroupForked
         exp_alerts: []
@@ -135,21 +135,21 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
               summary: "Node trade/node-0 has halted group 1"
-              description: "Its disk is full, its ledger is damaged, its data belongs to another node, or a certified block gives a different result on this node. `kubectl althing why -n trade node/node-0` says which. See docs/operations/alerts.md#althinggrouphalted"
+              description: "Its disk is full, its ledger is damaged, its data belongs to another node, or a certified block gives a different result on this node. `kubectl althing doctor -n trade node/node-0` says which. See docs/reference/alerts.md#althinggrouphalted"
       - eval_time: 15m
         alertname: AlthingRecoveryRefused
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-1 does not follow a recovery of group 1"
-              description: "The Group's spec.recovery is missing, outdated or invalid. If the group has continued, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/operations/alerts.md#althingrecoveryrefused"
+              description: "The Group's spec.recovery is missing, outdated or invalid. If the group has continued, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/reference/alerts.md#althingrecoveryrefused"
       - eval_time: 15m
         alertname: AlthingSealerEquivocated
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
               summary: "Node trade/node-0 holds proof that a sealer of group 1 signed conflicting messages"
-              description: "Either an identity runs twice or an agency is hostile. `kubectl -n trade logs node-0-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/operations/alerts.md#althingsealerequivocated"
+              description: "Either an identity runs twice or an agency is hostile. `kubectl -n trade logs node-0-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/reference/alerts.md#althingsealerequivocated"
 
   - name: a state that takes long to hash
     interval: 1m
@@ -175,7 +175,7 @@ tests:
           - exp_labels: {namespace: trade, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 needs 60% of its time to hash the state of group 1"
-              description: "At 100% its blocks wait at every snapshot. Let the committee vote for a longer snapshot_interval. See docs/operations/alerts.md#althingstatehashslow"
+              description: "At 100% its blocks wait at every snapshot. Let the committee vote for a longer snapshot_interval. See docs/reference/alerts.md#althingstatehashslow"
 
   - name: a volume that fills, and one that is full
     interval: 1m
@@ -201,18 +201,18 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
               summary: "The volume of node trade/node-0 has 26.4% left"
-              description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/operations/alerts.md#althingdiskfilling"
+              description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/reference/alerts.md#althingdiskfilling"
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: warning}
             exp_annotations:
               summary: "The volume of node trade/node-1 has 4% left"
-              description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/operations/alerts.md#althingdiskfilling"
+              description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/reference/alerts.md#althingdiskfilling"
       - eval_time: 6h
         alertname: AlthingDiskFull
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: critical}
             exp_annotations:
               summary: "The volume of node trade/node-1 has 4% left"
-              description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/operations/alerts.md#althingdiskfull"
+              description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/reference/alerts.md#althingdiskfull"
 
   - name: a volume runs out only if its data grow fast
     interval: 1m
@@ -231,7 +231,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
               summary: "The volume of node trade/node-0 lasts 2.5 days at the present rate"
-              description: "Raise spec.storage.size of the node, or set spec.storage.retention. See docs/operations/alerts.md#althingdiskrunsout"
+              description: "Raise spec.storage.size of the node, or set spec.storage.retention. See docs/reference/alerts.md#althingdiskrunsout"
 
   - name: an operator that is gone, and one that does not lead
     interval: 1m
@@ -250,7 +250,7 @@ tests:
           - exp_labels: {namespace: althing-system, severity: warning}
             exp_annotations:
               summary: "No operator in althing-system holds the Lease"
-              description: "Nothing is renewed or repaired. `kubectl -n althing-system logs -l app.kubernetes.io/name=althing-operator` says why the Lease cannot be taken, such as a missing right. See docs/operations/alerts.md#althingoperatornotleading"
+              description: "Nothing is renewed or repaired. `kubectl -n althing-system logs -l app.kubernetes.io/name=althing-operator` says why the Lease cannot be taken, such as a missing right. See docs/reference/alerts.md#althingoperatornotleading"
       - eval_time: 15m
         alertname: AlthingOperatorDown
         exp_alerts: []
@@ -260,7 +260,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations:
               summary: "No Althing operator answers"
-              description: "Ledgers keep running without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/operations/alerts.md#althingoperatordown"
+              description: "Ledgers keep running without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/reference/alerts.md#althingoperatordown"
 
   - name: an operator with a standby leads
     interval: 1m
@@ -303,7 +303,7 @@ tests:
           - exp_labels: {namespace: trade, node: node-3, rule: QuorumFirst, severity: warning}
             exp_annotations:
               summary: "A restart of trade/node-3 has waited for an hour: QuorumFirst"
-              description: "`kubectl althing why -n trade node-3` says what would unblock it. A group that tolerates no fault needs spec.local.pauseUntil. See docs/operations/alerts.md#althingrestartblocked"
+              description: "`kubectl althing doctor -n trade node-3` says what would unblock it. A group that tolerates no fault needs spec.local.pauseUntil. See docs/reference/alerts.md#althingrestartblocked"
       - eval_time: 59m
         alertname: AlthingRenewalNeeded
         exp_alerts: []
@@ -313,21 +313,21 @@ tests:
           - exp_labels: {namespace: trade, kind: Consortium, name: trade, severity: warning}
             exp_annotations:
               summary: "The chain certificate of trade/trade expires soon and is not renewed automatically"
-              description: "Have the next one issued and roll over to it. After it expires, no node accepts a new connection from a peer. See docs/operations/alerts.md#althingrenewalneeded"
+              description: "Have the next one issued and roll over to it. After it expires, no node accepts a new connection from a peer. See docs/reference/alerts.md#althingrenewalneeded"
       - eval_time: 20m
         alertname: AlthingObjectStalled
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Group, name: group-1, severity: warning}
             exp_annotations:
               summary: "Group trade/group-1 is stalled: its manifest must change"
-              description: "`kubectl -n trade describe Group.althing.dev group-1` says why and what to do. See docs/operations/alerts.md#althingobjectstalled"
+              description: "`kubectl -n trade describe Group.althing.dev group-1` says why and what to do. See docs/reference/alerts.md#althingobjectstalled"
       - eval_time: 20m
         alertname: AlthingObjectNotReady
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 has not been ready for 15 minutes"
-              description: "`kubectl -n trade describe Node.althing.dev node-0` says what it waits for. See docs/operations/alerts.md#althingobjectnotready"
+              description: "`kubectl -n trade describe Node.althing.dev node-0` says what it waits for. See docs/reference/alerts.md#althingobjectnotready"
 
   - name: nodes that are down, alone, late or slow
     interval: 1m
@@ -357,49 +357,49 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 does not answer"
-              description: "`kubectl althing why -n trade node/node-0` names the cause. If it finds the node ready, check that a NetworkPolicy admits Prometheus. See docs/operations/alerts.md#althingnodedown"
+              description: "`kubectl althing doctor -n trade node/node-0` names the cause. If it finds the node ready, check that a NetworkPolicy admits Prometheus. See docs/reference/alerts.md#althingnodedown"
       - eval_time: 20m
         alertname: AlthingNodeAlone
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: warning}
             exp_annotations:
               summary: "Node trade/node-1 has no peer"
-              description: "`kubectl althing doctor -n trade` names the addresses that it cannot dial and the refusals of its peers. See docs/operations/alerts.md#althingnodealone"
+              description: "`kubectl althing doctor -n trade` names the addresses that it cannot dial and the refusals of its peers. See docs/reference/alerts.md#althingnodealone"
       - eval_time: 20m
         alertname: AlthingClockOff
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-2, group: "1", severity: warning}
             exp_annotations:
               summary: "The clock of trade/node-2 is 2500 ms off the other sealers' of group 1"
-              description: "Sealers check the timestamps of blocks. Repair the time service of its machine, which `kubectl -n trade get pod node-2-0 -o wide` names. See docs/operations/alerts.md#althingclockoff"
+              description: "Sealers check the timestamps of blocks. Repair the time service of its machine, which `kubectl -n trade get pod node-2-0 -o wide` names. See docs/reference/alerts.md#althingclockoff"
       - eval_time: 30m
         alertname: AlthingDiskSlow
         exp_alerts:
           - exp_labels: {namespace: trade, node: node-3, group: "1", severity: warning}
             exp_annotations:
               summary: "Blocks are written slowly by trade/node-3, group 1"
-              description: "The 99th percentile is 995ms. Every block is synced to disk before it is acknowledged: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/operations/alerts.md#althingdiskslow"
+              description: "The 99th percentile is 995ms. Every block is synced to disk before it is acknowledged: raise the volume's throughput, or move the node to a new volume. A new storageClassName alone changes nothing. See docs/reference/alerts.md#althingdiskslow"
       - eval_time: 30m
         alertname: AlthingManyViewChanges
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Group 1 changes its leader often, as seen by trade/node-0"
-              description: "50 rounds of the last ten minutes ended without a block: a sealer is down or slow, or clocks or links are bad. `kubectl althing doctor -n trade` examines the nodes. See docs/operations/alerts.md#althingmanyviewchanges"
+              description: "50 rounds of the last ten minutes ended without a block: a sealer is down or slow, or clocks or links are bad. `kubectl althing doctor -n trade` examines the nodes. See docs/reference/alerts.md#althingmanyviewchanges"
       - eval_time: 30m
         alertname: AlthingGenesisDiffers
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-0: group.1.genesis differs from block 0"
-              description: "The node uses block 0 and keeps running. `kubectl -n trade logs node-0-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap node-0-config; `kubectl althing why -n trade` says why it has not. See docs/operations/alerts.md#althinggenesisdiffers"
+              description: "The node uses block 0 and keeps running. `kubectl -n trade logs node-0-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap node-0-config; `kubectl althing doctor -n trade` says why it has not. See docs/reference/alerts.md#althinggenesisdiffers"
       - eval_time: 50m
         alertname: AlthingReconcileErrors
         exp_alerts:
           - exp_labels: {kind: Status, reason: Conflict, severity: warning}
             exp_annotations:
               summary: "The operator keeps failing on Status: Conflict"
-              description: "`kubectl althing why -A` names the objects and the refusal. The operator tries again within five minutes once the cause is gone. See docs/operations/alerts.md#althingreconcileerrors"
+              description: "`kubectl althing doctor -A` names the objects and the refusal. The operator tries again within five minutes once the cause is gone. See docs/reference/alerts.md#althingreconcileerrors"
 
   - name: a node without a pod, one that was voted out, and a namespace that is too large
     interval: 1m
@@ -419,21 +419,21 @@ tests:
           - exp_labels: {namespace: trade, node: node-0, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 has no running pod"
-              description: "`kubectl althing why -n trade node/node-0` names the cause. See docs/operations/alerts.md#althingnodenotrunning"
+              description: "`kubectl althing doctor -n trade node/node-0` names the cause. See docs/reference/alerts.md#althingnodenotrunning"
       - eval_time: 10m
         alertname: AlthingNodeVotedOut
         exp_alerts:
           - exp_labels: {namespace: trade, name: group-1, severity: warning}
             exp_annotations:
               summary: "Group trade/group-1 has voted a local node out"
-              description: "The node no longer serves that group. `kubectl althing why -n trade group/group-1` names it and the next step. See docs/operations/alerts.md#althingnodevotedout"
+              description: "The node no longer serves that group. `kubectl althing doctor -n trade group/group-1` names it and the next step. See docs/reference/alerts.md#althingnodevotedout"
       - eval_time: 10m
         alertname: AlthingNamespaceOverBudget
         exp_alerts:
           - exp_labels: {namespace: trade, severity: warning}
             exp_annotations:
               summary: "Namespace trade is too large to be reconciled"
-              description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the cause. Drains wait too. See docs/operations/alerts.md#althingnamespaceoverbudget"
+              description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the cause. Drains wait too. See docs/reference/alerts.md#althingnamespaceoverbudget"
 
   - name: the operator of one agency is gone while another runs
     interval: 1m
@@ -449,7 +449,7 @@ tests:
           - exp_labels: {namespace: port, severity: warning}
             exp_annotations:
               summary: "No operator reconciles the nodes of port"
-              description: "Its ledgers keep running; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/operations/alerts.md#althingnamespacewithoutoperator"
+              description: "Its ledgers keep running; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/reference/alerts.md#althingnamespacewithoutoperator"
 
   - name: the only sealer needs no peer, and its observer does
     interval: 1m
@@ -467,7 +467,7 @@ tests:
           - exp_labels: {namespace: trade, node: observer, severity: warning}
             exp_annotations:
               summary: "Node trade/observer has no peer"
-              description: "`kubectl althing doctor -n trade` names the addresses that it cannot dial and the refusals of its peers. See docs/operations/alerts.md#althingnodealone"
+              description: "`kubectl althing doctor -n trade` names the addresses that it cannot dial and the refusals of its peers. See docs/reference/alerts.md#althingnodealone"
 
   - name: a member that is cut off lags; one that was scraped earlier or has left the group does not
     interval: 1m
@@ -487,7 +487,7 @@ tests:
           - exp_labels: {namespace: trade, node: cut, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/cut is 1300 blocks behind in group 1"
-              description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing why -n trade node/cut`. See docs/operations/alerts.md#althingnodelagging"
+              description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing doctor -n trade node/cut`. See docs/reference/alerts.md#althingnodelagging"
 
   - name: a failed scrape does not make old evidence new an hour later
     interval: 1m
@@ -512,4 +512,4 @@ tests:
           - exp_labels: {namespace: trade, node: node-2, severity: warning}
             exp_annotations:
               summary: "An upgrade has stopped before trade/node-2"
-              description: "The new image has crashed on another node. `kubectl althing why -n trade node-2` names it and the way back. See docs/operations/alerts.md#althingupgradestopped"
+              description: "The new image has crashed on another node. `kubectl althing doctor -n trade node-2` names it and the way back. See docs/reference/alerts.md#althingupgradestopped"

@@ -20,7 +20,7 @@ tests:
           - exp_labels: {namespace: trade, bridge: rlc, severity: critical}
             exp_annotations:
               summary: "Bridge trade/rlc has less locked than it owes"
-              description: "Its agents have stopped signing. Call the other agencies. `kubectl althing why -n trade bridge/rlc` has the sums. See docs/operations/alerts.md#althingbridgedeficit"
+              description: "Its agents have stopped signing. Call the other agencies. `kubectl althing doctor -n trade bridge/rlc` has the sums. See docs/reference/alerts.md#althingbridgedeficit"
 
   - name: AlthingBridgeAgentStopped waits for a fault that lasts
     interval: 1m
@@ -37,7 +37,7 @@ tests:
           - exp_labels: {namespace: trade, bridge: rlc, agency: agency-a, cause: Unreachable, severity: critical}
             exp_annotations:
               summary: "The agent of agency-a for bridge trade/rlc signs nothing: Unreachable"
-              description: "Transfers wait once too few agents sign. `kubectl althing why -n trade bridge/rlc` says what to do. See docs/operations/alerts.md#althingbridgeagentstopped"
+              description: "Transfers wait once too few agents sign. `kubectl althing doctor -n trade bridge/rlc` says what to do. See docs/reference/alerts.md#althingbridgeagentstopped"
 
   - name: AlthingBridgeAgentDown waits for a fault that lasts
     interval: 1m
@@ -54,7 +54,7 @@ tests:
           - exp_labels: {namespace: trade, pod: rlc-agency-a-agent-0, severity: warning}
             exp_annotations:
               summary: "The agent in pod trade/rlc-agency-a-agent-0 does not answer"
-              description: "Transfers wait once too few agents sign. `kubectl -n trade describe pod rlc-agency-a-agent-0` shows its state. See docs/operations/alerts.md#althingbridgeagentdown"
+              description: "Transfers wait once too few agents sign. `kubectl -n trade describe pod rlc-agency-a-agent-0` shows its state. See docs/reference/alerts.md#althingbridgeagentdown"
 
   - name: AlthingBridgeAgentWithoutGas waits for a fault that lasts
     interval: 1m
@@ -71,7 +71,7 @@ tests:
           - exp_labels: {namespace: trade, bridge: rlc, agency: agency-a, severity: warning}
             exp_annotations:
               summary: "The agent of agency-a for bridge trade/rlc cannot pay for gas"
-              description: "It signs, and leaves the delivery of withdrawals to others. Send coins of the foreign chain to its account, which is in status.signers of the Bridge. See docs/operations/alerts.md#althingbridgeagentwithoutgas"
+              description: "It signs, and leaves the delivery of withdrawals to others. Send coins of the foreign chain to its account, which is in status.signers of the Bridge. See docs/reference/alerts.md#althingbridgeagentwithoutgas"
 
   - name: AlthingBridgeTransfersStuck waits for a fault that lasts
     interval: 1m
@@ -88,7 +88,7 @@ tests:
           - exp_labels: {namespace: trade, bridge: rlc, severity: warning}
             exp_annotations:
               summary: "A final transfer of bridge trade/rlc has waited for over half an hour"
-              description: "It lacks signatures, or its destination refuses it. `kubectl althing bridge status -n trade --bridge rlc` says which. See docs/operations/alerts.md#althingbridgetransfersstuck"
+              description: "It lacks signatures, or its destination refuses it. `kubectl althing bridge status -n trade --bridge rlc` says which. See docs/reference/alerts.md#althingbridgetransfersstuck"
 
   - name: AlthingBridgeFalseSignature fires at once
     interval: 1m
@@ -105,4 +105,4 @@ tests:
           - exp_labels: {namespace: trade, bridge: rlc, severity: critical}
             exp_annotations:
               summary: "A signer of bridge trade/rlc has signed something false"
-              description: "Its key may be stolen. Nothing is lost while fewer signers than the threshold do so. The condition Disturbed of the Bridge names the signer. See docs/operations/alerts.md#althingbridgefalsesignature"
+              description: "Its key may be stolen. Nothing is lost while fewer signers than the threshold do so. The condition Disturbed of the Bridge names the signer. See docs/reference/alerts.md#althingbridgefalsesignature"

@@ -22,7 +22,7 @@ tests:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: info}
             exp_annotations:
               summary: "The certificate of Node trade/node-0 expires in 29d 0h 0m 0s"
-              description: "It should have been renewed by now. A certificate cannot outlive its issuer. `kubectl althing why -n trade` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpiresin30days"
+              description: "It should have been renewed by now. A certificate cannot outlive its issuer. `kubectl althing doctor -n trade` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpiresin30days"
       - eval_time: 34d
         alertname: AlthingCertificateExpiresIn30Days
         exp_alerts: []
@@ -32,7 +32,7 @@ tests:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: warning}
             exp_annotations:
               summary: "The certificate of Node trade/node-0 expires in 6d 0h 0m 0s"
-              description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing why -n trade` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpiresin7days"
+              description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing doctor -n trade` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpiresin7days"
       - eval_time: 34d
         alertname: AlthingCertificateExpiresToday
         exp_alerts: []
@@ -42,7 +42,7 @@ tests:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: critical}
             exp_annotations:
               summary: "The certificate of Node trade/node-0 expires within a day, or has expired"
-              description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing why -n trade` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpirestoday"
+              description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing doctor -n trade` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpirestoday"
 
   - name: a renewed certificate ends the alert
     interval: 4m
@@ -56,7 +56,7 @@ tests:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: critical}
             exp_annotations:
               summary: "The certificate of Node trade/node-0 expires within a day, or has expired"
-              description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing why -n trade` names an issuer that must be renewed first. See docs/operations/alerts.md#althingcertificateexpirestoday"
+              description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing doctor -n trade` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpirestoday"
       - eval_time: 60h
         alertname: AlthingCertificateExpiresToday
         exp_alerts: []
@@ -78,7 +78,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, use: p2p, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 presents a certificate (p2p) that expires in 4d 0h 0m 0s"
-              description: "Either it was not renewed, or the node has not read the renewed one: compare with the date in `kubectl althing status -n trade`. See docs/operations/alerts.md#althingnodeholdsoldcertificate"
+              description: "Either it was not renewed, or the node has not read the renewed one: compare with the date in `kubectl althing status -n trade`. See docs/reference/alerts.md#althingnodeholdsoldcertificate"
       - eval_time: 24h
         alertname: AlthingCertificateExpiresIn7Days
         exp_alerts: []

@@ -20,7 +20,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
               summary: "Node trade/node-0 cannot use the database of group 1"
-              description: "The server is unreachable or full, or its credentials, settings or contents are refused. The node neither votes nor commits until that ends. `kubectl althing why -n trade node/node-0` says which. See docs/operations/alerts.md#althingstoreunavailable"
+              description: "The server is unreachable or full, or its credentials, settings or contents are refused. The node neither votes nor commits until that ends. `kubectl althing doctor -n trade node/node-0` says which. See docs/reference/alerts.md#althingstoreunavailable"
       - eval_time: 12m
         alertname: AlthingStoreUnavailable
         exp_alerts: []
@@ -39,7 +39,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "The database of trade/node-0 is slow for group 1"
-              description: "Every vote and block waits for it, so the node delays the rounds that need it. Check the server's disks, its standbys and the network link to it. See docs/operations/alerts.md#althingstoreslow"
+              description: "Every vote and block waits for it, so the node delays the rounds that need it. Check the server's disks, its standbys and the network link to it. See docs/reference/alerts.md#althingstoreslow"
 
   - name: a pod that stays fenced is reported, and one that ends is not
     interval: 1m
@@ -55,7 +55,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
               summary: "Another process has claimed the database of trade/node-0, group 1"
-              description: "This one neither votes nor commits, and is not replaced automatically. Find the other process that has the node's key, and end one of the two. See docs/operations/alerts.md#althingstorefenced"
+              description: "This one neither votes nor commits, and is not replaced automatically. Find the other process that has the node's key, and end one of the two. See docs/reference/alerts.md#althingstorefenced"
 
   - name: a long copy is reported only when it is stalled
     interval: 1m
@@ -78,7 +78,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 makes no progress in copying group 1"
-              description: "A takeover or a move has not gained a percent in half an hour. Keep both its volume and its database. `kubectl althing why -n trade node/node-0` shows how far it is. See docs/operations/alerts.md#althingstorecopystalled"
+              description: "A takeover or a move has not gained a percent in half an hour. Keep both its volume and its database. `kubectl althing doctor -n trade node/node-0` shows how far it is. See docs/reference/alerts.md#althingstorecopystalled"
 
   - name: two of four sealers on one server are too many, and observers do not count
     interval: 1m
@@ -110,7 +110,7 @@ tests:
           - exp_labels: {consortium: trade, group: "1", server_id: a, severity: warning}
             exp_annotations:
               summary: "2 sealers of group 1 of trade use one database server"
-              description: "That is more than the group can lose, so it stops when that server does. Give the sealers servers of their own. See docs/operations/alerts.md#althingsealerssharestore"
+              description: "That is more than the group can lose, so it stops when that server does. Give the sealers servers of their own. See docs/reference/alerts.md#althingsealerssharestore"
       - eval_time: 25m
         alertname: AlthingSealersShareStore
         exp_alerts: []
@@ -130,7 +130,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 cannot use the key that wraps its data key"
-              description: "The node waits for its data key, or would after a restart. `kubectl althing why -n trade node/node-0` names the cause. See docs/operations/alerts.md#althingdatakeyfailing"
+              description: "The node waits for its data key, or would after a restart. `kubectl althing doctor -n trade node/node-0` names the cause. See docs/reference/alerts.md#althingdatakeyfailing"
 
   - name: backups that fail for half an hour are an alert
     interval: 1m
@@ -147,7 +147,7 @@ tests:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 is not backed up"
-              description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n trade` names the cause. See docs/operations/alerts.md#althingnotbackedup"
+              description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n trade` names the cause. See docs/reference/alerts.md#althingnotbackedup"
 
   - name: keys that are not backed up are an alert
     interval: 1m
@@ -161,7 +161,7 @@ tests:
           - exp_labels: {namespace: trade, kind: Consortium, name: trade, severity: warning}
             exp_annotations:
               summary: "Consortium trade/trade is not backed up"
-              description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n trade` names the cause. See docs/operations/alerts.md#althingnotbackedup"
+              description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n trade` names the cause. See docs/reference/alerts.md#althingnotbackedup"
 
   - name: one missed backup is no alert, and two are
     interval: 1m
@@ -180,4 +180,4 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
               summary: "Node trade/node-0 has missed two backups of group 1"
-              description: "Its target is unreachable or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n trade` says which. See docs/operations/alerts.md#althingbackupoverdue"
+              description: "Its target is unreachable or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n trade` says which. See docs/reference/alerts.md#althingbackupoverdue"

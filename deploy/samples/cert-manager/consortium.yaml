@@ -1,4 +1,4 @@
-# cert-manager makes and renews the chain key. Apply the folder issuer too (docs/operations/cert-manager.md).
+# cert-manager makes and renews the chain key. Apply the folder issuer too (docs/guides/keys.md).
 apiVersion: althing.dev/v1alpha1
 kind: Consortium
 metadata:

@@ -15,9 +15,9 @@ spec:
         - agency: agency-a
           weight: 1
       threshold: 50
-    # The hash that the contracts' compiler uses: Keccak256, or SM3 for FISCO's SM compilers (docs/contracts.md).
+    # The hash that the contracts' compiler uses: Keccak256, or SM3 for FISCO's SM compilers (docs/add-ons/fisco.md).
     evmHash: Keccak256
     # block.timestamp is in milliseconds, as on FISCO. Contracts written for Ethereum expect seconds.
     fiscoSemantics: true
-    # Paillier addition, group signatures and ring signatures (docs/privacy.md). They are not audited: remove this unless you need them.
+    # Paillier addition, group signatures and ring signatures (docs/add-ons/privacy.md). They are not audited: remove this unless you need them.
     privacyContracts: true

@@ -1,5 +1,5 @@
 # The namespace of the sample. To use another one, list this folder in your own kustomization and set `namespace:` there
-# (docs/operations/install.md).
+# (docs/guides/install.md).
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -9,7 +9,7 @@ metadata:
     kustomize.toolkit.fluxcd.io/prune: disabled
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
   labels:
-    # This label makes the API server refuse to delete the namespace, which holds all keys and ledgers (docs/operations/install.md).
+    # This label makes the API server refuse to delete the namespace, which holds all keys and ledgers (docs/guides/install.md).
     althing.dev/keep: "true"
     # Althing's pods meet the strictest Pod Security level.
     pod-security.kubernetes.io/enforce: restricted

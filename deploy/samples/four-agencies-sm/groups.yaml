@@ -11,7 +11,7 @@ spec:
   genesis:
     timestamp: "2026-01-01T00:00:00Z"
     # Sealers sign the blocks. With four, the group keeps working if one is down or malicious.
-    # Three of them belong to agency-a, which can therefore make blocks alone. `althing doctor` warns about that (docs/tolerance.md).
+    # Three of them belong to agency-a, which can therefore make blocks alone. `althing doctor` warns about that (docs/concepts/trust.md).
     sealers: [node-0, node-1, node-2, node-3]
     consensus:
       type: PBFT

@@ -1,6 +1,6 @@
 # An Agency is a member organisation. The operator creates its agency key, which signs its nodes' certificates, its governance
 # account, which votes on the chain, and certificates for its applications and administrators.
-# Here one namespace holds all four agencies. docs/operations/start.md gives each agency its own namespace or cluster.
+# Here one namespace holds all four agencies. docs/guides/found.md gives each agency its own namespace or cluster.
 apiVersion: althing.dev/v1alpha1
 kind: Agency
 metadata:

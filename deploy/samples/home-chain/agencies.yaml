@@ -1,4 +1,4 @@
-# Five legal entities. Here one namespace holds them all; docs/operations/start.md gives each its own namespace or cluster.
+# Five legal entities. Here one namespace holds them all; docs/guides/found.md gives each its own namespace or cluster.
 apiVersion: althing.dev/v1alpha1
 kind: Agency
 metadata:

@@ -1,4 +1,4 @@
-# A home chain: five authorities seal in turn, and decide who may read, send and deploy. docs/home-chain.md goes through this sample.
+# A home chain: five authorities seal in turn, and decide who may read, send and deploy. docs/add-ons/home-chain.md goes through this sample.
 apiVersion: althing.dev/v1alpha1
 kind: Consortium
 metadata:

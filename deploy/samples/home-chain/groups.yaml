@@ -9,7 +9,7 @@ spec:
   # The genesis is stored in block 0 and cannot change.
   genesis:
     timestamp: "2026-01-01T00:00:00Z"
-    # Five authorities need four of them running (docs/aura.md).
+    # Five authorities need four of them running (docs/concepts/consensus.md).
     sealers: [node-0, node-1, node-2, node-3, node-4]
     consensus:
       type: Aura
@@ -32,7 +32,7 @@ spec:
         balance: "1000000000000000000000"
       - address: "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
         balance: "1000000000000000000000"
-    # `agreed.permissions` changes these by vote (docs/permissions.md).
+    # `agreed.permissions` changes these by vote (docs/guides/access-control.md).
     permissions:
       # Clients with a certificate of one of these agencies.
       read: [agency/agency-a, agency/agency-b, agency/agency-c, agency/agency-d, agency/agency-e]

@@ -1,4 +1,4 @@
-// Deploys iExec's PoCo 6.1.0 on a home chain, and registers applications there. docs/home-chain.md shows its use.
+// Deploys iExec's PoCo 6.1.0 on a home chain, and registers applications there. docs/add-ons/home-chain.md shows its use.
 //
 //   node poco.mjs deploy KEY_FILE           writes poco.json, and prints the three registries as entries of the permission deploy
 //   node poco.mjs deploy KEY_FILE TOKEN     the same with an escrow for the token at this address, in place of the chain's coins

@@ -1,4 +1,4 @@
-# A consortium whose keys are all in hardware security modules (HSMs), for which SoftHSM stands in. docs/operations/hsm.md
+# A consortium whose keys are all in hardware security modules (HSMs), for which SoftHSM stands in. docs/guides/hsm.md
 # says how to prepare the tokens, and how to run it.
 apiVersion: althing.dev/v1alpha1
 kind: Consortium

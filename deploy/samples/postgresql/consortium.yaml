@@ -1,4 +1,4 @@
-# Two sealers whose ledgers are in PostgreSQL, so that neither needs its machine (docs/operations/storage-on-kubernetes.md).
+# Two sealers whose ledgers are in PostgreSQL, so that neither needs its machine (docs/guides/databases.md).
 apiVersion: althing.dev/v1alpha1
 kind: Consortium
 metadata:

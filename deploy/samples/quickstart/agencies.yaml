@@ -1,7 +1,7 @@
 # An Agency is a member organisation. The operator creates its agency key, which signs its nodes' certificates, its governance
 # account, which votes on the chain, and certificates for its applications and administrators.
 # So that the sample runs on one machine, one namespace holds the keys of all four agencies. In a real consortium each company
-# keeps its own keys: see docs/operations/start.md.
+# keeps its own keys: see docs/guides/found.md.
 apiVersion: althing.dev/v1alpha1
 kind: Agency
 metadata:

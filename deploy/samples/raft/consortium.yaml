@@ -1,4 +1,4 @@
-# One agency runs three nodes that agree by Raft. Any one of them may fail (docs/consensus.md).
+# One agency runs three nodes that agree by Raft. Any one of them may fail (docs/concepts/consensus.md).
 apiVersion: althing.dev/v1alpha1
 kind: Consortium
 metadata:

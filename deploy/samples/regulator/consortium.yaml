@@ -1,4 +1,4 @@
-# Four banks share a ledger, and a regulator reads it. docs/regulator.md goes through this sample.
+# Four banks share a ledger, and a regulator reads it. See "Add a regulator" in docs/guides/access-control.md.
 apiVersion: althing.dev/v1alpha1
 kind: Consortium
 metadata:

@@ -16,7 +16,7 @@ spec:
         - agency: bank-b
         - agency: bank-c
         - agency: bank-d
-    # They hold from block 0 on. `agreed.permissions` changes them by vote (docs/permissions.md).
+    # They hold from block 0 on. `agreed.permissions` changes them by vote (docs/guides/access-control.md).
     permissions:
       # Clients with a token or a certificate of one of these agencies.
       read: [agency/bank-a, agency/bank-b, agency/bank-c, agency/bank-d, agency/regulator]

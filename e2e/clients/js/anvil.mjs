@@ -1,7 +1,7 @@
 // The same signed transactions at the same times, on a group and on anvil (Osaka): receipts and traces must be equal.
 //
 // ALTHING_PROGRAMS is the number of random programs, and ALTHING_SEED selects them and the account: a group takes each seed once.
-// docs/contracts.md lists the differences that remain.
+// docs/guides/applications.md lists the differences that remain.
 
 import { deepStrictEqual, ok } from 'node:assert';
 import { spawn } from 'node:child_process';

@@ -30,11 +30,15 @@ fn masked(output: &str) -> String {
 async fn the_tutorial_transfers_an_asset_in_a_table() {
     let _room = room::enter().await;
     let shell = Shell::new().unwrap();
-    let page = Page::read("first-application.md").unwrap();
+    let page = Page::read("add-ons/fisco-console.md").unwrap();
+    let page = page.section("## Deploy and call a contract").unwrap();
     let blocks = page.blocks("sh").unwrap();
     let download = &blocks[0];
     let start = &blocks[1];
-    let steps = blocks[2..].concat();
+    // The bank's transfer must fail, without ending the shell.
+    let steps = blocks[2..].concat().replace(" 70\n", " 70 || echo refused\n");
+    let expected = page.blocks("text").unwrap().concat();
+    let expected = expected.replace("may transfer\n", "may transfer\nrefused\n");
     // In place of the download.
     assert!(download.contains("solcJ-0.5.2.0.jar") && download.contains("native/ecdsa/"));
     let solc = compiler("0.5.2.0", "ecdsa");
@@ -42,7 +46,7 @@ async fn the_tutorial_transfers_an_asset_in_a_table() {
     let script = format!("{link}\n{{\n{start}}} >&2\n{steps}");
     let said = shell.run_commands(&script, PATIENCE).await.unwrap();
     assert!(start.contains("--overwrite") && !steps.contains("callByCNS TableAsset "));
-    assert_eq!(masked(&said), page.blocks("text").unwrap().concat());
+    assert_eq!(masked(&said), expected);
 }
 
 /// A shell beside a running sample, with the keys `bank.pem` and `alice.pem`.
@@ -75,7 +79,7 @@ impl Desk {
         self.write("lines", lines);
         let said = self
             .run(&format!(
-                "althing console -o json --pem bank.pem {options} <lines || true"
+                "althing console -o json --key bank.pem {options} <lines || true"
             ))
             .await;
         said.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
@@ -156,9 +160,9 @@ async fn three_applications_run_in_the_sm_edition_with_keccak() {
 async fn console_runs_sql_and_stores_large_values_and_abis() {
     let _room = room::enter().await;
     let desk = Desk::start("fisco-sm", "SM3").await;
-    let page = Page::read("operations/console.md")
+    let page = Page::read("add-ons/fisco-console.md")
         .unwrap()
-        .section("## Tables")
+        .section("## Query tables with SQL")
         .unwrap();
     let said = desk.run(&page.commands().unwrap()).await;
     assert_eq!(said, page.blocks("text").unwrap().concat());

@@ -1,4 +1,4 @@
-//! Backups of ledgers, and the return of a node and of a whole group from them (docs/operations/ledger-backups.md).
+//! Backups of ledgers, and the return of a node and of a whole group from them (docs/guides/backup.md).
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -142,7 +142,7 @@ async fn a_node_and_then_its_whole_group_return_from_backups() {
     let _room = room::enter().await;
     let mut scene = Scene::start(4, 3, |_| {}).await;
     let first = scene.commit().await;
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     let second = scene.commit().await;
 
     scene.lose_disks(1..2).await;
@@ -219,7 +219,7 @@ async fn new_machine_gives_up_no_backup_by_itself() {
     })
     .await;
     scene.commit().await;
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     let saved = scene.listed().await;
     let namespace = scene.consortium.state().join("default");
     let ledger = std::fs::read_dir(scene.target.path())
@@ -234,22 +234,22 @@ async fn new_machine_gives_up_no_backup_by_itself() {
     scene.refuses("backup list", "althing up").await;
     std::fs::rename(&ledger, &unmounted).unwrap();
     scene.starts_and_stands_at(0).await;
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     std::fs::remove_dir_all(&ledger).unwrap();
     std::fs::rename(&unmounted, &ledger).unwrap();
-    scene.refuses("backup", "which this ledger lacks").await;
+    scene.refuses("backup now", "which this ledger lacks").await;
     let line = "recover group-1 --as agency-a --sealers node-0 --restored";
     scene.refuses(line, "an empty disk again").await;
     // A backup that fails for another reason does not make the node forget the later blocks.
     std::fs::rename(&ledger, &unmounted).unwrap();
     std::fs::write(&ledger, "not a folder").unwrap();
-    scene.althing("backup").await.unwrap_err();
+    scene.althing("backup now").await.unwrap_err();
     scene.refuses(line, "an empty disk again").await;
     std::fs::remove_file(&ledger).unwrap();
     std::fs::rename(&unmounted, &ledger).unwrap();
     scene.manifests.recovery = Some(scene.althing(&format!("{line} --force")).await.unwrap());
     scene.up().await;
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     let both = scene.listed().await;
     assert!(both.starts_with(&saved) && both.len() > saved.len(), "{both:?}");
 
@@ -263,7 +263,7 @@ async fn new_machine_gives_up_no_backup_by_itself() {
     for _ in 0..3 {
         scene.commit().await;
     }
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     std::fs::remove_dir_all(&ledger).unwrap();
     std::fs::rename(&unmounted, &ledger).unwrap();
     scene.refuses("backup now --full", "without a recovery").await;
@@ -275,13 +275,13 @@ async fn kept_vote_logs_need_a_recovery_only_if_blocks_are_lost() {
     let _room = room::enter().await;
     let mut scene = Scene::start(2, 2, |_| {}).await;
     scene.commit().await;
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     scene.commit().await;
     scene.lose_ledger(1).await;
     scene.up().await;
     scene.commit().await;
 
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     let height = scene.listed().await.last().unwrap().0;
     for _ in 0..3 {
         scene.commit().await;
@@ -297,7 +297,7 @@ async fn kept_vote_logs_need_a_recovery_only_if_blocks_are_lost() {
     scene.lose_ledger(1).await;
     scene.up().await;
     scene.commit().await;
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     scene.althing("backup verify").await.unwrap();
     assert!((0..2).all(|node| !scene.node(node).log().contains("equivocation")));
 }
@@ -313,7 +313,7 @@ async fn recovery_frees_only_the_vote_logs_that_it_names() {
     })
     .await;
     let kept = scene.commit().await;
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     let height = scene.listed().await.last().unwrap().0;
     scene.lose_disks(0..1).await;
     scene.starts_and_stands_at(height).await;
@@ -371,16 +371,16 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
     scene.refuses("doctor", "is not backed up").await;
     scene.up().await;
 
-    scene.refuses("restore node-0", "stop the node first").await;
+    scene.refuses("backup restore node-0", "stop the node first").await;
     let height = scene.listed().await.iter().rfind(|(_, is_full)| *is_full).unwrap().0;
     let unsaved = scene.commit().await;
     let data = scene.node(0).folder.join("data/group1");
     scene.consortium.down().await.unwrap();
     scene
-        .refuses("restore node-0 --group 1 --height 900", "end at block")
+        .refuses("backup restore node-0 --group 1 --height 900", "end at block")
         .await;
     let said = scene
-        .althing(&format!("restore node-0 --group 1 --height {height}"))
+        .althing(&format!("backup restore node-0 --group 1 --height {height}"))
         .await
         .unwrap();
     assert!(said.contains(&format!("restored to block {height} ")), "{said}");
@@ -394,11 +394,15 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
     // The backups are ahead of the ledger, and stay the newest until the recovery.
     scene.starts_and_stands_at(height).await;
     scene.refuses("backup now", "was returned to block").await;
+    let earlier = scene.consortium.scratch().join("earlier");
+    althing_e2e::copy_folder(scene.target.path(), &earlier).unwrap();
     scene.recover().await;
     scene.commit().await;
 
-    // A new disk returns to the recovery's block, and not to the abandoned ones after it.
+    // Without a backup from after the recovery, a new disk returns to the recovery's block, and not to the abandoned ones after it.
     scene.lose_disks(0..1).await;
+    std::fs::remove_dir_all(scene.target.path()).unwrap();
+    althing_e2e::copy_folder(&earlier, scene.target.path()).unwrap();
     std::fs::rename(&part, part.with_extension("away")).unwrap();
     scene.consortium.up_with(&["--timeout", "1"]).await.unwrap_err();
     says(
@@ -424,7 +428,7 @@ async fn node_returns_when_its_first_starts_are_killed() {
     let _room = room::enter().await;
     let mut scene = Scene::start(1, 1, |_| {}).await;
     let last = scene.commit().await;
-    scene.althing("backup").await.unwrap();
+    scene.althing("backup now").await.unwrap();
     let node = scene.node(0);
     let height = scene.rpc(0).height().await.unwrap();
     scene.lose_disks(0..1).await;
@@ -502,8 +506,10 @@ async fn schedule_goes_on_after_an_outage_of_s3() {
 #[tokio::test]
 async fn page_about_backups_can_be_followed() {
     let _room = room::enter().await;
-    let page = Page::read("operations/ledger-backups.md").unwrap();
-    let commands = page.section("## Try it on one machine").unwrap().commands().unwrap();
+    let page = Page::read("guides/backup.md").unwrap();
+    let commands = ["## Back up on one machine", "## Clean up"]
+        .map(|heading| page.section(heading).unwrap().commands().unwrap())
+        .concat();
     let said = Shell::new()
         .unwrap()
         .run_commands(&commands, 3 * COMMAND)

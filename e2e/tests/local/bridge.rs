@@ -276,7 +276,7 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
         .unwrap()
         .transaction_hash;
 
-    let page = Page::read("operations/bridge-emergency.md").unwrap();
+    let page = Page::read("add-ons/bridge-emergency.md").unwrap();
     let follow = async |section: &str| {
         let commands = page.section(section).unwrap().blocks("sh").unwrap().concat();
         let commands = commands.replace("HASH", &hash.to_string());

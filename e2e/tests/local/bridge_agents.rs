@@ -294,7 +294,7 @@ async fn a_recovery_stops_the_bridge_until_it_is_reconciled() {
         agent.reports(Cause::Unreconciled, "lacks 100").await.unwrap();
     }
 
-    // The steps of docs/operations/recovery.md.
+    // The steps of docs/guides/quorum-recovery.md.
     for is_paused in [true, false] {
         for agent in &mut scene.agents {
             (agent.config.settings.paused, agent.config.reconciled) = (is_paused, u64::from(!is_paused));

@@ -77,25 +77,26 @@ fn role<'a>(status: &'a Value, group: u32, node: &str) -> Option<&'a str> {
 #[tokio::test]
 async fn roles_and_seats_change_as_the_page_says() {
     let _room = room::enter().await;
-    let reader = Reader::of("operations/changes.md");
+    let reader = Reader::of("guides/members.md");
     let role = "## Change a role";
-    let join = "## Join a group";
-    let decide = "## Decide by hand";
+    let seats = "## Change seats or settings";
+    let decide = "## Vote by hand";
     let groups = "consortium/groups.yaml";
 
-    reader.follows(role, 0).await;
+    reader.follows("## Declare a change", 0).await;
     reader.declares(groups, "group-1", &reader.block(role, "yaml", 0));
-    reader.follows(role, 1).await;
+    reader.follows(role, 0).await;
     reader
         .sees(1, &[("node-2", "free"), ("node-1", "observer"), ("node-0", "sealer")])
         .await;
 
-    reader.declares(groups, "group-2", &reader.block(join, "yaml", 0));
+    let node_and_seat = reader.block("## Add a node", "yaml", 1) + &reader.block(seats, "yaml", 0);
+    reader.declares(groups, "group-2", &node_and_seat);
     // The reason for waiting goes to standard error.
     let said = reader
-        .run_commands(&format!("exec 2>&1\n{}", reader.block(join, "sh", 0)))
+        .run_commands(&format!("exec 2>&1\n{}", reader.block(seats, "sh", 0)))
         .await;
-    let waits = reader.block(join, "text", 0);
+    let waits = reader.block(seats, "text", 0);
     let (waits, _) = waits.split_once("0x").unwrap();
     assert!(said.contains(waits), "{said}");
     reader.sees(2, &[("node-5", "sealer")]).await;
@@ -113,17 +114,67 @@ async fn roles_and_seats_change_as_the_page_says() {
     }
 }
 
+/// The consortium of the examples in docs/guides/quorum-recovery.md: two agencies with two sealers and one seat each.
+const TWO_AGENCIES: &str = r#"apiVersion: althing.dev/v1alpha1
+kind: Consortium
+metadata: {name: trade}
+spec:
+  chainId: 20260
+  cryptography: Standard
+  registrar: {managed: {validity: 87600h}}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Agency
+metadata: {name: agency-a}
+spec: {consortium: trade, approval: Manifest}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Agency
+metadata: {name: agency-b}
+spec: {consortium: trade, approval: Manifest}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Node
+metadata: {name: node-0}
+spec: {agency: agency-a}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Node
+metadata: {name: node-1}
+spec: {agency: agency-b}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Node
+metadata: {name: node-2}
+spec: {agency: agency-a}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Node
+metadata: {name: node-3}
+spec: {agency: agency-b}
+---
+apiVersion: althing.dev/v1alpha1
+kind: Group
+metadata: {name: group-1}
+spec:
+  consortium: trade
+  groupId: 1
+  genesis:
+    timestamp: "2026-01-01T00:00:00Z"
+    sealers: [node-0, node-1, node-2, node-3]
+    committee: {seats: [{agency: agency-a, weight: 1}, {agency: agency-b, weight: 1}], threshold: 50}
+"#;
+
 #[tokio::test]
 async fn a_group_that_lost_its_quorum_goes_on_as_the_page_says() {
     let _room = room::enter().await;
-    let reader = Reader::of("operations/recovery.md");
-    let try_it = "## Try it on one machine";
-    let sign = "## 2. Let enough agencies sign";
-    let install = "## 3. Install it everywhere";
+    let reader = Reader::of("guides/quorum-recovery.md");
+    let sign = "### Sign the document";
+    let install = "### Install the document";
     let folder = reader.desk.folder();
     std::fs::create_dir(folder.join("trade")).unwrap();
-    std::fs::write(folder.join("trade/trade.yaml"), reader.block(try_it, "yaml", 0)).unwrap();
-    reader.follows(try_it, 0).await;
+    std::fs::write(folder.join("trade/trade.yaml"), TWO_AGENCIES).unwrap();
+    reader.run_commands("althing up -f trade\nalthing status\n").await;
 
     let status: Value = serde_json::from_str(&reader.run_commands("althing status -o json\n").await).unwrap();
     for node in status["nodes"].as_array().unwrap() {
@@ -137,7 +188,7 @@ async fn a_group_that_lost_its_quorum_goes_on_as_the_page_says() {
     });
     stands.await.unwrap();
 
-    reader.follows("## 1. Agree on the block and the sealers", 0).await;
+    reader.follows("### Create the document", 0).await;
     reader.follows(sign, 0).await;
     let document = reader.follows(sign, 1).await;
     let lines: String = document.lines().map(|line| format!("    {line}\n")).collect();

@@ -1,4 +1,4 @@
-//! A node whose data key is wrapped by a real Vault (docs/operations/encryption.md).
+//! A node whose data key is wrapped by a real Vault (docs/guides/encryption.md).
 
 use std::time::Duration;
 

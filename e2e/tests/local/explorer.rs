@@ -233,7 +233,12 @@ async fn permissions_are_shown_with_their_history() {
     let mut desk = Desk::start(Edition::Standard).await;
     desk.console(&["setSystemConfigByKey", "tx_count_limit", "900"]).await;
     desk.console(&["grantOperator", BOB]).await;
-    desk.console(&["grantPermission", "send", "agency/agency-a"]).await;
+    let file = desk.consortium.manifests().join("consortium.yaml");
+    let senders =
+        "groupId: 1\n  agreed: {permissions: [{permission: Send, allow: [everybody, agency/agency-a], change: 1}]}\n";
+    let manifests = std::fs::read_to_string(&file).unwrap();
+    std::fs::write(&file, manifests.replace("groupId: 1\n", senders)).unwrap();
+    desk.consortium.up().await.unwrap();
     desk.console(&["addPermittedAccounts", "send", BOB]).await;
     let shown = "await page.goto('/groups/1/permissions'); return page.innerText('#in-force')";
     // The console reads the group's state twice a second.

@@ -1,4 +1,4 @@
-//! Keys in a hardware security module, for which SoftHSM stands in (docs/operations/hsm.md).
+//! Keys in a hardware security module, for which SoftHSM stands in (docs/guides/hsm.md).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ async fn says(consortium: &Consortium, arguments: &[&str]) -> String {
 #[tokio::test]
 async fn the_sample_runs_as_the_page_says_and_mistakes_make_no_key() {
     let _room = room::enter().await;
-    let page = Page::read("operations/hsm.md").unwrap();
+    let page = Page::read("guides/hsm.md").unwrap();
     let commands = page.section("## Try it on one machine").unwrap().commands().unwrap();
     let shell = Shell::new().unwrap();
     let output = shell.run_commands(&commands, COMMANDS).await.unwrap();
@@ -57,7 +57,7 @@ async fn the_sample_runs_as_the_page_says_and_mistakes_make_no_key() {
     let other_token = format!("{new_node}; sed -i s/token=bank/token=carrier/ changed/agencies.yaml");
     refused(
         &other_token,
-        "no key is generated unless the token has the earlier ones",
+        "no key is generated, because the HSM token must hold the earlier keys",
     )
     .await;
     let listed = "/secretName: bank-hsm/a\\    keys: {node/bank-1: pkcs11:object=trade.agency-ca.bank}";

@@ -1,4 +1,4 @@
-//! Folders of FISCO's tools become manifests that start, as the page "Coming from FISCO BCOS 2.x" says.
+//! Folders of FISCO's tools become manifests that start, as docs/add-ons/fisco.md says.
 
 #[path = "../../../cli/local/tests/it/fisco_folders.rs"]
 mod fisco_folders;
@@ -16,9 +16,11 @@ async fn run(desk: &Shell, commands: &str) -> String {
     desk.run_commands(commands, COMMANDS).await.unwrap()
 }
 
-fn block(section: &str, number: usize) -> String {
-    let page = Page::read("coming-from-fisco.md").unwrap();
-    page.section(section).unwrap().blocks("sh").unwrap().swap_remove(number)
+/// Returns a block of the migration's commands: 0 writes the manifests, and 1 starts them.
+fn block(number: usize) -> String {
+    let page = Page::read("add-ons/fisco.md").unwrap();
+    let section = page.section("## Migrate a FISCO network").unwrap();
+    section.blocks("sh").unwrap().swap_remove(number)
 }
 
 #[tokio::test]
@@ -26,9 +28,9 @@ async fn folders_of_build_chain_are_imported_and_start() {
     let _room = room::enter().await;
     let desk = Shell::new().unwrap();
     fisco_folders::build_chain(&desk.folder().join("nodes"), "rpbft");
-    run(&desk, &block("## Write the manifests", 0)).await;
+    run(&desk, &block(0)).await;
     // `up` returns when each group has made blocks, also group 2, whose allowlist has no key of anybody here.
-    run(&desk, &block("## Start the groups", 0)).await;
+    run(&desk, &block(1)).await;
     let id = |node| format!("cat $(find \"$ALTHING_STATE\" -path '*/{node}/conf/node.nodeid')");
     let observer = run(&desk, &id("node-3")).await;
     let voted_in = until_some("node-3 observes", COMMANDS, || async {
@@ -45,8 +47,8 @@ async fn sm_package_of_the_generator_is_imported_and_starts() {
     let _room = room::enter().await;
     let desk = Shell::new().unwrap();
     fisco_folders::generator(&desk.folder().join("nodes"));
-    run(&desk, &block("## Write the manifests", 0)).await;
-    run(&desk, &block("## Start the groups", 0)).await;
+    run(&desk, &block(0)).await;
+    run(&desk, &block(1)).await;
     let version = run(&desk, "althing console getNodeVersion").await;
     assert!(version.contains(" gm"), "{version}");
 }

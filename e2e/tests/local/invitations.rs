@@ -1,4 +1,4 @@
-//! Companies on machines of their own, which share nothing but the files of invitations (docs/operations/start.md).
+//! Companies on machines of their own, which share nothing but the files of invitations (docs/guides/found.md).
 
 use std::time::Duration;
 
@@ -16,11 +16,11 @@ pub(crate) async fn founded(options_of_init: &str) -> Shell {
         desk.add_machine(company).unwrap();
     }
     let commands = format!(
-        r#"a init trade --agency agency-a --nodes node-0,node-1 --dir agency-a {options_of_init}
-        a invite agency-b --dir agency-a
-        b join agency-b-invitation.yaml --nodes node-2,node-3 --dir agency-b
-        a admit agency-b-application.yaml --phrase "$(cat agency-b/application-phrase.txt)" --dir agency-a
-        b accept agency-b-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --dir agency-b
+        r#"a init trade --agency agency-a --nodes node-0,node-1 -f agency-a {options_of_init}
+        a invite agency-b -f agency-a
+        b join agency-b-invitation.yaml --nodes node-2,node-3 -f agency-b
+        a admit agency-b-application.yaml --phrase "$(cat agency-b/application-phrase.txt)" -f agency-a
+        b accept agency-b-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" -f agency-b
         "#
     );
     desk.run_commands(&commands, PATIENCE).await.unwrap();
@@ -55,11 +55,11 @@ async fn two_companies_found_a_group_with_five_commands() {
 async fn third_company_joins_a_group_of_the_sm_edition() {
     let _room = room::enter().await;
     let desk = founded("--sm").await;
-    let commands = r#"a invite agency-c --dir agency-a
-        c join agency-c-invitation.yaml --dir agency-c
-        a admit agency-c-application.yaml --phrase "$(cat agency-c/application-phrase.txt)" --dir agency-a
-        c accept agency-c-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --phrase "$(cat agency-b/phrase.txt)" --dir agency-c
-        a approve agency-c --dir agency-a | tee approved
+    let commands = r#"a invite agency-c -f agency-a
+        c join agency-c-invitation.yaml -f agency-c
+        a admit agency-c-application.yaml --phrase "$(cat agency-c/application-phrase.txt)" -f agency-a
+        c accept agency-c-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --phrase "$(cat agency-b/phrase.txt)" -f agency-c
+        a approve agency-c -f agency-a | tee approved
         grep 'Next, agency-b' approved
         "#;
     let said = desk.run_commands(commands, PATIENCE).await.unwrap();
@@ -72,11 +72,11 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
         if grep 'althing vote' shown; then exit 1; fi
         for id in $(grep -o '^0x[0-9a-f]*' shown); do if b vote $id --as agency-b 2>>refused; then exit 1; fi; done
         [ $(grep -c 'althing approve AGENCY --phrase' refused) = 2 ]
-        b approve agency-c --phrase "$(cat agency-c/phrase.txt)" --dir agency-b | grep passed
+        b approve agency-c --phrase "$(cat agency-c/phrase.txt)" -f agency-b | grep passed
         "#;
     desk.run_commands(commands, PATIENCE).await.unwrap();
     has_sealers(&desk, "c", 5).await;
-    let repeated = "a approve agency-c --dir agency-a\nb approve agency-c --dir agency-b\n";
+    let repeated = "a approve agency-c -f agency-a\nb approve agency-c -f agency-b\n";
     let said = desk.run_commands(repeated, PATIENCE).await.unwrap();
     assert_eq!(said.matches("have passed").count(), 2, "{said}");
 

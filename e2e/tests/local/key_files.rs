@@ -1,4 +1,4 @@
-//! Keys and certificates as people bring them (docs/operations/keys.md), and a node that listens as in a pod.
+//! Keys and certificates as people bring them (docs/guides/keys.md), and a node that listens as in a pod.
 
 use std::time::Duration;
 
@@ -59,7 +59,7 @@ async fn keys_are_taken_in_any_form_and_under_a_passphrase() {
     assert!(said.contains("first give both fields"), "{said}");
     assert!(run("althing console getCurrentAccount").await.contains(ACCOUNT));
 
-    let console = "althing console --pem keystores/scrypt.json getCurrentAccount || true";
+    let console = "althing console --key keystores/scrypt.json getCurrentAccount || true";
     for (passphrase, expected) in [
         ("", "set althing_passphrase_file or"),
         ("ALTHING_PASSPHRASE=other", "the passphrase is wrong"),

@@ -13,6 +13,7 @@ mod bundle_gossip;
 mod bundles;
 mod clients;
 mod clock;
+mod command_line;
 mod console;
 mod documents;
 mod encryption;

@@ -1,4 +1,4 @@
-//! docs/operations/moving-state.md, with the state of a real geth and of a Raft group.
+//! docs/guides/import-state.md, with the state of a real geth and of a Raft group.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -27,10 +27,7 @@ const READER: &[u8] = &hex!(
 );
 
 fn page(section: &str) -> Page {
-    Page::read("operations/moving-state.md")
-        .unwrap()
-        .section(section)
-        .unwrap()
+    Page::read("guides/import-state.md").unwrap().section(section).unwrap()
 }
 
 /// Runs a command line that begins with `althing` in the consortium's scratch folder, and returns its standard output.
@@ -198,7 +195,7 @@ async fn raft_group_with_tables_continues_as_a_pbft_group() {
     // The other agency exports the same block after the group has gone on.
     table::add(&account, &old, "too late").await.unwrap();
     consortium.ledgers_are_equal(1, nodes, BOUND).await.unwrap();
-    let again = format!("{export} --node node-1 --block {}", snapshot["sourceBlock"]).replace("main.", "other.");
+    let again = format!("{export} --node node-1 --height {}", snapshot["sourceBlock"]).replace("main.", "other.");
     assert_eq!(althing(consortium, &again).await.unwrap(), fields);
     althing(consortium, &export.replace("main.", "late.")).await.unwrap();
 

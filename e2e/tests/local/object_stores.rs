@@ -1,4 +1,4 @@
-//! Backups of ledgers and keys in each kind of object store (docs/operations/backup-targets.md).
+//! Backups of ledgers and keys in each kind of object store (docs/guides/backup.md).
 
 use std::path::Path;
 

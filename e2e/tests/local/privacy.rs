@@ -1,4 +1,4 @@
-//! The examples of docs/privacy.md, followed word by word on the samples for FISCO's contracts.
+//! The examples of docs/add-ons/privacy.md, followed word by word on the samples for FISCO's contracts.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ const CAST: &str = "e2e/clients/js/node_modules/@foundry-rs/cast-linux-amd64/bin
 
 /// The `sh` blocks of a section, and the output that it promises.
 fn example(heading: &str) -> (Vec<String>, String) {
-    let section = Page::read("privacy.md").unwrap().section(heading).unwrap();
+    let section = Page::read("add-ons/privacy.md").unwrap().section(heading).unwrap();
     (section.blocks("sh").unwrap(), section.blocks("text").unwrap().concat())
 }
 
@@ -21,7 +21,10 @@ async fn follow(sample: &str, commands: &str) -> String {
     let _room = room::enter().await;
     let shell = Shell::new().unwrap();
     shell.install("cast", &repository().join(CAST)).unwrap();
-    let start = Page::read("privacy.md").unwrap().section("## Start a group").unwrap();
+    let start = Page::read("add-ons/privacy.md")
+        .unwrap()
+        .section("## Start a group")
+        .unwrap();
     let start = start.commands().unwrap().replace("samples/fisco", sample);
     let start = start.replace(":8545", ":$((8545 + ALTHING_PORT_OFFSET))");
     let script = format!("{{\n{start}}} >&2\n{commands}");

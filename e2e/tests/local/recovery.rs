@@ -1,5 +1,5 @@
 //! A group that lost its quorum for ever goes on by its committee's word (spec/governance.md 5, ADR 0016), as two agencies do it with the
-//! commands and manifests of docs/operations/recovery.md.
+//! commands and manifests of docs/guides/quorum-recovery.md.
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! The way to a release with another peer protocol, ledger format and protocol version (docs/operations/upgrade.md). `e2e/next` is that release.
+//! The way to a release with another peer protocol, ledger format and protocol version (docs/guides/upgrade.md). `e2e/next` is that release.
 
 use althing_e2e::{Consortium, Manifests, Member, PATIENCE, Rpc, StorePlan, binary, run, until};
 use althing_servers::{Engine, Server};

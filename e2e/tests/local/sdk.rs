@@ -114,7 +114,7 @@ async fn stolen_key_is_revoked_even_beside_a_wrong_channel_key() {
             .await
             .unwrap();
 
-        // The steps of docs/operations/applications.md. `up` also writes both files again.
+        // The steps of docs/add-ons/fisco.md. `up` also writes both files again.
         let manifest = consortium.manifests().join("consortium.yaml");
         let revoked = format!("  revocations: {{sequence: 1, nodeIds: [\"{key}\"]}}\n  registrar:");
         put(&manifest, &read(&manifest).replacen("  registrar:", &revoked, 1));

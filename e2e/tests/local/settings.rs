@@ -73,7 +73,11 @@ async fn notes_and_refusals_are_printed_even_when_up_times_out() -> anyhow::Resu
     declare(&consortium, &wrong, &fields)?;
     let said = consortium.up_with(&["--timeout", "1"]).await.unwrap_err().to_string();
     let note = "spec.p2p.deny names Node node-0";
-    for words in ["still waited for", "needs you: default Group/group-1", note] {
+    for words in [
+        "cannot continue without your help",
+        "Group/group-1: spec.local.settings",
+        note,
+    ] {
         assert!(said.contains(words), "{said}");
     }
     let doctor = consortium.althing()?.arg("doctor").output().await?;

@@ -1,4 +1,4 @@
-//! docs/operations/sql.md on a real chain. The node's answers over RPC are the oracle of the views.
+//! docs/guides/databases.md on a real chain. The node's answers over RPC are the oracle of the views.
 
 use std::time::Duration;
 
@@ -170,9 +170,9 @@ async fn an_auditor_reads_the_chain_and_changes_nothing() {
     for hash in hashes {
         rpc.mined(hash, BLOCK).await.unwrap();
     }
-    let example = Page::read("operations/console.md")
+    let example = Page::read("add-ons/fisco-console.md")
         .unwrap()
-        .section("## Tables")
+        .section("## Query tables with SQL")
         .unwrap()
         .commands()
         .unwrap();
@@ -183,7 +183,9 @@ async fn an_auditor_reads_the_chain_and_changes_nothing() {
             .unwrap();
     }
 
-    let statements = Page::read("operations/sql.md").unwrap().blocks("sql").unwrap();
+    let page = Page::read("guides/databases.md").unwrap();
+    let section = page.section("## Query the ledger with SQL").unwrap();
+    let statements = section.blocks("sql").unwrap();
     let [role, sealers, failures, contracts, balances, goods, by_hash] = statements.as_slice() else {
         panic!("the page has other statements: {statements:?}");
     };

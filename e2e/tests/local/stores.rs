@@ -11,7 +11,7 @@ use crate::load::{Load, is_all_there};
 use crate::room;
 
 const BLOCK: Duration = Duration::from_secs(30);
-const ABSTAINS: &str = "votes were lost: none is sent up to this height";
+const ABSTAINS: &str = "votes were lost: this node abstains up to this height";
 
 /// A group whose last sealers have a database each on one server, and a client of the first sealer.
 struct Scene {

@@ -1,4 +1,4 @@
-//! Bearer tokens: docs/tokens.md followed word by word, Ethereum's tools with a token, and a real OpenID Connect provider.
+//! Bearer tokens: docs/guides/tokens.md followed word by word, Ethereum's tools with a token, and a real OpenID Connect provider.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -18,17 +18,28 @@ async fn token_reads_a_closed_group_until_it_is_revoked() {
     let _room = room::enter().await;
     let shell = Shell::new().unwrap();
     shell.install("cast", &repository().join(CAST)).unwrap();
-    let page = Page::read("tokens.md").unwrap().section("## Try it").unwrap();
-    let commands = page
-        .commands()
-        .unwrap()
+    let page = Page::read("guides/tokens.md").unwrap();
+    let issue = page.section("## Issue and use a token").unwrap();
+    let revoke = page.section("## Revoke a token").unwrap();
+    let checks = r#"
+        ask() {
+          curl -s -w '\n' -H "Authorization: Bearer $token" http://127.0.0.1:8545 \
+            --data '{"jsonrpc":"2.0","id":1,"method":"'$1'","params":'$2'}'
+        }
+        ask stopGroup '[1]'
+    "#;
+    let wait = "until ask eth_blockNumber '[]' | grep -o 'the token is revoked'; do sleep 1; done\n";
+    let commands = (issue.commands().unwrap() + checks + &revoke.commands().unwrap() + wait)
+        .replace("althing up -f banks", "althing up -f banks >&2")
         .replace(":8545", ":$((8545 + ALTHING_PORT_OFFSET))");
     let said = shell.run_commands(&commands, PATIENCE).await.unwrap();
-    assert_eq!(said, page.blocks("text").unwrap().concat());
+    let refusal = r#"{"jsonrpc":"2.0","id":1,"error":{"code":4100,"message":"stopGroup administers the node, which a bearer token never permits"}}"#;
+    let [issued, revoked] = [issue, revoke].map(|section| section.blocks("text").unwrap().concat());
+    assert_eq!(said, format!("{issued}{refusal}\n{revoked}the token is revoked\n"));
 
     // A colleague's folder lacks that revocation.
     let stale = "cp -rL deploy/samples/regulator stale
-        althing token revoke subject/other --as bank-a --dir stale >&2
+        althing token revoke subject/other --as bank-a -f stale >&2
         grep -o 'subject/[a-z]*' stale/agencies.yaml";
     let revoked = shell.run_commands(stale, PATIENCE).await.unwrap();
     assert_eq!(revoked, "subject/explorer\nsubject/other\n");

@@ -233,7 +233,7 @@ async fn doctor_and_status_name_a_member_when_only_the_chain_has_it() -> anyhow:
     .await?;
     let doctor = said(&consortium, "doctor").await;
     assert!(
-        doctor.contains("runs on node-1, and the manifests do not say so"),
+        doctor.contains("runs on node-1, but the manifests do not declare it there"),
         "{doctor}"
     );
     Ok(())

@@ -1,4 +1,4 @@
-# What the operator may do, in every namespace. docs/operations/install.md says what each rule is for.
+# What the operator may do, in every namespace. docs/guides/install.md says what each rule is for.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

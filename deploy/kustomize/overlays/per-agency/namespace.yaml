@@ -7,7 +7,7 @@ metadata:
     kustomize.toolkit.fluxcd.io/prune: disabled
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
   labels:
-    # The agency's keys and ledgers are here: the API server asks before they go (docs/operations/install.md).
+    # The agency's keys and ledgers are here: the API server asks before they go (docs/guides/install.md).
     althing.dev/keep: "true"
     pod-security.kubernetes.io/enforce: restricted
     pod-security.kubernetes.io/warn: restricted

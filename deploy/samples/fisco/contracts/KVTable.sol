@@ -1,4 +1,4 @@
-// The interfaces of FISCO's tables with one row for each key, for Solidity 0.4.24 to 0.5. docs/tables.md explains each function.
+// The interfaces of FISCO's tables with one row for each key, for Solidity 0.4.24 to 0.5. docs/spec/ledger.md 12 states their exact behaviour.
 pragma solidity >=0.4.24 <0.6.0;
 
 import "./Table.sol";

@@ -1,4 +1,4 @@
-// The interfaces of FISCO's tables, for Solidity 0.4.24 to 0.5. docs/tables.md explains each function.
+// The interfaces of FISCO's tables, for Solidity 0.4.24 to 0.5. docs/spec/ledger.md 12 states their exact behaviour.
 pragma solidity >=0.4.24 <0.6.0;
 
 // Applications written for FISCO expect both kinds of tables in this file.

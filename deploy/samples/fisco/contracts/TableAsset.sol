@@ -1,4 +1,4 @@
-// Transfers an asset between named accounts, which are rows of a table. docs/first-application.md runs it.
+// Transfers an asset between named accounts, which are rows of a table. docs/add-ons/fisco-console.md runs it.
 pragma solidity >=0.4.24 <0.6.0;
 
 import "./Table.sol";

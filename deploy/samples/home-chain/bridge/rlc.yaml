@@ -1,4 +1,4 @@
-# A bridge for RLC from a local anvil. It has a folder of its own, so that the chain starts without anvil. docs/home-chain.md adds it.
+# A bridge for RLC from a local anvil. It has a folder of its own, so that the chain starts without anvil. docs/add-ons/home-chain.md adds it.
 apiVersion: v1
 kind: Secret
 metadata:

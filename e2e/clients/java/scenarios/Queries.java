@@ -121,7 +121,7 @@ public final class Queries {
         Scenario.until("a later view of the idle group", () -> client.getPbftView().getPbftView().compareTo(view) > 0);
     }
 
-    /** Checks both proofs as docs/json-rpc.md describes. The SDK has no verifier. */
+    /** Checks both proofs as docs/reference/json-rpc.md describes. The SDK has no verifier. */
     private void verify(TransactionReceipt receipt, List<MerkleProofUnit> ofTransaction, List<MerkleProofUnit> ofReceipt) {
         var header = client.getBlockHeaderByHash(receipt.getBlockHash(), false).getBlockHeader();
         Scenario.expect("the root of the transactions", header.getTransactionsRoot(), root(receipt, bytes(receipt.getTransactionHash()), ofTransaction));

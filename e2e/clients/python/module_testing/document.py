@@ -1,4 +1,4 @@
-"""Writes docs/conformance/web3py.md from deviations.toml; `--check` only says whether it is current."""
+"""Writes docs/contributing/conformance/web3py.md from deviations.toml; `--check` only says whether it is current."""
 
 import re
 import subprocess
@@ -10,7 +10,7 @@ from pathlib import Path
 import deviations
 
 HERE = Path(__file__).resolve().parent
-DOCUMENT = HERE.parents[3] / "docs" / "conformance" / "web3py.md"
+DOCUMENT = HERE.parents[3] / "docs" / "contributing" / "conformance" / "web3py.md"
 
 HEAD = """# web3.py's own suite
 
@@ -83,7 +83,7 @@ def main() -> int:
         return 0
     if DOCUMENT.exists() and DOCUMENT.read_text() == current:
         return 0
-    print("docs/conformance/web3py.md is not current: run python document.py in e2e/clients/python/module_testing")
+    print("docs/contributing/conformance/web3py.md is not current: run python document.py in e2e/clients/python/module_testing")
     return 1
 
 

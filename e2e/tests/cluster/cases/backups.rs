@@ -1,5 +1,6 @@
 //! A namespace is lost with all its volumes, and returns from Git, S3 and the backup of its keys, by the commands of
-//! docs/operations/ledger-backups.md. The S3 server runs on the host, which pods reach through their gateway.
+//! docs/guides/backup.md and docs/guides/disaster-recovery.md. The S3 server runs on the host, which pods reach through
+//! their gateway.
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Options};
@@ -12,7 +13,8 @@ use super::consortium::{group, manifests, node, node_id, whole};
 use super::deletion::ends;
 use super::scene::{CONVERGED, Scene};
 
-const PAGE: &str = "operations/ledger-backups.md";
+const PAGE: &str = "guides/backup.md";
+const RECOVERY_PAGE: &str = "guides/disaster-recovery.md";
 /// The spec of node-0 in `manifests`, up to its first field.
 pub(super) const NODE_0: &str = "{name: node-0}\nspec: {";
 
@@ -80,7 +82,7 @@ async fn store_credentials(case: &Case) -> anyhow::Result<()> {
     case.apply(&secret.to_string()).await.map(drop)
 }
 
-/// The first block of a section, with `""` for no language.
+/// Returns the first block of a section in `language`, which is `""` for a block without one.
 pub(super) fn block(page: &str, section: &str, language: &str) -> anyhow::Result<String> {
     Ok(Page::read(page)?.section(section)?.blocks(language)?.remove(0))
 }
@@ -97,17 +99,18 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     let home = case.within(&namespace);
     let reader = Reader::of(&home)?;
 
-    let encrypt = block("operations/encryption.md", "## Use a key from a Secret", "sh")?;
+    let encrypt = block("guides/encryption.md", "## Use a key from a Secret", "sh")?;
     reader.types(&encrypt).await?;
     let git = manifests(4).replace(NODE_0, &format!("{NODE_0}encryption: {{secretName: node-0-disk}}, "));
     let Scene { operator, ledger, .. } = Scene::from_text(&home, &git, 4, Options::default()).await?;
     let doctor = reader.types("kubectl althing doctor -n trade || true").await?;
     ensure!(doctor.contains("no Consortium has spec.backup"), "{doctor}");
 
-    let secret = block(PAGE, "## Set it up", "")?;
+    let own_target = "## Give a node its own target";
+    let secret = block(PAGE, own_target, "sh")?;
     reader.types(&with_credentials(&secret)).await?;
     let endpoint = format!("http://{host}:{}", s3.port());
-    let mut documented: Value = serde_yaml::from_str(&block(PAGE, "## Set it up", "yaml")?)?;
+    let mut documented: Value = serde_yaml::from_str(&block(PAGE, own_target, "yaml")?)?;
     documented["spec"]["backup"]["target"]["s3"]["endpoint"] = json!(endpoint);
     let git = git.replace(NODE_0, &format!("{NODE_0}backup: {}, ", documented["spec"]["backup"]));
     home.apply(&git).await?;
@@ -132,12 +135,14 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     .await?;
     home.condition("althing.dev/v1alpha1/Consortium", "trade", "KeysBackedUp", CONVERGED)
         .await?;
-    let keys = block("operations/key-backups.md", "## Back up to a file", "sh")?;
+    let keys = block(PAGE, "## Back up to a file", "sh")?;
     reader.types(&keys).await?;
 
     let saved = ledger.commit(&ledger.account("saved").await?, CONVERGED).await?;
     ledger.holds(&[saved], CONVERGED).await?;
-    let said = reader.types(&block(PAGE, "## Watch and check it", "")?).await?;
+    let checks = Page::read(PAGE)?.section("## Check the backups")?.blocks("sh")?;
+    let back_up_and_verify = checks.get(1).context("the page does not verify a backup")?;
+    let said = reader.types(back_up_and_verify).await?;
     ensure!(said.contains("increment") && said.contains("is sound"), "{said}");
     let status = reader.types("kubectl althing status -n trade || true").await?;
     ensure!(status.contains("node-0: group 1 was backed up at"), "{status}");
@@ -149,16 +154,19 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     // Its rights went with the namespace.
     drop(operator);
 
-    let steps = Page::read(PAGE)?.section("## A whole group returns")?.blocks("")?;
-    let [restore, recover] = steps.as_slice() else {
-        anyhow::bail!("{PAGE} has other steps: {steps:?}")
-    };
+    let restore = block(RECOVERY_PAGE, "### Restore from a file", "sh")?;
+    let recover = block(RECOVERY_PAGE, "## Restore a whole group", "sh")?;
     let (restore, apply) = restore.split_at(restore.find("kubectl apply").context("no manifests are applied")?);
-    let restored = reader.types(&with_credentials(restore)).await;
+    let restored = reader.types(restore).await;
     // So that it goes with the case.
     case.another_namespace("lost").await?;
     let restored = restored?;
     store_credentials(&home).await?;
+    // The encryption key has returned with the backup of the keys, but the credentials of the node's target have not.
+    let credentials = "kubectl -n trade create secret generic ledger-bucket \
+                       --from-literal=access-key-id=ID --from-literal=secret-access-key=SECRET
+                       kubectl -n trade label secret ledger-bucket althing.dev/secret-of=agency.agency-a";
+    reader.types(&with_credentials(credentials)).await?;
     let operator = Operator::start(&home).await?;
     let in_git = reader.shell.folder().join("YOUR-MANIFESTS");
     std::fs::write(&in_git, &git)?;
@@ -172,9 +180,9 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
         Ok(of("incarnation"))
     });
     let incarnations = incarnations.await?;
-    case.eventually("why to name the way on", CONVERGED, || async {
-        let why = reader.types("! kubectl althing why -n trade").await?;
-        ensure!(why.contains("--restored"), "{why}");
+    case.eventually("doctor to name the remedy", CONVERGED, || async {
+        let findings = reader.types("! kubectl althing doctor -n trade").await?;
+        ensure!(findings.contains("--restored"), "{findings}");
         Ok(())
     })
     .await?;
@@ -190,7 +198,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     ledger.advance(CONVERGED).await?;
     ledger.holds(&[saved], CONVERGED).await?;
     ensure!(ledger.rpc("node-0").await?.receipt(lost).await?.is_none());
-    let said = reader.types(&block(PAGE, "## Watch and check it", "")?).await?;
+    let said = reader.types(back_up_and_verify).await?;
     ensure!(said.contains("is sound"), "{said}");
     home.apply(&node("node-4", "backup: {disabled: true}")).await?;
     Object::node(&home, "node-4")

@@ -1,4 +1,4 @@
-//! A Bridge, set up as docs/operations/bridges.md says. Anvil runs on the host, which pods reach through their gateway.
+//! A Bridge, set up as docs/add-ons/bridge.md says. Anvil runs on the host, which pods reach through their gateway.
 
 use alloy_primitives::{Address, U256};
 use alloy_sol_types::SolCall;

@@ -140,12 +140,12 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     let recipient = althing_e2e::run(Command::new("age-keygen").args(["-y", &identity]), CONVERGENCE).await?;
     succeeds(
         &Plugin::new(&case)?,
-        &["backup", &file, "--recipient", recipient.trim()],
+        &["namespace", "backup", &file, "--recipient", recipient.trim()],
     )
     .await?;
     ensure!(std::fs::read(&file)?.starts_with(b"age-encryption.org/v1"));
 
-    let restore = ["restore", &file, "--identity", &identity];
+    let restore = ["namespace", "restore", &file, "--identity", &identity];
     let git = manifests(1);
     let protected = git
         .replacen(
@@ -367,16 +367,24 @@ pub(crate) async fn joiner_is_a_sealer_again_after_a_restore(case: Case) -> anyh
     let [identity, file] = ["identity", "backup"].map(|name| folder.path().join(name).display().to_string());
     althing_e2e::run(Command::new("age-keygen").args(["-o", &identity]), CONVERGENCE).await?;
     let recipient = althing_e2e::run(Command::new("age-keygen").args(["-y", &identity]), CONVERGENCE).await?;
-    succeeds(&b.plugin, &["backup", &file, "--recipient", recipient.trim()]).await?;
+    succeeds(
+        &b.plugin,
+        &["namespace", "backup", &file, "--recipient", recipient.trim()],
+    )
+    .await?;
     delete_kept(&b.case, "ledgernode/node-3").await?;
     gone(&b.case, "pod/node-3-0", CONVERGENCE).await?;
     doctor_says(a, "node-3 of agency-b").await?;
-    ensure!(a.plugin.run(&["why"]).await?.code == Some(1));
+    ensure!(a.plugin.run(&["doctor"]).await?.code == Some(1));
 
     // The node comes back at another address, without its ledger, so A's nodes must learn where it is.
     let new = case.within(&case.another_namespace("restored").await?);
     let operator = Operator::start(&new).await?;
-    succeeds(&Plugin::new(&new)?, &["restore", &file, "--identity", &identity]).await?;
+    succeeds(
+        &Plugin::new(&new)?,
+        &["namespace", "restore", &file, "--identity", &identity],
+    )
+    .await?;
     for file in std::fs::read_dir(b.folder())? {
         let path = file?.path();
         let text = std::fs::read_to_string(&path)?;

@@ -1,5 +1,5 @@
 //! Git adds a node and a group under load, and the namespace is deleted at a random moment. Git is then applied again, and
-//! the commands of docs/operations/backup.md restore the namespace. The credentials of the bucket cannot delete.
+//! the commands of docs/guides/disaster-recovery.md restore the namespace. The credentials of the bucket cannot delete.
 //!
 //! `ALTHING_DISASTER_SEED` repeats the choice of the moment.
 
@@ -8,9 +8,9 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::B256;
-use althing_e2e::SeededRng;
 use althing_e2e::cluster::{Case, documents};
 use althing_e2e::operator::{Ledger, Operator};
+use althing_e2e::{Page, SeededRng};
 use althing_servers::S3;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
@@ -21,7 +21,8 @@ use super::consortium::{group, manifests, node, node_id, whole};
 use super::deletion::ends;
 use super::scene::CONVERGED;
 
-const PAGE: &str = "operations/backup.md";
+const PAGE: &str = "guides/disaster-recovery.md";
+const BACKUP_PAGE: &str = "guides/backup.md";
 const SEED: &str = "ALTHING_DISASTER_SEED";
 const NODES: [&str; 3] = ["node-0", "node-1", "node-2"];
 /// The pause between two transactions of the load.
@@ -83,19 +84,21 @@ impl Git {
     }
 }
 
-/// Follows the page's set-up for an S3 server on `host`. Returns the Consortium's `spec.backup`, and the commands that
-/// create its Secret.
-async fn set_up(reader: &Reader, s3: &S3, host: &str) -> anyhow::Result<(Value, String)> {
+/// Sets up backups to an S3 server on `host`, as their page says. Returns the Consortium's `spec.backup`.
+async fn set_up(reader: &Reader, s3: &S3, host: &str) -> anyhow::Result<Value> {
     let section = "## Set up backups";
-    let recipient = reader.types(&block(PAGE, section, "sh")?).await?;
-    let credentials = with_credentials(&block(PAGE, section, "")?);
-    reader.types(&credentials).await?;
-    let mut consortium: Value = serde_yaml::from_str(&block(PAGE, section, "yaml")?)?;
+    let steps = Page::read(BACKUP_PAGE)?.section(section)?.blocks("sh")?;
+    let [generate_key, credentials] = steps.as_slice() else {
+        anyhow::bail!("{BACKUP_PAGE} has other steps: {steps:?}")
+    };
+    let recipient = reader.types(generate_key).await?;
+    reader.types(&with_credentials(credentials)).await?;
+    let mut consortium: Value = serde_yaml::from_str(&block(BACKUP_PAGE, section, "yaml")?)?;
     let mut backup = consortium["spec"]["backup"].take();
     backup["recipients"] = json!([recipient.trim()]);
     backup["target"]["s3"]["endpoint"] = json!(format!("http://{host}:{}", s3.port()));
     backup["schedule"]["every"] = json!("3s");
-    Ok((backup, credentials))
+    Ok(backup)
 }
 
 async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Result<()> {
@@ -107,16 +110,18 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
         Err(_) => jiff::Timestamp::now().as_millisecond().unsigned_abs(),
     };
     eprintln!("    {}: {SEED}={seed}", case.namespace());
-    let commands = block(PAGE, "## Restore", "sh")?;
-    let [create, apply, restore] = commands.lines().collect::<Vec<_>>()[..] else {
-        anyhow::bail!("{PAGE} has other steps: {commands}")
+    let steps = Page::read(PAGE)?.section("## Restore a lost namespace")?.blocks("sh")?;
+    let [create, credentials, apply, restore, ..] = steps.as_slice() else {
+        anyhow::bail!("{PAGE} has other steps: {steps:?}")
     };
+    // Options are appended to this command.
+    let restore = restore.trim_end();
     let host = cluster.network().gateway().to_string();
     let s3 = S3::start(&host)?;
     s3.lock_bucket()?;
     let reader = Reader::of(home)?;
     let operator = Operator::start(home).await?;
-    let (backup, credentials) = set_up(&reader, &s3, &host).await?;
+    let backup = set_up(&reader, &s3, &host).await?;
     git.spec("trade")?["backup"] = backup;
     git.apply(&reader, apply).await?;
     whole(home, CONVERGED).await?;
@@ -168,7 +173,7 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
     // This labels the namespace, so that it is deleted with the case.
     case.another_namespace("lost").await?;
     let operator = Operator::start(home).await?;
-    reader.types(&credentials).await?;
+    reader.types(&with_credentials(credentials)).await?;
     git.apply(&reader, apply).await?;
     waits_for_the_restore(home).await?;
     // The command fails if group 2 has no block in the backups.
@@ -197,7 +202,9 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
         repeated["created"] == json!([]) && repeated["openRestore"].is_null(),
         "{repeated}"
     );
-    reader.types(&block(PAGE, "## Check the backups", "sh")?).await?;
+    for section in ["## Check the backups", "## Rehearse a restore"] {
+        reader.types(&block(BACKUP_PAGE, section, "sh")?).await?;
+    }
     ensure!(
         consortium_status(home).await?["trusted"] == trusted,
         "the chain certificate has changed"
@@ -257,7 +264,7 @@ async fn waits_for_the_restore(home: &Case) -> anyhow::Result<()> {
     home.eventually("the Consortium to ask for a restore", CONVERGED, || async {
         let said = consortium_status(home).await?.to_string();
         ensure!(
-            said.contains("RestoreRequired") && said.contains("kubectl althing restore"),
+            said.contains("RestoreRequired") && said.contains("kubectl althing namespace restore"),
             "{said}"
         );
         Ok(())

@@ -8,12 +8,6 @@ use althing_e2e::{Page, Shell};
 use anyhow::Context;
 use tokio::sync::Mutex;
 
-/// In this order, each with the section that is followed; where none is named, the whole page is.
-const PAGES: [(&str, Option<&str>); 3] = [
-    ("operations/changes.md", Some("## Between companies")),
-    ("operations/rotate.md", Some("### Agencies in other namespaces")),
-    ("operations/revoke.md", Some("## In other agencies' namespaces")),
-];
 /// The namespaces that the pages name.
 const NAMESPACES: [&str; 3] = ["agency-a", "agency-b", "agency-c"];
 /// Held by the case that has those namespaces.
@@ -21,12 +15,71 @@ static TURN: Mutex<()> = Mutex::const_new(());
 /// For one page; each command that waits says itself how long.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-/// The commands of a section of start.md, of which `count` are Althing's.
-fn commands_of_start(section: &str, count: usize) -> anyhow::Result<String> {
-    let commands = Page::read("operations/start.md")?.section(section)?.commands()?;
+/// Returns the commands of a section about invitations, of which `count` must be Althing's.
+///
+/// The verification phrases are read from the other agency's folder instead of being heard by telephone. Nodes in the
+/// cluster advertise their Services, because it has no load balancers, and the machine beside it advertises `$LAPTOP`.
+fn invitation_commands(page: &str, section: &str, count: usize) -> anyhow::Result<String> {
+    let mut commands = Page::read(page)?.section(section)?.commands()?;
     let found = commands.lines().filter(|line| line.contains("althing ")).count();
     anyhow::ensure!(found == count, "{section} has {found} commands, not {count}");
-    Ok(commands)
+    for agency in NAMESPACES {
+        for (phrase, file) in [("APPLICATION PHRASE", "application-phrase"), ("PHRASE", "phrase")] {
+            commands = commands.replace(&format!("{phrase} OF {agency}"), &format!("$(cat {agency}/{file}.txt)"));
+        }
+    }
+    Ok(commands
+        .replace(" --advertise '{node}.a.example'", "")
+        .replace(" --advertise '{node}.b.example'", "")
+        .replace("ledger.c.example", "\"$LAPTOP\""))
+}
+
+fn add_agency() -> anyhow::Result<String> {
+    invitation_commands("guides/members.md", "## Add an agency", 6)
+}
+
+/// Returns the shell blocks of a section, which must have exactly `N` of them.
+fn steps<const N: usize>(page: &str, section: &str) -> anyhow::Result<[String; N]> {
+    let blocks = Page::read(page)?.section(section)?.blocks("sh")?;
+    <[String; N]>::try_from(blocks).map_err(|blocks| anyhow::anyhow!("{section} has {} blocks", blocks.len()))
+}
+
+/// Returns the commands that add a second group and change a node's address.
+fn add_group_and_move_node() -> anyhow::Result<String> {
+    let section = Page::read("guides/members.md")?.section("## Add a group")?;
+    let manifest = section.blocks("yaml")?.concat();
+    let apply = section.commands()?;
+    let [move_node] = steps("guides/members.md", "## Change a node's address")?;
+    Ok(format!("cat >group-2.yaml <<'END'\n{manifest}END\n{apply}{move_node}"))
+}
+
+/// Returns the commands that replace the chain key. Agency C does what the page shows for agency B.
+fn rotate_chain_key() -> anyhow::Result<String> {
+    let [add_key, read, copy, remove_key, check] = steps("guides/keys.md", "### Rotate the key")?;
+    let [copy, check] = [copy, check].map(|step| step.clone() + &step.replace("agency-b", "agency-c"));
+    let until_trusted = |count: usize| {
+        let trusted = "kubectl get -n agency-a consortium trade -o jsonpath='{.status.trusted}'";
+        format!("until [ \"$({trusted} | grep -o BEGIN | wc -l)\" -eq {count} ]; do sleep 2; done\n")
+    };
+    let both = until_trusted(2);
+    let only_new = until_trusted(1);
+    Ok(format!(
+        "{add_key}{both}{read}{copy}{remove_key}{only_new}{read}{copy}{check}"
+    ))
+}
+
+/// Returns the commands that revoke agency C. The revocation must wait until A and B have voted its sealer out.
+fn revoke_agency() -> anyhow::Result<String> {
+    let [sign, copy, show] = steps("guides/keys.md", "### Send the revocation list to other agencies")?;
+    let waits = r#"kubectl wait -n agency-b consortium/trade --timeout=60s \
+        --for=jsonpath='{.status.conditions[?(@.type=="InSync")].reason}'=RevocationWaits"#;
+    let vote_out = r#"for agency in agency-a agency-b; do
+          kubectl patch -n $agency lgroup group-1 --type=merge \
+            --patch='{"spec": {"agreed": {"members": [{"node": "agency-c-0", "role": "Free", "change": 2}]}}}'
+        done
+        kubectl wait -n agency-a consortium/trade --for=condition=InSync --timeout=180s
+        kubectl wait -n agency-b consortium/trade --for=condition=InSync --timeout=180s"#;
+    Ok(format!("{sign}{copy}{waits}\n{show}{vote_out}\n"))
 }
 
 async fn follow(case: &Case, desk: &Shell, commands: &str) -> anyhow::Result<()> {
@@ -46,14 +99,14 @@ pub(crate) async fn five_commands_found_a_group_and_six_add_a_laptop(case: Case)
     let mut desk = founded(&case, "agency-a agency-b").await?;
     let cluster = case.target().cluster().context("a cluster of this machine")?;
     desk.set("LAPTOP", cluster.network().gateway().to_string());
-    follow(&case, &desk, &commands_of_start("## Add an agency", 6)?).await?;
+    follow(&case, &desk, &add_agency()?).await?;
     let sealing = "for second in $(seq 120); do althing console getSealerList >sealers || true; \
         [ $(grep -cE '[0-9a-f]{128}' sealers) = 5 ] && break; sleep 1; done; [ $second != 120 ]\n\
         for at in agency-a agency-b; do kubectl wait -n $at lgroup/group-1 --for=condition=InSync --timeout=120s; done\n";
     follow(&case, &desk, sealing).await
 }
 
-/// Follows start.md until two agencies run a group, with an operator for each of `agencies`.
+/// Follows guides/found.md until two agencies run a group, with an operator for each of `agencies`.
 async fn founded(case: &Case, agencies: &str) -> anyhow::Result<Shell> {
     definitions(case).await?;
     for namespace in NAMESPACES {
@@ -62,14 +115,11 @@ async fn founded(case: &Case, agencies: &str) -> anyhow::Result<Shell> {
     }
     let mut desk = Shell::new()?;
     case.install_kubectl(&mut desk)?;
-    let operators = Page::read("operations/start.md")?.section("## Install the operators")?;
-    follow(
-        case,
-        &desk,
-        &operators.commands()?.replacen("agency-a agency-b", agencies, 1),
-    )
-    .await?;
-    follow(case, &desk, &commands_of_start("## Found a group", 5)?).await?;
+    let operator = Page::read("guides/found.md")?.section("## Install the operator")?;
+    let install = operator.commands()?.replacen("agency=agency-a\n", "", 1);
+    follow(case, &desk, &format!("for agency in {agencies}; do\n{install}done\n")).await?;
+    let found = invitation_commands("guides/found.md", "## Found a group", 5)?;
+    follow(case, &desk, &found).await?;
     Ok(desk)
 }
 
@@ -77,19 +127,18 @@ pub(crate) async fn documented_start_join_rotation_and_revocation_work(case: Cas
     let _turn = TURN.lock().await;
     let desk = founded(&case, "agency-a agency-b agency-c").await?;
     // The later pages have C on a cluster.
-    let on_laptop = commands_of_start("## Add an agency", 6)?;
+    let on_laptop = add_agency()?;
     let on_cluster = on_laptop
         .replace("\nalthing ", "\nkubectl althing -n agency-c ")
         .replace(" --advertise \"$LAPTOP\"", "");
     let joined = "for at in agency-a agency-c; do kubectl wait -n $at lgroup/group-1 --for=condition=InSync --timeout=180s; done\n";
     follow(&case, &desk, &(on_cluster + joined)).await?;
-    for (name, section) in PAGES {
-        let page = Page::read(name)?;
-        let page = match section {
-            Some(section) => page.section(section)?,
-            None => page,
-        };
-        follow(&case, &desk, &page.commands()?).await.context(name)?;
+    for (task, commands) in [
+        ("add a group and move a node", add_group_and_move_node()?),
+        ("rotate the chain key", rotate_chain_key()?),
+        ("revoke an agency", revoke_agency()?),
+    ] {
+        follow(&case, &desk, &commands).await.context(task)?;
     }
     Ok(())
 }

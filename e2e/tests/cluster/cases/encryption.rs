@@ -1,4 +1,4 @@
-//! Nodes that encrypt their disks, with a key from a Secret or from Vault (docs/operations/encryption.md). Vault runs on
+//! Nodes that encrypt their disks, with a key from a Secret or from Vault (docs/guides/encryption.md). Vault runs on
 //! the host, which pods reach through their gateway.
 
 use althing_e2e::cluster::Case;
@@ -32,7 +32,7 @@ pub(crate) async fn key_of_a_disk_is_awaited_and_rotated_in_its_secret(case: Cas
     case.apply(&git.replace("size: 1Gi", "size: 1Gi, retention: {days: 90}"))
         .await?;
 
-    let commands = block("operations/encryption.md", "## Use a key from a Secret", "sh")?;
+    let commands = block("guides/encryption.md", "## Use a key from a Secret", "sh")?;
     let (create, label) = commands.trim_end().rsplit_once('\n').context("one command")?;
     node_says(&case, "Secret node-0-disk is not in this namespace").await?;
     reader.types(create).await?;
@@ -71,9 +71,9 @@ pub(crate) async fn key_of_a_disk_is_awaited_and_rotated_in_its_secret(case: Cas
     node_says(&case, "it may not get its data key after a restart").await?;
     case.kubectl(&["delete", POD]).await?;
     case.patch(SECRET, &json!({"stringData": {"key": foreign}})).await?;
-    case.eventually("why to name the cause", CONVERGENCE, || async {
-        let why = reader.types("! kubectl althing why -n trade -o json").await?;
-        ensure!(why.contains("have another key"), "{why}");
+    case.eventually("doctor to name the cause", CONVERGENCE, || async {
+        let findings = reader.types("! kubectl althing doctor -n trade -o json").await?;
+        ensure!(findings.contains("have another key"), "{findings}");
         Ok(())
     })
     .await?;
@@ -137,7 +137,7 @@ async fn allow_login(case: &Case, vault: &Vault) -> anyhow::Result<Value> {
     let authority = format!("--from-literal=ca.crt={}", vault.authority()?);
     case.kubectl(&["create", "secret", "generic", "vault-ca", &authority])
         .await?;
-    let mut spec: Value = serde_yaml::from_str(&block("operations/encryption.md", "## Use Vault", "yaml")?)?;
+    let mut spec: Value = serde_yaml::from_str(&block("guides/encryption.md", "## Use Vault", "yaml")?)?;
     let mut encryption = spec["spec"]["encryption"].take();
     encryption["vault"]["address"] = json!(vault.address());
     Ok(encryption)

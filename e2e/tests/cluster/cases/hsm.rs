@@ -1,4 +1,4 @@
-//! Keys in hardware security modules, set up as docs/operations/hsm.md says. SoftHSM stands in for them.
+//! Keys in hardware security modules, set up as docs/guides/hsm.md says. SoftHSM stands in for them.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ use super::consortium::{API, RESOURCES, pods, whole};
 use super::scene::CONVERGED;
 use super::votes::agreed;
 
-const PAGE: &str = "operations/hsm.md";
+const PAGE: &str = "guides/hsm.md";
 const GROUP: &str = "ledgergroup/group-1";
 const NODES: [&str; 4] = ["bank-0", "carrier-0", "exporter-0", "importer-0"];
 /// The longest pause of a group that loses one sealer, or changes its members.
@@ -132,7 +132,7 @@ impl Found {
 /// Searches the Secrets, the volumes and a key backup. They must have references to `count` keys, and none of those keys.
 async fn only_references_are_found(case: &Case, count: usize) -> anyhow::Result<()> {
     let reader = Reader::of(case)?;
-    let backup = Page::read("operations/key-backups.md")?.section("## Back up to a file")?;
+    let backup = Page::read("guides/backup.md")?.section("## Back up to a file")?;
     reader.types(&backup.commands()?).await?;
     let backup: Value = serde_json::from_str(&reader.types("age -d -i backup.key trade.age").await?)?;
     let backup = Found::in_secrets(backup["items"].as_array().context("items")?)?;
@@ -318,9 +318,7 @@ pub(crate) async fn a_node_returns_after_its_signer_is_killed_frozen_or_given_a_
 
     let reference = async || anyhow::Ok(case.get("secret/bank-0-key").await?.context("the reference")?["data"].take());
     let old = reference().await?;
-    let commands = Page::read(PAGE)?
-        .section("## What an HSM does not protect")?
-        .commands()?;
+    let commands = Page::read(PAGE)?.section("## Lock out an intruder")?.commands()?;
     Reader::of(&case)?.types(&commands).await?;
     case.eventually("a new reference", CONVERGED, || async {
         ensure!(reference().await? != old, "it is the old one");

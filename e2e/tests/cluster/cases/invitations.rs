@@ -8,7 +8,7 @@ use super::sovereign::{Home, Reach};
 
 async fn types(home: &Home, words: &[&str]) -> anyhow::Result<()> {
     let folder = home.folder().to_string_lossy();
-    let outcome = home.plugin.run(&[words, &["--dir", &folder]].concat()).await?;
+    let outcome = home.plugin.run(&[words, &["-f", &folder]].concat()).await?;
     ensure!(outcome.code == Some(0), "{words:?}: {outcome:?}");
     Ok(())
 }

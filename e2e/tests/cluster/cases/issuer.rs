@@ -1,4 +1,4 @@
-//! Keys that others put into Secrets (docs/operations/cert-manager.md). cert-manager does not run: its Secrets are written in its form.
+//! Keys that others put into Secrets (docs/guides/keys.md). cert-manager does not run: its Secrets are written in its form.
 
 use std::time::Duration;
 
@@ -69,7 +69,7 @@ async fn status(case: &Case, object: &str) -> anyhow::Result<Value> {
 /// Restores the keys into a namespace that Git and the issuer have reached first. `old` is the Consortium's status.
 async fn saved_pair_replaces_an_unused_one(desk: &Desk<'_>, old: &Value) -> anyhow::Result<()> {
     let Desk(case, shell) = desk;
-    let backup = block("operations/key-backups.md", "## Back up to a file", "sh")?;
+    let backup = block("guides/backup.md", "## Back up to a file", "sh")?;
     let backup = backup.replace("-n trade", &format!("-n {}", case.namespace()));
     shell.run_commands(&backup, CONVERGENCE).await?;
 
@@ -96,7 +96,7 @@ async fn saved_pair_replaces_an_unused_one(desk: &Desk<'_>, old: &Value) -> anyh
         new.apply(&manifest.to_string()).await?;
     }
     waits_for_its_target(&new).await?;
-    let restore = format!("kubectl althing restore -n {namespace} trade.age --identity backup.key");
+    let restore = format!("kubectl althing namespace restore -n {namespace} trade.age --identity backup.key");
     shell.run_commands(&restore, CONVERGENCE).await?;
     new.patch("consortium/trade", &serde_json::json!({"spec": {"backup": null}}))
         .await?;

@@ -80,7 +80,10 @@ pub(crate) async fn node_abstains_until_safe_when_ledger_is_lost(case: Case) -> 
     // The abstention lasts one block, which is too short to appear reliably in the Node's conditions.
     case.eventually("node-0 to have abstained", CONVERGENCE, || async {
         let log = case.kubectl(&["logs", "node-0-0"]).await?;
-        ensure!(log.contains("votes were lost: none is sent up to this height"), "{log}");
+        ensure!(
+            log.contains("votes were lost: this node abstains up to this height"),
+            "{log}"
+        );
         Ok(())
     })
     .await?;

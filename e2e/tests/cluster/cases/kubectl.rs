@@ -16,7 +16,7 @@ use super::consortium::{self, PROMISED, Running, bare, delete_kept};
 /// The program that kubectl runs as `kubectl althing`.
 const PLUGIN: &str = "kubectl-althing";
 
-pub(crate) async fn status_why_and_bundle_say_what_a_person_needs(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn status_doctor_and_bundle_say_what_a_person_needs(case: Case) -> anyhow::Result<()> {
     // Two sealers tolerate no fault, so that a restart has to wait.
     let running = Running::start(&case, 2).await?;
     let plugin = Plugin::new(&case)?;
@@ -40,13 +40,18 @@ async fn all_is_well(plugin: &Plugin) -> anyhow::Result<()> {
         "node-0  agency-a  ready  1      sealer",
         "Group/group-1",
         "PBFT",
+        ".svc:8545/group/1",
         "2 of 2",
         "one more failure stops it",
     ] {
         ensure!(status.out.contains(words), "no {words:?} in\n{}", status.out);
     }
+    // A URL is never shortened.
     ensure!(
-        status.out.lines().all(|line| line.chars().count() <= 80),
+        status
+            .out
+            .lines()
+            .all(|line| line.chars().count() <= 80 || line.contains("https://")),
         "{}",
         status.out
     );
@@ -61,14 +66,17 @@ async fn all_is_well(plugin: &Plugin) -> anyhow::Result<()> {
     ensure!(height.is_some_and(|height| height > 0), "{report}");
     let log = plugin.run(&["logs", "node-0", "--tail", "1"]).await?;
     ensure!(log.code == Some(0) && log.out.lines().count() == 1, "{log:?}");
-    let why = plugin.run(&["why"]).await?;
-    ensure!(why.code == Some(0) && why.out.contains("all ready"), "{why:?}");
-    let why = plugin.run(&["why", "group/group-1"]).await?;
-    ensure!(why.code == Some(0) && why.out.contains("tolerates no fault"), "{why:?}");
-    let why = plugin.run(&["why", "node/node-9"]).await?;
+    let doctor = plugin.run(&["doctor"]).await?;
+    ensure!(doctor.code == Some(0) && !doctor.out.contains("PROBLEM"), "{doctor:?}");
+    let doctor = plugin.run(&["doctor", "group/group-1"]).await?;
     ensure!(
-        why.code == Some(1) && why.err.contains("there is no Node node-9"),
-        "{why:?}"
+        doctor.code == Some(0) && doctor.out.contains("tolerates no fault"),
+        "{doctor:?}"
+    );
+    let doctor = plugin.run(&["doctor", "node/node-9"]).await?;
+    ensure!(
+        doctor.code == Some(1) && doctor.err.contains("there is no Node node-9"),
+        "{doctor:?}"
     );
     Ok(())
 }
@@ -225,9 +233,9 @@ async fn import_is_refused_when_bundle_was_tampered_with(reader: &Plugin, bundle
         import.code == Some(1) && told["applied"] == false && told["changes"][1]["outcome"] == "refused",
         "{told}"
     );
-    let why = told["changes"][1]["refusals"][0].as_str().unwrap_or_default();
+    let doctor = told["changes"][1]["refusals"][0].as_str().unwrap_or_default();
     ensure!(
-        why.starts_with("Node/node-0: spec.external.attestation.signature: found"),
+        doctor.starts_with("Node/node-0: spec.external.attestation.signature: found"),
         "{told}"
     );
     std::fs::write(&file, format!("{bundle}# -----BEGIN PRIVATE KEY-----\n"))?;
@@ -245,22 +253,19 @@ async fn a_blocked_restart_is_explained(case: &Case, plugin: &Plugin) -> anyhow:
     let memory = |amount: &str| json!({"spec": {"resources": {"limits": {"memory": amount}}}});
     case.patch(node, &memory("900Mi")).await?;
     case.eventually("the restart to wait", PROMISED * 2, || async {
-        let why = plugin.run(&["why", "node/node-0"]).await?;
-        ensure!(why.code == Some(1), "{why:?}");
+        let doctor = plugin.run(&["doctor", "node/node-0"]).await?;
+        ensure!(doctor.code == Some(1), "{doctor:?}");
         for words in [
-            "Node/node-0 in ",
-            "Reconciling (DisruptionBlocked)",
-            "what   a restart for its image or resources waits",
-            "rule   only in an announced pause",
+            "Node/node-0: a restart for its image or resources waits",
+            "only in an announced pause",
             "do     set spec.local.pauseUntil on the Group",
-            "next   automatically",
         ] {
-            ensure!(why.out.contains(words), "no {words:?} in\n{}", why.out);
+            ensure!(doctor.out.contains(words), "no {words:?} in\n{}", doctor.out);
         }
-        let unwrapped = why.out.split_whitespace().collect::<Vec<_>>().join(" ");
+        let unwrapped = doctor.out.split_whitespace().collect::<Vec<_>>().join(" ");
         ensure!(
             unwrapped.contains("group group-1 of 2 sealers tolerates no fault"),
-            "{why:?}"
+            "{doctor:?}"
         );
         Ok(())
     })
@@ -280,20 +285,19 @@ async fn a_missing_key_is_explained(case: &Case, plugin: &Plugin) -> anyhow::Res
     Object::node(case, "node-1")
         .wait_for_condition("Stalled", "KeyMissing", PROMISED)
         .await?;
-    let why = plugin.run(&["why"]).await?;
-    ensure!(why.code == Some(1), "{why:?}");
+    let doctor = plugin.run(&["doctor"]).await?;
+    ensure!(doctor.code == Some(1), "{doctor:?}");
     for words in [
-        "Node/node-1 in ",
-        "Stalled (KeyMissing)",
-        "found  Secret/node-1-key is not there",
+        "Node/node-1: ",
+        "why    Secret/node-1-key is not there",
         "from a backup",
     ] {
-        ensure!(why.out.contains(words), "no {words:?} in\n{}", why.out);
+        ensure!(doctor.out.contains(words), "no {words:?} in\n{}", doctor.out);
     }
     ensure!(
-        !why.out.contains("Node/node-0 in "),
+        !doctor.out.contains("Node/node-0: "),
         "node-0 lacks nothing:\n{}",
-        why.out
+        doctor.out
     );
     case.apply(&bare(key).to_string()).await?;
     consortium::whole(case, PROMISED * 6).await

@@ -71,14 +71,14 @@ async fn all_pods(homes: &[Home]) -> anyhow::Result<BTreeMap<String, (String, bo
     Ok(all)
 }
 
-/// Waits until `why` reports that a node of one of the agencies is waiting for the lease.
+/// Waits until `doctor` reports that a node of one of the agencies is waiting for the lease.
 async fn waits_for_the_lease(case: &Case, homes: &[Home]) -> anyhow::Result<()> {
     case.eventually("a node to say that it waits for the lease", CONVERGENCE, || async {
         let mut told = String::new();
         for home in homes {
-            told += &home.plugin.run(&["why"]).await?.out;
+            told += &home.plugin.run(&["doctor"]).await?.out;
         }
-        ensure!(told.contains("rule   a lease on the chain first"), "{told}");
+        ensure!(told.contains("a lease on the chain first"), "{told}");
         Ok(())
     })
     .await

@@ -194,7 +194,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(tenants::neighbour_is_served_when_a_role_is_missing),
         case!(tenants::leader_ends_when_it_may_not_renew_the_lease),
         case!(hostile::an_administrator_of_one_namespace_gets_nothing_of_another),
-        case!(kubectl::status_why_and_bundle_say_what_a_person_needs),
+        case!(kubectl::status_doctor_and_bundle_say_what_a_person_needs),
         case!(programs::both_programs_report_the_same_faults),
         case!(web::a_viewer_sees_the_consortium_and_votes_nothing),
         case!(shared_console::people_sign_in_and_see_the_groups_of_their_claims),

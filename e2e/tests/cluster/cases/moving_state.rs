@@ -1,4 +1,4 @@
-//! Two agencies change the consensus protocol of a group, as docs/operations/moving-state.md describes.
+//! Two agencies change the consensus protocol of a group, as docs/guides/import-state.md describes.
 
 use althing_e2e::cluster::Case;
 use althing_e2e::table;
@@ -34,7 +34,7 @@ pub(crate) async fn raft_group_with_tables_continues_as_a_pbft_group(case: Case)
     table::add(&account, &rpc, "tea").await?;
 
     let snapshot = state(a, "export --group group-1 --node node-0 --out").await?["snapshot"].take();
-    let of_same_block = format!("export --group group-1 --block {} --out", snapshot["sourceBlock"]);
+    let of_same_block = format!("export --group group-1 --height {} --out", snapshot["sourceBlock"]);
     let of_b = case.eventually("B to export that block", CONVERGENCE, || state(b, &of_same_block));
     ensure!(of_b.await?["snapshot"] == snapshot, "B has another snapshot");
 

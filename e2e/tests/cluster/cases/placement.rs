@@ -1,4 +1,4 @@
-//! Pods under a platform's demands (docs/operations/platform.md).
+//! Pods under a platform's demands (docs/guides/platform.md).
 
 use althing_e2e::cluster::{Case, lookup_pod};
 use althing_e2e::operator::{Operator, Options};

@@ -1,4 +1,4 @@
-//! A namespace under a platform team's rules (docs/operations/platform.md).
+//! A namespace under a platform team's rules (docs/guides/platform.md).
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Audit, Operator};

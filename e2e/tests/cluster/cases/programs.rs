@@ -92,10 +92,10 @@ async fn break_machine(backups: BackupPlan) -> anyhow::Result<Consortium> {
     let mut manifests = Manifests::uniform(4, 1);
     manifests.backups.insert(0, backups);
     let local = Consortium::start(&manifests).await?;
-    run(local.althing()?.arg("backup"), CONVERGED).await?;
+    run(local.althing()?.args(["backup", "now"]), CONVERGED).await?;
     std::fs::write(local.member(0)?.folder.join("backup/encryption-key"), "x".repeat(32))?;
     ensure!(
-        run(local.althing()?.arg("backup"), CONVERGED).await.is_err(),
+        run(local.althing()?.args(["backup", "now"]), CONVERGED).await.is_err(),
         "a backup succeeded with the wrong key"
     );
     local.member(3)?.kill().await?;

@@ -1,4 +1,4 @@
-//! The folder of FISCO's SDKs as a Secret, and a Java application that has nothing else (docs/operations/applications.md).
+//! The folder of FISCO's SDKs as a Secret, and a Java application that has nothing else (docs/add-ons/fisco.md).
 
 use althing_e2e::cluster::{Case, lookup_pod};
 use althing_e2e::{JavaSdk, SdkFolder, cache, repository};

@@ -1,4 +1,4 @@
-//! The shared web console of docs/shared-console.md, with a real OpenID Connect provider and Chromium.
+//! The shared web console of docs/guides/web-console.md, with a real OpenID Connect provider and Chromium.
 
 use std::process::Stdio;
 

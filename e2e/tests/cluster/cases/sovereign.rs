@@ -59,12 +59,12 @@ impl Home {
         })
     }
 
-    /// The plugin for an account that has only the rights that docs/operations/install.md gives to a voter.
+    /// The plugin for an account that has only the rights that docs/guides/access-control.md gives to a voter.
     pub(crate) async fn voter(&self) -> anyhow::Result<Plugin> {
-        let page = std::fs::read_to_string(althing_e2e::repository().join("docs/operations/install.md"))?;
+        let page = std::fs::read_to_string(althing_e2e::repository().join("docs/guides/access-control.md"))?;
         let commands: Vec<_> = page
             .lines()
-            .filter(|line| line.contains("kubectl -n trade create role"))
+            .filter(|line| line.contains("kubectl -n quickstart create role"))
             .collect();
         let suffix = match self.edition {
             Edition::Standard => "certificate",
@@ -77,10 +77,10 @@ impl Home {
         let namespace = self.case.namespace();
         let script = commands
             .join("\n")
-            .replace("agency-a", self.agency)
-            .replace("node-0-certificate", &names(suffix))
-            .replace("node-0-0", &names("0"))
-            .replace("-n trade", &format!("-n {namespace}"))
+            .replace("bank-governance", &format!("{}-governance", self.agency))
+            .replace("bank-0-certificate", &names(suffix))
+            .replace("bank-0-0", &names("0"))
+            .replace("-n quickstart", &format!("-n {namespace}"))
             .replace("--user alice", &format!("--serviceaccount {namespace}:default"));
         let mut shell = althing_e2e::Shell::new()?;
         self.case.install_kubectl(&mut shell)?;

@@ -395,9 +395,9 @@ pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) ->
         .await?;
     let plugin = Plugin::new(&tenant)?;
     tenant
-        .eventually("why to name the object", CONVERGENCE, || async {
-            let said = plugin.run(&["why"]).await?;
-            ensure!(said.err.contains("until ConfigMap junk-1 is corrected"), "{said:?}");
+        .eventually("doctor to name the object", CONVERGENCE, || async {
+            let said = plugin.run(&["doctor"]).await?;
+            ensure!(said.out.contains("until ConfigMap junk-1 is corrected"), "{said:?}");
             Ok(())
         })
         .await?;

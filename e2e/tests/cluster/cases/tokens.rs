@@ -1,4 +1,4 @@
-//! Pods read a group that has a read permission, with the tokens of docs/tokens.md.
+//! Pods read a group that has a read permission, with the tokens of docs/guides/tokens.md.
 
 use althing_e2e::Manifests;
 use althing_e2e::cluster::{Case, lookup_pod};

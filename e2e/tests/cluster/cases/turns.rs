@@ -57,6 +57,7 @@ pub(crate) async fn a_restart_that_a_person_asks_for_waits_for_its_turn(case: Ca
     let history = watch.finish().await?;
     history.one_at_a_time()?;
     ensure!(history.replaced.len() == 2, "replaced: {:?}", history.replaced);
+    plugin_restarts_and_stops_one_node(&case, &scene).await?;
     watchdog.finish(PAUSE).await?;
     scene.ends_well().await?;
     let left = case.get(lease).await?.context("no Lease")?;
@@ -64,11 +65,39 @@ pub(crate) async fn a_restart_that_a_person_asks_for_waits_for_its_turn(case: Ca
         left["spec"]["holderIdentity"].is_null(),
         "the stopped operator holds {left}"
     );
-    let why = Plugin::new(&case)?.run(&["why"]).await?;
+    let why = Plugin::new(&case)?.run(&["doctor"]).await?;
     ensure!(
-        why.code == Some(1) && why.err.contains("no operator has worked here"),
+        why.code == Some(1) && why.out.contains("no operator has worked here"),
         "{why:?}"
     );
+    Ok(())
+}
+
+async fn plugin_restarts_and_stops_one_node(case: &Case, scene: &Scene) -> anyhow::Result<()> {
+    let plugin = Plugin::new(case)?;
+    let succeeds = async |words: &[&str]| {
+        let outcome = plugin.run(words).await?;
+        ensure!(outcome.code == Some(0), "{words:?}: {outcome:?}");
+        scene.uids().await
+    };
+    let before = scene.uids().await?;
+    let after = succeeds(&["restart", "node-0"]).await?;
+    let replaced: Vec<_> = before.keys().filter(|it| before.get(*it) != after.get(*it)).collect();
+    ensure!(replaced == ["node-0"], "replaced: {replaced:?}");
+
+    let with_three = succeeds(&["stop", "node-1"]).await?;
+    ensure!(!with_three.contains_key("node-1"), "node-1 has a pod");
+    let refused = plugin.run(&["stop", "node-2", "--timeout", "8"]).await?;
+    ensure!(
+        refused.code == Some(1) && refused.err.contains("quorum first") && refused.err.contains("was withdrawn"),
+        "{refused:?}"
+    );
+    let node = case.get("ledgernode/node-2").await?.context("node-2")?;
+    ensure!(
+        node["spec"]["suspend"].is_null() && scene.uids().await? == with_three,
+        "node-2 was stopped"
+    );
+    ensure!(succeeds(&["restart", "node-1"]).await?.len() == 4, "node-1 has no pod");
     Ok(())
 }
 
@@ -212,7 +241,7 @@ async fn turn_passes_when_a_pod_may_not_be_deleted(running: &Running) -> anyhow:
     .await
 }
 
-/// Follows step 2 of docs/operations/lost.md.
+/// Follows "Reattach a volume whose claim was deleted" in docs/guides/disaster-recovery.md.
 pub(crate) async fn a_stopped_group_goes_on_when_the_old_volume_is_bound_again(case: Case) -> anyhow::Result<()> {
     let scene = Scene::of(&case, 2).await?;
     let claim = "persistentvolumeclaim/node-0-data";
@@ -224,7 +253,7 @@ pub(crate) async fn a_stopped_group_goes_on_when_the_old_volume_is_bound_again(c
         deleted.err().context("the claim may be deleted without a warning")?
     );
     ensure!(
-        refusal.contains("stops for good") && refusal.contains("lost.md"),
+        refusal.contains("stops for good") && refusal.contains("disaster-recovery.md"),
         "{refusal}"
     );
     let delete_claim_after = async |spec: serde_json::Value| {
@@ -238,7 +267,10 @@ pub(crate) async fn a_stopped_group_goes_on_when_the_old_volume_is_bound_again(c
     case.eventually("the node to name both remedies", CONVERGED, || async {
         let node = Object::node(&case, "node-0").get().await?;
         let said = condition_of(&node, "InSync")?["message"].to_string();
-        ensure!(said.contains("lost.md") && said.contains("recovery.md"), "{said}");
+        ensure!(
+            said.contains("disaster-recovery.md") && said.contains("quorum-recovery.md"),
+            "{said}"
+        );
         Ok(())
     })
     .await?;

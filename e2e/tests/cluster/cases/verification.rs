@@ -1,5 +1,5 @@
 //! Backups are verified on a schedule, rehearsed, and restored to a height, each in a pod of its own
-//! (docs/operations/ledger-backups.md).
+//! (docs/guides/backup.md, docs/guides/disaster-recovery.md).
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Options};
@@ -11,7 +11,8 @@ use super::backups::{Reader, block, with_key_backups};
 use super::consortium::manifests;
 use super::scene::{CONVERGED, Scene};
 
-const PAGE: &str = "operations/ledger-backups.md";
+const PAGE: &str = "guides/backup.md";
+const RECOVERY_PAGE: &str = "guides/disaster-recovery.md";
 
 pub(crate) async fn backups_are_verified_rehearsed_and_restored_to_a_height(case: Case) -> anyhow::Result<()> {
     let Some(cluster) = case.target().cluster() else {
@@ -50,7 +51,7 @@ pub(crate) async fn backups_are_verified_rehearsed_and_restored_to_a_height(case
     })
     .await?;
 
-    let said = reader.types(&block(PAGE, "## Rehearse a restore", "")?).await?;
+    let said = reader.types(&block(PAGE, "## Rehearse a restore", "sh")?).await?;
     ensure!(said.contains("is sound"), "{said}");
     let refused = reader
         .types("! kubectl althing backup restore -n trade node-0 2>&1")
@@ -58,7 +59,7 @@ pub(crate) async fn backups_are_verified_rehearsed_and_restored_to_a_height(case
     ensure!(refused.contains("is not stopped"), "{refused}");
     ensure!(scene.uids().await? == pods, "the node was restarted");
 
-    let restore = block(PAGE, "## Restore to a height", "")?.replace("1200", &height.to_string());
+    let restore = block(RECOVERY_PAGE, "## Restore to a height", "sh")?.replace("1200", &height.to_string());
     let said = reader.types(&restore).await?;
     ensure!(said.contains(&format!("restored to block {height} ")), "{said}");
     case.eventually("the node to start at that height", CONVERGED, || async {

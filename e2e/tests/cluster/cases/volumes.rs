@@ -1,4 +1,4 @@
-//! Volumes that may grow by themselves (docs/operations/planning.md).
+//! Volumes that may grow by themselves (docs/guides/platform.md).
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Options};

@@ -1,4 +1,4 @@
-//! A node reaches S3 without static credentials (docs/operations/backup-targets.md). The server runs on the host, and
+//! A node reaches S3 without static credentials (docs/guides/backup.md). The server runs on the host, and
 //! trusts the keys with which the cluster signs the tokens of ServiceAccounts.
 
 use althing_e2e::cluster::Case;

@@ -22,8 +22,9 @@ pub(crate) async fn helm_4_release_lifecycle_leaves_ledgers_untouched(site: &Sit
 }
 
 async fn definitions_are_upgraded_when_another_tool_wrote_them(site: &Site) -> anyhow::Result<()> {
-    let page = std::fs::read_to_string(althing_e2e::repository().join("docs/operations/install.md"))?;
-    let (_, section) = page.split_once("\n## Upgrade\n").context("the section on upgrades")?;
+    let page = std::fs::read_to_string(althing_e2e::repository().join("docs/guides/upgrade.md"))?;
+    let heading = "\n### Upgrade the CRDs and the operator\n";
+    let (_, section) = page.split_once(heading).context("the section on upgrades")?;
     let definition = "crd/ledgernodes.althing.dev";
     let older = r#"[{"op": "add", "path": "/spec/versions/0/schema/openAPIV3Schema/description", "value": "OLDER"}]"#;
     for program in ["helm ", "kubectl "] {
@@ -101,7 +102,7 @@ async fn life(site: &Site, helm: Helm) -> anyhow::Result<()> {
     watchdog.finish(PAUSE).await.map(drop)
 }
 
-/// As docs/operations/install.md has it.
+/// As docs/guides/install.md has it.
 async fn install(site: &Site, helm: Helm) -> anyhow::Result<()> {
     site.helm(helm, &["install", "althing-crds", DEFINITIONS, "--wait"])
         .await?;

@@ -4,6 +4,7 @@ mod git;
 mod helm;
 mod platform;
 mod sample;
+mod tutorials;
 
 use althing_e2e::cluster::NamedCase;
 
@@ -46,6 +47,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
                     Form::Namespaced
                 ),
                 case!(helm::helm_4_release_lifecycle_leaves_ledgers_untouched),
+                case!(tutorials::tutorials_work_in_the_order_of_the_book),
             ]);
             cases
         }

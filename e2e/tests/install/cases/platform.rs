@@ -1,4 +1,4 @@
-//! The sample under a platform team's rules, used from another namespace (docs/operations/platform.md and applications.md).
+//! The sample under a platform team's rules, used from another namespace (docs/guides/platform.md and applications.md).
 
 use althing_e2e::cluster::{Case, LOOKUP, documents, lookup_pod};
 use althing_e2e::operator::four_agencies;
@@ -67,7 +67,7 @@ pub(crate) async fn tenant_gets_its_own_watch_when_its_objects_are_large(site: &
         .eventually("the operator to list everything", CONVERGENCE, || async {
             let log = system.kubectl(&["logs", "deployment/althing-operator"]).await?;
             ensure!(
-                log.contains("a watch of its own") && log.contains("every watch has had its first list"),
+                log.contains("a watch of its own") && log.contains("every watch has listed its objects"),
                 "{log}"
             );
             Ok(())
@@ -137,8 +137,11 @@ async fn connect_application(case: &Case, shop: &Case) -> anyhow::Result<()> {
 
     let mut desk = Shell::new()?;
     case.install_kubectl(&mut desk)?;
-    let commands = Page::read("operations/applications.md")?.commands()?;
-    desk.run_commands(&commands, CONVERGENCE).await?;
+    let page = Page::read("guides/applications.md")?;
+    for heading in ["### Admit another namespace", "### Use one address for a group"] {
+        let commands = page.section(heading)?.commands()?;
+        desk.run_commands(&commands, CONVERGENCE).await?;
+    }
     gets("node-0", 1, block).await?;
     gets("group-2-rpc", 2, r#""result""#).await?;
     let behind = ["get", "pods", "--selector=serves.althing.dev/group-2", "--output=name"];

@@ -1,5 +1,5 @@
 //! Attacks a closed group as the registrar, as a former member and as one member, and compares the results with the
-//! table in docs/security.md.
+//! table at the end of docs/spec/safety.md.
 //!
 //! Three members together make the same attempts with the same code. They are the control: their success shows that an
 //! attacker fails for lack of a right, and not because the attempt is malformed.
@@ -97,6 +97,6 @@ async fn one_company_achieves_only_what_the_security_page_says() {
     stalls.push(yes_or_no(stalls_without(&scene, &scene.majority, STALL).await));
     add_row("stall the group by stopping its own nodes", stalls);
 
-    let page = Page::read("security.md").unwrap();
+    let page = Page::read("spec/safety.md").unwrap();
     assert_eq!(table, page.section("## What one company can do").unwrap().table_rows());
 }

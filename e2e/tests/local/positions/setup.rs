@@ -49,7 +49,7 @@ pub(super) async fn vote_out(consortium: &Consortium, leaving: &Member) {
         (fs::read_to_string(&file).unwrap(), file)
     });
 
-    let page = Page::read("operations/changes.md").unwrap();
+    let page = Page::read("guides/members.md").unwrap();
     let agreed = page.section("## Remove an agency").unwrap().blocks("yaml").unwrap();
     let manifests = format!("{MANIFESTS}{}", agreed[0]);
     fs::write(consortium.manifests().join("consortium.yaml"), manifests).unwrap();
