@@ -34,7 +34,7 @@
 //! Shared utilities:
 //!
 //! - `terminal` formats output, and `manual` provides the help, shell completion, man pages and the reference in the book.
-//! - `group_arg` resolves a group that is given by its name or its number, and `node_arg` a node.
+//! - `group_arg` resolves a group that is given by its name or its number, and `node_arg` a node. `lifetime` parses `--expires-in`.
 //! - `metrics` parses a node's metrics, and `yaml_text` edits YAML while preserving its comments.
 //! - `phrase` computes and parses the fingerprints that agencies compare by telephone.
 //! - `key_file` reads and writes private keys, and `paths` finds the state directory and manifest files.
@@ -55,6 +55,7 @@ pub mod group_arg;
 pub mod import;
 mod key_file;
 pub mod lifecycle;
+mod lifetime;
 pub mod logs;
 pub mod manual;
 pub mod metrics;

@@ -16,7 +16,7 @@ use althing_types::tokens::{NAME_BYTES_MAX, Revocation, Rights, Role, is_name};
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand, ValueEnum};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Span, SpanRelativeTo, Timestamp};
+use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use crate::backend::Backend;
@@ -25,8 +25,6 @@ use crate::founding::folder::Folder;
 use crate::status::Platform;
 use crate::terminal::output::{self, Format};
 
-/// The longest lifetime of a token, in days. It bounds how long an entry must stay in the list of revoked tokens.
-const DAYS_MAX: i64 = 366;
 /// The maximum number of bytes that `token revoke` reads from standard input. No node accepts a longer token.
 const INPUT_BYTES_MAX: u64 = 32 << 10;
 
@@ -60,7 +58,7 @@ pub struct CreateArgs {
     #[arg(long = "group", value_name = "GROUP")]
     groups: Vec<String>,
     /// The token's lifetime, such as 90m, 12h or 30d; at most 366d
-    #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = lifetime)]
+    #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = crate::lifetime::parse)]
     expires_in: SignedDuration,
 }
 
@@ -145,14 +143,6 @@ fn content(
         expires: Timestamp::from_second(now.as_second() + args.expires_in.as_secs())?,
         nonce,
     })
-}
-
-/// Parses the value of `--expires-in`, for a token or an invitation.
-pub(crate) fn lifetime(text: &str) -> Result<SignedDuration, String> {
-    let span = text.parse::<Span>().ok();
-    let lifetime = span.and_then(|it| it.to_duration(SpanRelativeTo::days_are_24_hours()).ok());
-    let lifetime = lifetime.filter(|it| (1..=DAYS_MAX * 86_400).contains(&it.as_secs()));
-    lifetime.ok_or_else(|| format!("accepted are 1s to {DAYS_MAX}d, in units of up to weeks"))
 }
 
 /// Runs `token revoke`.

@@ -164,7 +164,7 @@ pub(super) struct InviteArgs {
     #[arg(long, value_name = "GROUP")]
     pub(super) group: Option<String>,
     /// How long the invitation is valid, such as 12h or 14d; at most 366d
-    #[arg(long, value_name = "DURATION", default_value = "7d", value_parser = crate::token::lifetime)]
+    #[arg(long, value_name = "DURATION", default_value = "7d", value_parser = crate::lifetime::parse)]
     pub(super) expires_in: jiff::SignedDuration,
     /// The file to write [default: AGENCY-invitation.yaml]
     #[arg(long, value_name = "FILE")]
