@@ -14,7 +14,7 @@ use crate::{OpenError, keys};
 /// constant; [`readable`] gives the newest version.
 ///
 /// The format version also covers the consensus vote log, backups and the rows of an external database.
-pub const OLDEST_FORMAT: u32 = 6;
+pub const OLDEST_FORMAT: u32 = 1;
 
 /// The migrations of this release: the first leads to `OLDEST_FORMAT + 1`, and so on.
 pub const MIGRATIONS: &[Migration] = &[];
@@ -68,7 +68,7 @@ pub(crate) fn refusal(found: u32) -> Option<String> {
     let (oldest, newest) = readable().into_inner();
     let advice = match found {
         _ if found > newest => "a newer release has migrated it, so install that release again",
-        _ if found < oldest => "it is from before the first release, so run the program that wrote it",
+        _ if found < oldest => "this release no longer reads it, so upgrade through the releases in between",
         _ => return None,
     };
     Some(format!(
@@ -162,7 +162,7 @@ pub fn check(storage: &dyn Storage, folder: &Path) -> Result<FormatStatus, OpenE
         None => match storage.seek(Column::Headers, &[], &[]).map_err(failed)? {
             None => Ok(FormatStatus::Empty),
             Some(_) => Err(failed(StorageError::Corrupt(
-                "it has blocks and no format marker, as if it were from before the first release".into(),
+                "it has blocks but no format marker".into(),
             ))),
         },
     }

@@ -21,7 +21,7 @@ use crate::refusal::{Refusal, RefusalReason};
 
 /// The peer protocol versions that this release supports. A version defines all messages after the initial hello
 /// (docs/guides/upgrade.md).
-pub const PEER_PROTOCOLS: RangeInclusive<u16> = 14..=14;
+pub const PEER_PROTOCOLS: RangeInclusive<u16> = 1..=1;
 
 /// The maximum length, in bytes, of the explanation that is sent with a connection refusal.
 const MAX_REFUSAL_BYTES: usize = 400;
@@ -261,7 +261,7 @@ mod tests {
 
     #[test]
     fn recorded_frames_of_peer_protocol_14_are_read() {
-        let recorded = include_bytes!("../../tests/recorded/frames/14/handshake");
+        let recorded = include_bytes!("../../tests/recorded/frames/1/handshake");
         let mut stream = BytesMut::from(&recorded[..]);
         let mut next = |module| {
             let frame = crate::frame::take_frame(&mut stream, |_, _| 1 << 16).unwrap().unwrap();
@@ -269,7 +269,7 @@ mod tests {
             frame.payload
         };
         let hello = Hello {
-            protocols: 14..=14,
+            protocols: 1..=1,
             ..sample()
         };
         assert_eq!(Hello::decode(next(1)), Ok(hello));

@@ -178,7 +178,7 @@ mod tests {
     #[test]
     fn recorded_frames_of_peer_protocol_14_are_read() {
         for kind in HELD..=COMMIT {
-            let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/recorded/frames/14/rare");
+            let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/recorded/frames/1/rare");
             let recorded = Bytes::from(std::fs::read(format!("{folder}/amop-{kind:02x}")).unwrap());
             assert_eq!(PeerMessage::decode(recorded.clone()).unwrap().encode(), recorded);
         }

@@ -179,7 +179,7 @@ fn a_format_of_the_future_is_refused_and_left_alone() {
     RocksDb::default().open(folder.path()).unwrap().write(batch).unwrap();
     refused(
         open_with(folder.path(), &genesis(StateKind::Storage), node(1)),
-        &["format 99", "reads format 6"],
+        &["format 99", "reads format 1"],
     );
 }
 

@@ -276,7 +276,7 @@ pub(crate) fn frame(group: u32, module: u16, payload: &[u8]) -> Vec<u8> {
 }
 
 pub(crate) fn hello(node_id: NodeId, lane: Lane) -> Vec<u8> {
-    let mut bytes = vec![0, 14, 0, 14, u8::from(lane == Lane::Bulk)];
+    let mut bytes = vec![0, 1, 0, 1, u8::from(lane == Lane::Bulk)];
     bytes.extend(node_id.as_bytes());
     bytes.extend(77_u64.to_be_bytes());
     bytes.extend([0; 32]);
