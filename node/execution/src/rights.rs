@@ -171,8 +171,11 @@ impl<'a> SendPermission<'a> {
         Ok(Self { state, mask })
     }
 
-    /// Returns the reason for the transaction pool to reject a transaction whose sender lacks the permission `send`, if
-    /// any.
+    /// Returns the reason for the transaction pool to reject a transaction whose sender lacks the permission `send` or
+    /// is frozen, if any.
+    ///
+    /// If everybody may send, a frozen account's transaction is admitted and fails, as FISCO's clients expect. Refusing
+    /// it would protect nothing, because its sender could use a new key.
     ///
     /// The kinds of transaction that nodes generate (`is_of_a_node`), such as signed proofs that a node is running, are
     /// exempt, but only if `from_node` is true. Otherwise a client could fill blocks with false ones.
@@ -197,6 +200,9 @@ impl<'a> SendPermission<'a> {
         account: Address,
         to: Option<Address>,
     ) -> Result<Option<DenialReason>, StateError> {
+        if system::is_account_frozen_in(self.state, account)? {
+            return Ok(Some(DenialReason::Account(account)));
+        }
         let may = system::may_send_in(self.state, self.mask, account, to)?;
         Ok((!may).then_some(DenialReason::Unlisted(Permission::Send, account)))
     }

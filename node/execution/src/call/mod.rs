@@ -152,6 +152,9 @@ pub enum CallError {
          higher tx_gas_limit"
     )]
     TransactionCap(u64),
+    /// The request overrides the storage of this system contract.
+    #[error("the storage of the system contract {0:#x} cannot be overridden; remove its 'state' or 'stateDiff'")]
+    SystemOverride(althing_types::Address),
     /// The state could not be read.
     #[error(transparent)]
     State(#[from] StateError),
@@ -231,7 +234,11 @@ fn run(
 }
 
 /// Calls `task` with a new EVM instance and its underlying state, to which the call's overrides are applied.
-fn with_machine<T>(context: &CallContext<'_>, task: impl FnOnce(&mut Machine<'_>, &dyn StateReader) -> T) -> T {
+fn with_machine<T>(
+    context: &CallContext<'_>,
+    task: impl FnOnce(&mut Machine<'_>, &dyn StateReader) -> Result<T, CallError>,
+) -> Result<T, CallError> {
+    overrides::check(context.state_overrides, context.rules)?;
     let state = OverriddenState::new(context.state, context.state_overrides, context.rules.evm_hash());
     let cache = StateCache::new(&state, AncestorPolicy::MayBeMissing);
     let mut machine = machine(context.rules, context.block, block_env(context), cache, context.cancel);

@@ -8,7 +8,10 @@ use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, HashFn, StateError, StateReader, U256};
 use revm::context::BlockEnv;
 
+use super::CallError;
+use crate::Rules;
 use crate::evm_hash::code_hash;
+use crate::system::system_addresses;
 
 /// Replaces the fields of `block` that `overrides` sets.
 pub(super) fn override_block(block: &mut BlockEnv, overrides: &BlockOverrides, ticks_per_second: u64) {
@@ -18,6 +21,17 @@ pub(super) fn override_block(block: &mut BlockEnv, overrides: &BlockOverrides, t
     block.gas_limit = overrides.gas_limit.unwrap_or(block.gas_limit);
     block.beneficiary = overrides.beneficiary.unwrap_or(block.beneficiary);
     block.prevrandao = overrides.prevrandao.or(block.prevrandao);
+}
+
+/// Fails if `overrides` replace storage of a system contract. Native code relies on the invariants of that storage,
+/// such as the bounded length of a list, and partly reads it without charging gas.
+pub(super) fn check(overrides: &StateOverrides, rules: &Rules) -> Result<(), CallError> {
+    let has_new_storage = |address: &Address| {
+        let overridden = overrides.get(address);
+        overridden.is_some_and(|it| !matches!(it.storage, StorageOverride::Keep))
+    };
+    let found = system_addresses(rules.version(), rules.options()).find(has_new_storage);
+    found.map_or(Ok(()), |address| Err(CallError::SystemOverride(address)))
 }
 
 /// A view of a state with a call's account overrides applied.

@@ -19,12 +19,12 @@ use crate::prices;
 
 /// Returns whether a transaction submits a node's signed proof that it is running (`alive`), or the signed document
 /// that restarts a group after a lost quorum (`recover`). These are authorised by the signatures in their input rather
-/// than by their sender.
+/// than by their sender, so they must not transfer any of the sender's coins.
 pub(crate) fn is_authorised_by_content(transaction: &TxEnv) -> bool {
     let called = canonical_selector(&transaction.data);
     let carries_signatures =
         called.is_some_and(|selector| [aliveCall::SELECTOR, recoverCall::SELECTOR].contains(&selector));
-    transaction.kind.to() == Some(&GOVERNANCE) && carries_signatures
+    transaction.kind.to() == Some(&GOVERNANCE) && carries_signatures && transaction.value.is_zero()
 }
 
 /// Returns whether a transaction is of a kind that nodes send from accounts without the permission `send`. It must
@@ -35,7 +35,7 @@ pub(crate) fn is_authorised_by_content(transaction: &TxEnv) -> bool {
 /// - the signed document that restarts a group after a lost quorum.
 pub(crate) fn is_of_a_node(transaction: &TxEnv) -> bool {
     let is_empty = transaction.kind.to() == Some(&transaction.caller) && transaction.data.is_empty();
-    transaction.value.is_zero() && (is_empty || is_authorised_by_content(transaction))
+    (is_empty && transaction.value.is_zero()) || is_authorised_by_content(transaction)
 }
 
 /// Returns whether the group restricts which accounts may send transactions.
@@ -69,6 +69,11 @@ pub(crate) fn may_send_in(
 /// Returns whether the governance committee has frozen `account`, so that its transactions are denied.
 pub(crate) fn is_account_frozen(host: &mut Host<'_>, account: Address) -> Result<bool, StateError> {
     account_index::is_frozen(&mut UnmeteredReader(host), account)
+}
+
+/// Like [`is_account_frozen`], but reads a given state and needs no running EVM.
+pub(crate) fn is_account_frozen_in(mut state: &dyn StateReader, account: Address) -> Result<bool, StateError> {
+    account_index::is_frozen(&mut state, account)
 }
 
 /// Returns whether `contract` is frozen, so that calls to it are denied.

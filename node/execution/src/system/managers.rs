@@ -56,7 +56,8 @@ impl Record {
                 1 => Some(Authority::Manager),
                 _ => Some(Authority::Vote),
             },
-            managers: number & u64::from(u32::MAX),
+            // Checks read the whole list before they count its work, and a genesis snapshot can hold any word here.
+            managers: (number & u64::from(u32::MAX)).min(MANAGERS_MAX),
             first: account_in(word),
         }
     }
@@ -297,5 +298,10 @@ mod tests {
         };
         assert_eq!(Record::of(record.word()), record);
         assert_eq!(Record::of(U256::ZERO), Record::default());
+    }
+
+    #[test]
+    fn forged_number_of_managers_is_bounded() {
+        assert_eq!(Record::of(U256::MAX).managers, MANAGERS_MAX);
     }
 }

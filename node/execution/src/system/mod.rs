@@ -41,9 +41,9 @@ mod tests;
 mod user_table;
 
 pub(crate) use checks::{
-    any_write_rules, check_deployer, check_writers, is_account_frozen, is_authorised_by_content, is_contract_frozen,
-    is_factory, is_of_a_node, is_sending_closed, may_send, may_send_in, record_creation, send_mask_in,
-    signer_manages_creation,
+    any_write_rules, check_deployer, check_writers, is_account_frozen, is_account_frozen_in, is_authorised_by_content,
+    is_contract_frozen, is_factory, is_of_a_node, is_sending_closed, may_send, may_send_in, record_creation,
+    send_mask_in, signer_manages_creation,
 };
 pub(crate) use contracts::cns::{NAME_BYTES, version_slot};
 pub(crate) use contracts::parallel_config::Declaration;

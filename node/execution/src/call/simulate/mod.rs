@@ -120,6 +120,7 @@ pub fn simulate(
     let mut blocks = Vec::new();
     for plan in with_gaps(base_height, simulation, &empty)? {
         let block = parent.child(context.block, plan)?;
+        super::overrides::check(&plan.state, context.rules)?;
         state
             .pretend(&plan.state, context.rules.evm_hash())
             .map_err(CallError::State)?;

@@ -208,6 +208,23 @@ fn a_pool_follows_the_genesis_and_takes_proofs_from_nodes() {
 }
 
 #[test]
+fn pool_refuses_a_frozen_account_that_may_send() {
+    let mut chain = Chain::new();
+    chain.existing_account(7);
+    chain.permit(Send, &entry("account", 7));
+    let transaction = Tx::call(sender(7), 1, place(1), vec![]).make();
+    let refusal = |chain: &Chain| {
+        SendPermission::of(&chain.state)
+            .unwrap()
+            .check(&transaction, false)
+            .unwrap()
+    };
+    assert!(refusal(&chain).is_none());
+    chain.freeze_account(sender(7));
+    assert!(refusal(&chain).unwrap().to_string().contains("is frozen"));
+}
+
+#[test]
 fn an_estimate_needs_the_permission_send_and_a_call_does_not() {
     let mut chain = Chain::new();
     chain.permit(Send, "nobody");

@@ -5,16 +5,16 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use alloy_primitives::hex;
 use alloy_sol_types::{SolCall, sol};
 use althing_execution::{
-    CHAIN_GOVERNANCE, CallContext, CallOutcome, GasEstimate, LIFE_CYCLE, PERMISSION, call, create_access_list,
-    decode_revert_reason, estimate_gas, execute_block, status,
+    CHAIN_GOVERNANCE, CallContext, CallError, CallOutcome, GOVERNANCE, GasEstimate, LIFE_CYCLE, PERMISSION, alive_call,
+    call, create_access_list, decode_revert_reason, estimate_gas, execute_block, status,
 };
-use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
+use althing_types::call::{AccountOverride, BlockOverrides, CallRequest, StateOverrides, StorageOverride};
 use althing_types::{Account, Address, B256, Bytes, StateError, StateReader, U256};
 
 use super::lifecycle::{freeze, unfreeze};
 use super::permission::{grant_write, insert, revoke_write};
 use super::support::*;
-use super::system::Chain;
+use super::system::{Chain, node};
 
 sol! {
     function freezeAccount(address account) returns (int256);
@@ -86,6 +86,39 @@ fn proofs_of_life_are_taken_from_whoever_brings_them() {
     chain.freeze_account(sender(9));
     assert_eq!(chain.call(sender(9), sender(8), vec![]).0, status::ACCOUNT_FROZEN);
     assert_eq!(chain.prove(1).0, 1);
+}
+
+#[test]
+fn frozen_account_cannot_spend_its_coins_on_a_proof_of_life() {
+    let mut chain = Chain::new();
+    fund(&mut chain.state, sender(9), 1_000);
+    chain.freeze_account(sender(9));
+    let proof = alive_call(&node(1), 1, B256::ZERO, 1, &[]).to_vec();
+    let transaction = Tx::call(sender(9), 0, GOVERNANCE, proof).gas(1_000_000).value(1_000);
+    assert_eq!(run_one(&chain.state, &transaction).0, status::ACCOUNT_FROZEN);
+}
+
+#[test]
+fn storage_of_system_contracts_cannot_be_overridden() {
+    let chain = Chain::new();
+    let overridden = AccountOverride {
+        balance: None,
+        nonce: None,
+        code: None,
+        storage: StorageOverride::Patch([(U256::ZERO, U256::MAX)].into()),
+    };
+    let state_overrides = &StateOverrides::from_iter([(LIFE_CYCLE, overridden)]);
+    let outcome = chain.with_call_context(|context| {
+        let context = CallContext {
+            state_overrides,
+            ..*context
+        };
+        call(&context, &CallRequest::default())
+    });
+    assert!(
+        matches!(outcome, Err(CallError::SystemOverride(LIFE_CYCLE))),
+        "{outcome:?}"
+    );
 }
 
 #[test]
