@@ -64,7 +64,6 @@ pub struct Node {
     network: NetworkHandle,
     rpc: Arc<althing_rpc::ServerHandle>,
     _client_threads: ClientThreads,
-    admin: SocketAddr,
     stop: CancellationToken,
 }
 
@@ -188,7 +187,6 @@ impl Node {
             network,
             rpc,
             _client_threads: client_threads,
-            admin,
             stop,
         })
     }
@@ -196,11 +194,6 @@ impl Node {
     /// Returns the address to which the JSON-RPC listener is bound.
     pub fn rpc_address(&self) -> SocketAddr {
         self.rpc.local_addr
-    }
-
-    /// Returns the address at which `/metrics`, `/livez` and `/readyz` are served.
-    pub const fn admin_address(&self) -> SocketAddr {
-        self.admin
     }
 
     pub const fn groups(&self) -> &Arc<Groups> {
@@ -297,7 +290,7 @@ fn serve_config(
     tokens: Arc<Authenticator>,
     connections: usize,
 ) -> ServeConfig {
-    let origins = Origins::from_list(&rpc.cors_origins);
+    let origins = Origins::from_list(&rpc.cors_origins, tls.is_some());
     let limits = RpcLimits {
         body_bytes: rpc.max_request_bytes,
         batch_length: rpc.max_batch_requests,

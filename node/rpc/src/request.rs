@@ -57,7 +57,9 @@ pub(crate) fn prepare(
             .collect::<String>();
         let error = RpcError::new(
             INVALID_REQUEST,
-            format!("web pages from the origin {shown:?} are not allowed by this listener"),
+            format!(
+                "web pages from the origin {shown:?} are not allowed by this listener; the node's setting rpc.cors_origin.N admits them"
+            ),
         );
         return Err(Box::new(refusal(StatusCode::FORBIDDEN, &error)));
     }

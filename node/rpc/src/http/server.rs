@@ -200,6 +200,7 @@ async fn listen(address: SocketAddr, setting: &'static str) -> Result<(TcpListen
 fn cors(origins: &Origins) -> Result<CorsLayer, ServeError> {
     let origins = match origins {
         Origins::Any => AllowOrigin::from(Any),
+        Origins::Local => AllowOrigin::predicate(|origin, _| Origins::Local.accept(origin)),
         Origins::Only(list) => {
             let header =
                 |origin: &String| HeaderValue::from_str(origin).map_err(|_| ServeError::Origin(origin.clone()));
