@@ -6,6 +6,8 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use alloy_rlp::Encodable;
+use althing_types::codec::RECEIPTS_BYTES_FULL;
 use althing_types::{
     Bloom, Bytes, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader,
 };
@@ -58,7 +60,7 @@ pub enum ExecutionError {
     OverLimit {
         limit: Limit,
         /// The block's total of the limited resource. For work (metered execution time), it is the total up to the
-        /// transaction that exceeded the limit.
+        /// transaction that exceeded the limit. For receipts, it is the total before that transaction.
         found: u64,
         /// The maximum that the exceeded block limit allows.
         accepted: u64,
@@ -86,6 +88,8 @@ struct Execution<'a> {
     /// The rule for the time in which a genesis snapshot is loaded, or `None` before the first transaction.
     gate: Option<Gate>,
     receipts: Vec<Receipt>,
+    /// The total size of the encoded `receipts`.
+    receipt_bytes: usize,
     work: Vec<u64>,
     memory_bytes: Vec<usize>,
     work_used: u64,
@@ -104,6 +108,7 @@ enum PushRefusal {
     Invalid(InvalidReason),
     Work { used: u64 },
     Code { bytes: u64 },
+    Receipts,
     Cancelled,
 }
 
@@ -124,6 +129,7 @@ impl<'a> Execution<'a> {
             machine: machine(rules, block, rules.block_env(block), cache, cancel),
             gate: None,
             receipts: Vec::new(),
+            receipt_bytes: 0,
             work: Vec::new(),
             memory_bytes: Vec::new(),
             work_used: 0,
@@ -192,6 +198,7 @@ impl<'a> Execution<'a> {
         self.gas_used += receipt.gas_used;
         receipt.cumulative_gas_used = self.gas_used;
         self.logs_bloom.accrue_bloom(&receipt.logs_bloom);
+        self.receipt_bytes += receipt.length();
         self.receipts.push(receipt);
         self.code_bytes
             .push(self.machine.ctx.journaled_state.database.code_bytes - loaded);
@@ -200,6 +207,10 @@ impl<'a> Execution<'a> {
     /// Executes a transaction and adds it to the block. The inner error rejects only this transaction; the outer error
     /// aborts the block.
     fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), PushRefusal>, ExecutionError> {
+        // Only the earlier receipts count, so no transaction has to be undone, and any receipt fits into an empty block.
+        if self.receipt_bytes > RECEIPTS_BYTES_FULL {
+            return Ok(Err(PushRefusal::Receipts));
+        }
         let (purpose, random_id) = match recovered.transaction.fisco() {
             None => (Purpose::Transaction, None),
             Some(fisco) => match self.check_fisco(fisco, recovered) {
@@ -407,6 +418,13 @@ pub fn execute_block_on(
                 );
             }
             Err(PushRefusal::Code { bytes }) => return over(Limit::Code, bytes, CODE_BYTES_MAX),
+            Err(PushRefusal::Receipts) => {
+                return over(
+                    Limit::Receipts,
+                    execution.receipt_bytes as u64,
+                    RECEIPTS_BYTES_FULL as u64,
+                );
+            }
             Err(PushRefusal::Cancelled) => return Err(ExecutionError::Cancelled),
         }
     }
@@ -523,6 +541,7 @@ impl<'a> BlockBuilder<'a> {
             Err(PushRefusal::Invalid(reason)) => PushOutcome::Skipped(reason),
             Err(PushRefusal::Work { .. }) => PushOutcome::Full(Limit::Work),
             Err(PushRefusal::Code { .. }) => PushOutcome::Full(Limit::Code),
+            Err(PushRefusal::Receipts) => PushOutcome::Full(Limit::Receipts),
             Err(PushRefusal::Cancelled) => PushOutcome::Full(Limit::Time),
         })
     }

@@ -95,6 +95,9 @@ pub enum Limit {
     /// The limit on the total size of the contract code that a block loads.
     #[error("bytes of loaded code")]
     Code,
+    /// The limit on the total size of the receipts that precede a transaction in its block.
+    #[error("bytes of receipts before a transaction")]
+    Receipts,
     /// The time limit for building the block, which the caller signals with the cancellation flag.
     #[error("time")]
     Time,

@@ -1,10 +1,12 @@
-//! Accounts for the memory of one transaction or call, and enforces its limit. The work limit is not enough, because a
-//! vote can raise it without giving nodes more memory.
+//! Accounts for the memory of one transaction or call, and enforces the limits on it and on the size of events. The
+//! work limit is not enough, because a vote can raise it without giving nodes more memory.
 //!
 //! The sizes are protocol constants that allow for collections that grow by doubling; they are not measured. The count
 //! ignores the block's caches, so it does not depend on a transaction's position in the block.
 
 use alloy_eips::eip2930::AccessList;
+use alloy_rlp::Encodable;
+use althing_types::codec::EVENTS_BYTES_MAX;
 use revm::JournalEntry;
 use revm::context::LocalContextTr;
 use revm::context::journal::warm_addresses::WarmAddresses;
@@ -45,6 +47,8 @@ pub(crate) struct Footprint {
     /// The number of journal entries that have been accounted for. `events` is the corresponding number of logs.
     entries: usize,
     events: usize,
+    /// The encoded size of all logs that the transaction has emitted, including those that were reverted.
+    event_bytes: usize,
 }
 
 impl Footprint {
@@ -97,8 +101,8 @@ impl Footprint {
     }
 }
 
-/// Updates the transaction's memory count, and returns whether it is within the limit. If it is not, the whole
-/// transaction fails.
+/// Updates the transaction's counts of memory and event bytes, and returns whether they are within their limits. If
+/// they are not, the whole transaction fails.
 ///
 /// This must be called before and after each revert, because a revert removes journal entries.
 #[inline(never)]
@@ -110,15 +114,20 @@ pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     }
     for event in journal.logs.get(count.events..).unwrap_or_default() {
         count.hold(ENTRY_BYTES + event.data.data.len());
+        count.event_bytes += event.length();
     }
     count.entries = journal.journal.len();
     count.events = journal.logs.len();
     count.memory = count.memory.max(host.local.shared_memory_buffer().borrow().len());
-    let fits = count.bytes() <= host.chain.memory_bytes_max;
-    if !fits {
-        host.chain.meter.exceed(Excess::Memory);
-    }
-    fits
+    let excess = if count.bytes() > host.chain.memory_bytes_max {
+        Excess::Memory
+    } else if count.event_bytes > EVENTS_BYTES_MAX {
+        Excess::Events
+    } else {
+        return true;
+    };
+    host.chain.meter.exceed(excess);
+    false
 }
 
 /// Returns the memory counted for a journal entry. Entries whose existence depends on earlier transactions of the block

@@ -4,6 +4,7 @@ use std::hash::{BuildHasher, Hash};
 
 use alloy_primitives::map::{AddressMap, B256Map, HashMap};
 use alloy_primitives::{BloomInput, keccak256};
+use althing_types::codec::OUTPUT_BYTES_MAX;
 use althing_types::{B256, Bloom, Bytes, HashFn, Log, Receipt};
 use revm::context::result::{ExecutionResult, HaltReason, Output};
 
@@ -162,7 +163,7 @@ pub(crate) fn receipt(
         }
         ExecutionResult::Halt { reason, .. } => receipt.status = halt_status(&reason),
     }
-    if receipt.output.len() as u64 > work / OUTPUT_BYTE_WORK {
+    if receipt.output.len() > OUTPUT_BYTES_MAX || receipt.output.len() as u64 > work / OUTPUT_BYTE_WORK {
         receipt.output = Bytes::new();
     }
     if let Some(excess) = excess {

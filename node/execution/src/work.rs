@@ -3,6 +3,7 @@
 //! Work is counted separately from gas, which keeps Ethereum's prices. Contracts cannot read it, and cannot catch the
 //! failure when it runs out.
 
+use althing_types::codec::EVENTS_BYTES_MAX;
 use althing_types::{Bytes, HashFn};
 
 use crate::evm_hash::error_output;
@@ -26,6 +27,10 @@ pub(crate) enum Excess {
          divide it, since no vote raises this limit"
     )]
     Memory,
+    #[error(
+        "event limit exceeded: its events take more than {EVENTS_BYTES_MAX} bytes; divide it, since no vote raises this limit"
+    )]
+    Events,
     /// The trace exceeded its size limit. This occurs only while tracing, and no trace is returned.
     #[error("its trace is too long")]
     Trace,

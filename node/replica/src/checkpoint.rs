@@ -105,8 +105,9 @@ impl Trusted {
                 HaltCause::Checkpoint,
                 format!(
                     "its ledger contradicts its checkpoint at block {}: block {height} is {} in the ledger, and {proved} according to the \
-                     checkpoint. A recovery may have abandoned this ledger. Compare both hashes with the other agencies; then give the node an \
-                     empty ledger (and an empty database, if it has one) or replace the checkpoint, and restart it (docs/guides/history.md)",
+                     checkpoint. A recovery may have abandoned this ledger. Keep a copy of it first, because no other node may have its blocks. \
+                     Compare both hashes with the other agencies; then give the node an empty ledger (and an empty database, if it has one) or \
+                     replace the checkpoint, and restart it (docs/guides/history.md)",
                     checkpoint.height, own.hash
                 ),
             )),

@@ -62,6 +62,8 @@ mod executor;
 mod fork;
 #[cfg(test)]
 mod forwarded_tests;
+#[cfg(feature = "fuzzing")]
+pub mod fuzzing;
 mod genesis_snapshot;
 mod gossip;
 mod group_sender;

@@ -239,11 +239,11 @@ impl PruneTask {
         let since = |days| ledger.first_since(now_ms.saturating_sub(u64::from(days) * DAY_MS));
         let by_days = retention.days.map(since).transpose()?;
         let wanted = by_blocks.into_iter().chain(by_days).min().unwrap_or(0);
-        let member = |(id, status)| Member {
-            status,
-            is_of_own_agency: context.group_sender.network().is_of_own_agency(&id),
+        let member = |(id, status): (NodeId, Status)| {
+            let agency = context.group_sender.network().agency_of(&id)?;
+            Some(Member { status, agency })
         };
-        let members: Vec<Member> = context.member_statuses().into_iter().map(member).collect();
+        let members: Vec<Member> = context.member_statuses().into_iter().filter_map(member).collect();
         let others = keepers(retention.copies, &oldest, &members);
         let needed = ledger.first_needed();
         let is_troubled = context.halt.reason().is_some() || context.forks.height().is_some();
@@ -253,8 +253,8 @@ impl PruneTask {
             Some("the group has halted or forked".to_owned())
         } else if others.below == 0 {
             Some(format!(
-                "connected members that keep all blocks: {} of {} required; start a member without a retention setting, or lower \
-                 retention.copies",
+                "connected members that keep all blocks: {} of {} required, counting each other agency once; start a member \
+                 without a retention setting, or lower retention.copies",
                 others.count, retention.copies
             ))
         } else if others.below < wanted.min(needed) {

@@ -1,20 +1,31 @@
 //! Decides which old blocks this node may prune because enough other members keep them (ADR 0094).
 
-use althing_types::Oldest;
+use std::collections::BTreeSet;
+
+use althing_types::{AgencyKeyHash, Oldest};
 
 use crate::sync::Status;
+
+/// The agency that runs a peer. It is identified by its key, because a certificate can carry any name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PeerAgency {
+    /// The agency of this node.
+    Own,
+    Other(AgencyKeyHash),
+}
 
 /// Another member of the group, with its recent announcement of the blocks that it holds.
 #[derive(Clone, Copy, Debug)]
 pub struct Member {
     pub status: Status,
-    pub is_of_own_agency: bool,
+    pub agency: PeerAgency,
 }
 
 /// How many other members keep the old blocks, and how far this node may therefore prune.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Keepers {
-    /// The number of members that do not prune, and whose history reaches back at least as far as this node's.
+    /// The number of members that do not prune, and whose history reaches back at least as far as this node's. The
+    /// members of each other agency count as one.
     pub count: usize,
     /// The height below which enough other members hold the blocks for this node to prune them; 0 if there are too few.
     pub below: u64,
@@ -24,6 +35,7 @@ pub struct Keepers {
 /// that has an external database. `own` describes the oldest data that this node still has.
 ///
 /// A member that prunes never counts. Otherwise all would see that the others still have a block, and drop it together.
+/// All members of another agency count as one copy, because that agency can withhold or lose them together.
 pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
     let keeps = |member: &&Member| {
         let available = &member.status.available;
@@ -31,15 +43,21 @@ pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
         has_all && !available.is_pruning
     };
     let end = |member: &Member| member.status.height.saturating_add(1);
-    let mut ends: Vec<u64> = members.iter().filter(keeps).map(end).collect();
-    ends.sort_unstable_by(|one, other| other.cmp(one));
+    let mut highest_first: Vec<&Member> = members.iter().filter(keeps).collect();
+    highest_first.sort_unstable_by_key(|member| std::cmp::Reverse(member.status.height));
+    let mut counted = BTreeSet::new();
+    highest_first.retain(|member| match member.agency {
+        PeerAgency::Own => true,
+        PeerAgency::Other(key) => counted.insert(key),
+    });
+    let ends: Vec<u64> = highest_first.into_iter().map(end).collect();
     let by_copies = match (copies as usize).checked_sub(1) {
         Some(last) => ends.get(last).copied(),
         None => Some(u64::MAX),
     };
     // Only a database of this node's agency suffices alone: one false claim by another agency must not be enough to
     // lose history.
-    let is_own_store = |member: &&Member| member.is_of_own_agency && member.status.available.has_store;
+    let is_own_store = |member: &&Member| member.agency == PeerAgency::Own && member.status.available.has_store;
     let by_store = members.iter().filter(keeps).filter(is_own_store).map(end).max();
     Keepers {
         count: ends.len(),
@@ -53,6 +71,7 @@ mod tests {
 
     use super::*;
 
+    /// Returns a member whose agency differs from those of members with other heights.
     fn member(height: u64, change: impl FnOnce(&mut AvailableRange, &mut bool)) -> Member {
         let mut available = AvailableRange::default();
         let mut is_of_own_agency = false;
@@ -67,10 +86,12 @@ mod tests {
             available,
             distance: None,
         };
-        Member {
-            status,
-            is_of_own_agency,
-        }
+        let agency = if is_of_own_agency {
+            PeerAgency::Own
+        } else {
+            PeerAgency::Other(AgencyKeyHash([height as u8; 32]))
+        };
+        Member { status, agency }
     }
 
     fn whole(height: u64) -> Member {
@@ -86,6 +107,20 @@ mod tests {
         assert_eq!(below(2, &[whole(9), whole(u64::MAX), whole(5)]), 10);
         assert_eq!(below(2, &[whole(9)]), 0);
         assert_eq!(below(0, &[]), u64::MAX);
+    }
+
+    #[test]
+    fn another_agency_counts_once_at_its_best_height() {
+        let of = |agency, height| Member {
+            agency,
+            ..whole(height)
+        };
+        let other = PeerAgency::Other(AgencyKeyHash([1; 32]));
+        let found = keepers(2, &Oldest::default(), &[of(other, 9), of(other, 9)]);
+        assert_eq!(found, Keepers { count: 1, below: 0 });
+        assert_eq!(below(2, &[of(other, 5), of(other, 9), whole(20)]), 10);
+        assert_eq!(below(2, &[of(other, 8), of(other, 9), whole(3)]), 4);
+        assert_eq!(below(2, &[of(PeerAgency::Own, 9), of(PeerAgency::Own, 9)]), 10);
     }
 
     #[test]

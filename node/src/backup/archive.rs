@@ -259,10 +259,17 @@ impl Archive {
         Ok(listing)
     }
 
-    /// Compresses, encrypts and uploads one object. Returns its stored size in bytes.
+    /// Compresses, encrypts and uploads one object. Returns its stored size in bytes. Fails if the object is too
+    /// large for [`Self::get`], so that a backup which cannot be restored never counts as good.
     fn put(&self, object: &str, attempt: B256, plain: &[u8]) -> anyhow::Result<u64> {
         let packed = lz4_flex::block::compress_prepend_size(plain);
         let sealed = self.cipher.seal(&context(object, attempt), &packed);
+        let size = plain.len().max(sealed.len());
+        ensure!(
+            size <= OBJECT_BYTES_MAX,
+            "{} would have {size} bytes, and a restore reads at most {OBJECT_BYTES_MAX}; report this as a bug",
+            self.shown(object)
+        );
         let bytes = sealed.len() as u64;
         self.wait(self.store.put(&self.path(&stored_name(object, attempt)), sealed.into()))?;
         Ok(bytes)
@@ -379,6 +386,29 @@ impl Archive {
     }
 }
 
+#[cfg(feature = "fuzzing")]
+impl Archive {
+    /// Creates an empty archive in memory, with a fixed key.
+    pub(super) fn in_memory(suite: &dyn Suite) -> anyhow::Result<Self> {
+        Ok(Self {
+            store: Box::new(object_store::memory::InMemory::new()),
+            cipher: Cipher::with_first_nonce(suite, &[1; 32], 0),
+            folder: "ledger".to_owned(),
+            target: "memory".to_owned(),
+            stop: CancellationToken::new(),
+            runtime: Some(tokio::runtime::Builder::new_current_thread().build()?),
+        })
+    }
+
+    /// Encrypts any bytes and stores them in the place of the compressed index of the backup `name`.
+    pub(super) fn put_packed_index(&self, name: Name, packed: &[u8]) -> anyhow::Result<()> {
+        let object = name.index();
+        let sealed = self.cipher.seal(&context(&object, B256::ZERO), packed);
+        self.wait(self.store.put(&self.path(&object), sealed.into()))?;
+        Ok(())
+    }
+}
+
 /// The error for a backup object that is missing, damaged or encrypted with another key, as opposed to a failure to
 /// reach the backup storage.
 #[derive(Debug, thiserror::Error)]
@@ -405,4 +435,24 @@ fn stored_name(object: &str, attempt: B256) -> String {
 
 fn context(object: &str, attempt: B256) -> Vec<u8> {
     [attempt.as_slice(), object.as_bytes()].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn object_that_a_restore_would_refuse_is_not_written() {
+        let archive = Archive {
+            store: Box::new(object_store::memory::InMemory::new()),
+            cipher: Cipher::new(&althing_crypto::StandardSuite, &[1; 32]).unwrap(),
+            folder: "ledger".to_owned(),
+            target: "memory".to_owned(),
+            stop: CancellationToken::new(),
+            runtime: Some(tokio::runtime::Builder::new_current_thread().build().unwrap()),
+        };
+        let plain = vec![0; OBJECT_BYTES_MAX + 1];
+        let error = archive.put("part", B256::ZERO, &plain).unwrap_err().to_string();
+        assert!(error.contains("a restore reads at most"), "{error}");
+    }
 }

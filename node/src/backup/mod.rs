@@ -14,6 +14,8 @@
 //! order to succeed.
 
 pub(crate) mod archive;
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
 pub(crate) mod genesis_snapshot;
 pub(crate) mod keys;
 mod lost;

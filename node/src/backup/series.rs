@@ -131,16 +131,8 @@ impl Source for Series<'_> {
         find(&cached).ok_or_else(missing)
     }
 
-    fn changes(&self) -> Result<Vec<Bytes>, JoinError> {
-        let mut changes = Vec::new();
-        self.visit(
-            |it| it.changes,
-            |change| {
-                changes.push(change);
-                Ok(())
-            },
-        )?;
-        Ok(changes)
+    fn changes(&self, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {
+        self.visit(|it| it.changes, visit)
     }
 
     fn chunks(&self, _: u64, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {

@@ -11,15 +11,19 @@ use althing_replica::env::CpuTimer;
 use althing_replica::join::{JoinError, Source, StoredLedger};
 use althing_types::B256;
 use althing_types::backup::{BackupConfig, GoodBackup};
+use althing_types::codec::WHOLE_BLOCK_BYTES_MAX;
 use anyhow::{bail, ensure};
 use tracing::info;
 
 use super::archive::{Archive, Index, Listing, Name, OtherFormat, SavedSnapshot, Unusable};
 use super::first_block;
+use super::target::OBJECT_BYTES_MAX;
 use crate::os::cpu::thread_time;
 use crate::os::pause::pause;
 
 const PART_BYTES: usize = 4 << 20;
+// The factor leaves room for data that grow when they are compressed and encrypted.
+const _: () = assert!(2 * (PART_BYTES + WHOLE_BLOCK_BYTES_MAX) <= OBJECT_BYTES_MAX);
 /// The ratio of sleep to processor time for a backup while new blocks are being committed. It limits the backup to a
 /// fifth of one core.
 const REST: f64 = 4.0;
@@ -370,7 +374,7 @@ impl Parts<'_> {
         let source = self.source;
         let ledger = &source.ledger;
         let hash = ledger.suite().hash_fn();
-        let changes = self.section(|parts| source.changes()?.iter().try_for_each(|change| parts.add(change)))?;
+        let changes = self.section(|parts| source.changes(&mut |change| parts.add(&change)))?;
         let mut hashes = Vec::new();
         let chunks = self.section(|parts| {
             source.chunks(height, &mut |chunk| {

@@ -25,7 +25,7 @@ use super::transport::Transport;
 use crate::os::one_line::one_line;
 use crate::tls::client::trusting;
 
-/// The maximum size of a backup object. A part can exceed its usual size by one row or block, which has at most 64 MiB.
+/// The maximum size of a backup object. A part can exceed its usual size by one table row, or by one block with its receipts.
 pub(super) const OBJECT_BYTES_MAX: usize = 128 << 20;
 /// The length to which error messages from the backup server are truncated, since they are untrusted.
 const ERROR_CHARS_MAX: usize = 500;

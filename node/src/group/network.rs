@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use althing_network::NetworkHandle;
 use althing_replica::env::{Inbox, Listener, Module, Network};
+use althing_replication::retention::PeerAgency;
 use althing_types::{Bytes, GroupId, Lane, NodeId, SealerSet};
 
 /// Implements the replica's `Network` trait for one group, on top of the node's shared peer connections.
@@ -44,10 +45,14 @@ impl Network for GroupNetwork {
         self.network.peers_of(self.group)
     }
 
-    fn is_of_own_agency(&self, peer: &NodeId) -> bool {
+    fn agency_of(&self, peer: &NodeId) -> Option<PeerAgency> {
         // Compare keys rather than names, because an agency can put any name into the certificates that it issues.
-        let key = self.network.identity_of(peer).map(|it| it.agency_key);
-        key == Some(self.network.identity().agency_key)
+        let key = self.network.identity_of(peer)?.agency_key;
+        Some(if key == self.network.identity().agency_key {
+            PeerAgency::Own
+        } else {
+            PeerAgency::Other(key)
+        })
     }
 
     fn describe(&self, peer: &NodeId) -> String {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Duration;
 
+use althing_replication::retention::PeerAgency;
 use althing_types::{Bytes, Lane, NodeId, SealerSet};
 
 /// The part of a replica that a message is for. The numbers are those in the frames of the peer protocol.
@@ -45,8 +46,8 @@ pub trait Network: Debug + Send + Sync {
     /// Returns the connected peers that announce this group, whether or not they are members.
     fn peers(&self) -> Vec<NodeId>;
 
-    /// Returns whether the peer's certificate was issued with the key of this node's own agency.
-    fn is_of_own_agency(&self, peer: &NodeId) -> bool;
+    /// Returns the agency with whose key the peer's certificate was issued, or `None` if the peer is not connected.
+    fn agency_of(&self, peer: &NodeId) -> Option<PeerAgency>;
 
     /// Names a peer for a log message.
     fn describe(&self, peer: &NodeId) -> String;

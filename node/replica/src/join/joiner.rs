@@ -311,13 +311,13 @@ impl Joiner<'_> {
     fn load_snapshot(&self, base: u64, target: Arc<dyn Storage>, scratch: &dyn Storage) -> Result<(), JoinError> {
         let commitment_height = base.saturating_add(self.snapshots_at(base)?.delay());
         let mut sealer_history = SealerHistory::new(self.trust(), self.spec.genesis.sealers.clone());
-        for encoded in self.source.changes()? {
+        self.source.changes(&mut |encoded| {
             let change: Change = alloy_rlp::decode_exact(encoded).map_err(JoinError::refused)?;
-            if change.block.header.number > commitment_height {
-                break;
+            if change.block.header.number <= commitment_height {
+                sealer_history.follow(&change)?;
             }
-            sealer_history.follow(&change)?;
-        }
+            Ok(())
+        })?;
         let Block { header, section, .. } = self.block(commitment_height)?;
         let certificate = self.source.block(commitment_height)?.certificate;
         let commitment = sealer_history.check_offer(
@@ -361,11 +361,13 @@ impl Joiner<'_> {
         let mut hashes = Vec::new();
         let mut chunks = Vec::new();
         let mut bytes = 0;
+        let mut written = 0;
         self.source.chunks(builder.height, &mut |chunk| {
             hashes.extend(self.env.suite.hash_fn()(&chunk));
             bytes += chunk.len() as u64;
             chunks.push(chunk);
-            if chunks.iter().map(|it| it.len()).sum::<usize>() >= BATCH_BYTES {
+            if bytes - written >= BATCH_BYTES as u64 {
+                written = bytes;
                 builder.put_chunks(&std::mem::take(&mut chunks))?;
             }
             self.report(Progress::State { bytes })

@@ -22,9 +22,9 @@ pub trait Source {
     /// Reads a block with its certificate and receipts. Consecutive calls are mostly for neighbouring heights.
     fn block(&self, height: u64) -> Result<WholeBlock, JoinError>;
 
-    /// Reads the encoded [`Change`]s of the sealer set in ascending order, at least up to the block that certifies the
-    /// source's newest snapshot.
-    fn changes(&self) -> Result<Vec<Bytes>, JoinError>;
+    /// Passes the encoded [`Change`]s of the sealer set to `visit` in ascending order, at least up to the block that
+    /// certifies the source's newest snapshot.
+    fn changes(&self, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError>;
 
     /// Passes the chunks of the snapshot at this height to `visit`, in order.
     fn chunks(&self, height: u64, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError>;
@@ -63,14 +63,13 @@ impl Source for StoredLedger {
         found.ok_or_else(|| JoinError::refused(format!("it lacks block {height}")))
     }
 
-    fn changes(&self) -> Result<Vec<Bytes>, JoinError> {
-        let heights = self.ledger.sealer_changes(0).map_err(unreadable)?;
-        let changes = heights
-            .into_iter()
-            .filter_map(|first| encoded_change(&self.ledger, first).transpose());
-        changes
-            .map(|change| change.map(Bytes::from).map_err(unreadable))
-            .collect()
+    fn changes(&self, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {
+        for first in self.ledger.sealer_changes(0).map_err(unreadable)? {
+            if let Some(change) = encoded_change(&self.ledger, first).map_err(unreadable)? {
+                visit(Bytes::from(change))?;
+            }
+        }
+        Ok(())
     }
 
     fn chunks(&self, height: u64, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError> {

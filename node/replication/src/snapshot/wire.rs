@@ -2,7 +2,7 @@
 //! an *item* and receives its bytes in *pages*, so that no item has to fit into one frame.
 
 use alloy_rlp::{Decodable, RlpDecodable, RlpEncodable};
-use althing_types::codec::bounded;
+use althing_types::codec::{WHOLE_BLOCK_BYTES_MAX, bounded};
 use althing_types::{B256, Bytes, DecodeError, Header, Receipt, Section};
 
 /// The size of the pages in which an item is downloaded; only the last may be shorter. A peer ends a list before it
@@ -21,6 +21,7 @@ pub const CHANGES_MAX: usize = 256;
 /// The maximum size of a downloaded item. It fits the hashes of two million chunks, or a block of the largest size with
 /// its receipts.
 const ITEM_BYTES_MAX: usize = 64 << 20;
+const _: () = assert!(WHOLE_BLOCK_BYTES_MAX <= ITEM_BYTES_MAX);
 
 /// A piece of data that a joining node requests from a peer. In each variant, `block` is the hash of the block at
 /// `height` or `last`.

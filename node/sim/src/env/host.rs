@@ -9,8 +9,9 @@ use std::{fmt, io};
 use althing_consensus::{Evidence, Refusal};
 use althing_replica::env::{Clock, CpuTimer, Host, Inbox, Listener, Metrics, Module, Network};
 use althing_replica::task::{TaskFactory, TaskKind};
+use althing_replication::retention::PeerAgency;
 use althing_types::events::GroupEvent;
-use althing_types::{B256, Bytes, Lane, NodeId, SealerSet};
+use althing_types::{AgencyKeyHash, B256, Bytes, Lane, NodeId, SealerSet};
 use parking_lot::Mutex;
 
 use super::clock::Time;
@@ -227,8 +228,9 @@ impl Network for SimulatedHost {
         peers
     }
 
-    fn is_of_own_agency(&self, _: &NodeId) -> bool {
-        false
+    /// Every simulated node belongs to an agency of its own.
+    fn agency_of(&self, peer: &NodeId) -> Option<PeerAgency> {
+        Some(PeerAgency::Other(AgencyKeyHash(*peer.as_bytes().first_chunk()?)))
     }
 
     fn describe(&self, peer: &NodeId) -> String {

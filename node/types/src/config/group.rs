@@ -78,7 +78,8 @@ impl FlowLimits {
 pub struct Retention {
     pub blocks: Option<u64>,
     pub days: Option<u32>,
-    /// The number of non-pruning members that must have a block before this node prunes it.
+    /// The number of non-pruning members that must have a block before this node prunes it. All members of another
+    /// agency count as one.
     pub copies: u32,
 }
 

@@ -96,7 +96,7 @@ fn retention(s: &mut SectionVisitor<'_>, c: &mut Retention) -> Rows {
         external database.")?;
     s.value("days", &mut c.days, number(1..=36_500).optional(), "For how many days blocks keep their transactions, receipts and states. \
         If `blocks` is set too, a block is kept while either setting covers it.")?;
-    s.value("copies", &mut c.copies, number(0..=256), "How many other members that never prune must have a block before this node prunes it.")
+    s.value("copies", &mut c.copies, number(0..=256), "How many other members that never prune must have a block before this node prunes it. All members of another agency count as one.")
 }
 
 #[rustfmt::skip]

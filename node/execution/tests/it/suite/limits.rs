@@ -1,10 +1,14 @@
-//! A block holds so many transactions, bytes and units of work, and no more (spec/ledger.md 2).
+//! A block holds so many transactions, bytes, units of work and bytes of receipts, and no more (spec/ledger.md 2).
+
+use std::time::Duration;
 
 use alloy_primitives::hex;
 use althing_execution::{
-    BlockBuilder, BlockContext, BlockLimits, ExecutionError, InvalidReason, Limit, PushOutcome, execute_block,
+    BlockBuilder, BlockContext, BlockLimits, ExecutionError, InvalidReason, Limit, PushOutcome, Workers, execute_block,
+    execute_block_on, status,
 };
 
+use althing_types::codec::{EVENTS_BYTES_MAX, OUTPUT_BYTES_MAX};
 use althing_types::{Address, RecoveredTransaction};
 
 use super::support::*;
@@ -128,4 +132,72 @@ fn code_is_counted_again_when_its_first_user_was_left_out() {
         Ok(built),
         execute_block(&rules, &state, &NONE_USED, &context, &transactions, &NEVER)
     );
+}
+
+/// Returns as many bytes as the first word of its input says.
+const RETURNER: &[u8] = &hex!("5f355ff3");
+
+/// Returns a block with the longest consensus timeout, whose work pays for very large receipts.
+fn slow_block() -> BlockContext {
+    limited(BlockLimits {
+        timeout_ms: 60_000,
+        ..LIMITS
+    })
+}
+
+fn call_with(from: u8, number: usize) -> RecoveredTransaction {
+    Tx::call(sender(from), 0, place(1), words(&[number as u64]))
+        .gas(GAS)
+        .make()
+}
+
+#[test]
+fn block_is_full_once_its_receipts_exceed_their_limit() {
+    let state = state_with(&[(place(1), RETURNER)]);
+    let block: Vec<_> = (1..=9).map(|from| call_with(from, OUTPUT_BYTES_MAX)).collect();
+    let rules = rules();
+    let context = slow_block();
+    let workers = Workers::new(2, Duration::default).unwrap().eager();
+    for workers in [None, Some(&workers)] {
+        let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER).with_workers(workers);
+        for index in 0..8 {
+            builder.speculate(block[index..].iter());
+            assert!(matches!(
+                builder.try_push(&block[index]),
+                Ok(PushOutcome::Included { .. })
+            ));
+        }
+        assert_eq!(builder.try_push(&block[8]), Ok(PushOutcome::Full(Limit::Receipts)));
+        let verify =
+            |count: usize| execute_block_on(workers, &rules, &state, &NONE_USED, &context, &block[..count], &NEVER);
+        assert!(verify(8).unwrap().0 == builder.finish().1);
+        assert!(matches!(
+            verify(9),
+            Err(ExecutionError::OverLimit {
+                limit: Limit::Receipts,
+                ..
+            })
+        ));
+    }
+}
+
+#[test]
+fn receipt_omits_an_output_above_the_limit() {
+    let state = state_with(&[(place(1), RETURNER)]);
+    let block = [call_with(1, OUTPUT_BYTES_MAX + 1)];
+    let executed = execute_block(&rules(), &state, &NONE_USED, &slow_block(), &block, &NEVER).unwrap();
+    assert!(executed.receipts[0].succeeded() && executed.receipts[0].output.is_empty());
+}
+
+#[test]
+fn transaction_fails_when_its_events_exceed_their_limit() {
+    // It emits two events, each with as many bytes as the first word of its input says.
+    let state = state_with(&[(place(1), &hex!("5f355fa0 5f355fa0"))]);
+    let half = EVENTS_BYTES_MAX / 2;
+    let block = [call_with(1, half - 100), call_with(2, half)];
+    let executed = execute_block(&rules(), &state, &NONE_USED, &slow_block(), &block, &NEVER).unwrap();
+    assert_eq!(executed.receipts[0].logs.len(), 2);
+    let failed = &executed.receipts[1];
+    assert_eq!((failed.status, failed.logs.len()), (status::OUT_OF_GAS, 0));
+    assert!(String::from_utf8_lossy(&failed.output).contains("event limit exceeded"));
 }
