@@ -51,6 +51,8 @@ pub mod command;
 pub mod console;
 pub mod doctor;
 pub mod founding;
+#[cfg(feature = "fuzzing")]
+pub mod fuzzing;
 pub mod group_arg;
 pub mod import;
 mod key_file;

@@ -2,21 +2,29 @@
 
 #![no_main]
 
+mod execution;
+
 use std::sync::Arc;
 
+use althing_bridge::proposal::Proposal;
+use althing_bridge::safe::SafeState;
+use althing_bridge::{Deployment, Message, Signature};
+use althing_bridge_types::{Side, Sides};
 use althing_consensus::{BlockSummary, Limits, PROTOCOLS};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_operator::name::Namespace;
-use althing_operator::{manifest, pki, bundle_gossip};
+use althing_operator::{bundle_gossip, manifest, pki};
+use althing_signer_types::protocol::{Open, Reply, line};
+use althing_signer_types::{KeyReference, KeyUri, TokenUri};
 use althing_types::{
-    Block, Bytes, CheckpointFile, CommitCertificate, Recovery, Transaction, config, genesis, recovery,
+    Address, B256, Block, Bytes, CheckpointFile, CommitCertificate, Recovery, Transaction, config, genesis, recovery,
 };
 use libfuzzer_sys::fuzz_target;
 
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/check/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 18] = [
+const DECODERS: [(&str, Decoder); 26] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -35,6 +43,14 @@ const DECODERS: [(&str, Decoder); 18] = [
     ("csr", |data| text(data, csr)),
     ("bundle", |data| text(data, bundle)),
     ("bundle_gossip", bundle_gossip),
+    ("snapshot", althing_node::fuzzing::snapshot_answer),
+    ("backup", althing_node::fuzzing::backup),
+    ("invitation", |data| text(data, althing_cli::fuzzing::letter)),
+    ("state", althing_cli::fuzzing::state),
+    ("genesis_snapshot", execution::genesis_snapshot),
+    ("contracts", execution::contracts),
+    ("signer", signer),
+    ("bridge", bridge),
 ];
 
 /// Chosen at compile time, so that only its code is linked: libFuzzer reads the counters of all linked code after every input.
@@ -135,4 +151,53 @@ fn bundle(text: &str) {
 fn bundle_gossip(data: &[u8]) {
     althing_node::fuzzing::bundle_message(data);
     text(data, |text| drop(bundle_gossip::manifests_of(text)));
+}
+
+/// The messages between the signer and its callers, the file that refers to a key in an HSM, and PKCS#11 URIs.
+fn signer(data: &[u8]) {
+    if let Ok(open) = serde_json::from_slice::<Open>(data) {
+        assert_eq!(serde_json::from_str::<Open>(&line(&open)).ok(), Some(open));
+    }
+    if let Ok(reply) = serde_json::from_slice::<Reply>(data) {
+        assert_eq!(serde_json::from_str::<Reply>(&line(&reply)).ok(), Some(reply));
+    }
+    if let Some(reference) = KeyReference::read(data) {
+        assert_eq!(
+            serde_json::from_str::<KeyReference>(&reference.to_text()).ok(),
+            Some(reference)
+        );
+    }
+    text(data, |text| {
+        let _ = text.parse::<TokenUri>();
+        let _ = KeyUri::try_from(text.to_owned());
+    });
+}
+
+/// A bridge's transfer message, an agent's signature, and the file of a proposal.
+fn bridge(data: &[u8]) {
+    let founders = Sides::from_fn(|_| Address::repeat_byte(1));
+    let deployment = Deployment::new(Address::ZERO, Sides { foreign: 1, home: 2 }, founders);
+    if let Some(message) = Message::decode(data) {
+        assert_eq!(&message.encode()[..], data);
+        let _ = deployment.decode(Side::Foreign, data);
+    }
+    if let Some(bytes) = data.first_chunk::<65>() {
+        let signature = Signature::from_bytes(bytes);
+        assert_eq!(signature.bytes(), *bytes);
+        let _ = signature.signer(B256::repeat_byte(1));
+    }
+    if let Ok(proposal) = Proposal::parse(data, &deployment) {
+        for proposed in &proposal.transactions {
+            let safe = SafeState {
+                owners: proposed.signatures().into_keys().collect(),
+                threshold: 1,
+                nonce: proposed.nonce,
+            };
+            let _ = proposed.execution(&deployment, &safe);
+        }
+        assert_eq!(
+            Proposal::parse(proposal.render().as_bytes(), &deployment).ok(),
+            Some(proposal)
+        );
+    }
 }

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::bundle::export::PRIVATE_KEY_MARKER;
 use crate::yaml_text::to_yaml;
 
-const CHECKSUM: &str = "checksum";
+pub(super) const CHECKSUM: &str = "checksum";
 
 /// One of the three files exchanged when an agency joins a consortium: its invitation, its application for a
 /// certificate, or the welcome that carries the certificate.

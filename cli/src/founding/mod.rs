@@ -18,6 +18,8 @@ mod applicant;
 mod approve;
 mod args;
 pub(crate) mod folder;
+#[cfg(feature = "fuzzing")]
+pub(crate) mod fuzzing;
 mod init;
 pub mod letter;
 mod registrar;

@@ -249,7 +249,7 @@ fn check_as_applicant(view: &View, objects: &[Value]) -> anyhow::Result<()> {
 
 /// Verifies that an invited agency's application to join contains exactly one agency and its nodes, all signed with the
 /// key of its certificate signing request. Returns the parsed manifests and that request.
-fn verified(view: &View, application: &Application) -> anyhow::Result<(NamespaceManifests, Request)> {
+pub(super) fn verified(view: &View, application: &Application) -> anyhow::Result<(NamespaceManifests, Request)> {
     let name = &application.from;
     let (consortium, found) = registrar(view)?;
     let facts = view.parse_facts(&application.objects)?;

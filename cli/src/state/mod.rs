@@ -73,15 +73,7 @@ pub fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
     let mut builder = Builder::new(&folder, &args.skip);
     let mut state_root = None;
     let read = || {
-        let mut source = open(&args.file)?;
-        match first_name(&mut source)?.as_str() {
-            "root" => state_root = Some(dump::read(&mut source, &mut builder, &folder)?),
-            "format" => lines::read(&mut source, &mut builder, &folder)?,
-            "" if source.fill_buf()?.is_empty() => bail!("the file is empty"),
-            "type" => bail!("its first line must be {{\"format\": \"{}\"}}", lines::FORMAT),
-            "balance" => bail!("it lacks the line with the state root, with which a dump of geth begins"),
-            _ => alloc::read(&mut source, &mut builder)?,
-        }
+        state_root = read_any_format(&mut open(&args.file)?, &mut builder, &folder)?;
         write(builder, &args.out, &folder)
     };
     let (hash, summary) = read().with_context(|| args.file.display().to_string())?;
@@ -99,6 +91,41 @@ pub fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
         source_block_hash: args.block_hash,
     };
     report(&args.out, &snapshot, &[], &summary, format)
+}
+
+/// Detects the format of `source` and reads it into `builder`, with temporary files in `folder`. Returns the state root if the
+/// source is a dump of geth.
+fn read_any_format(source: &mut dyn BufRead, builder: &mut Builder, folder: &Path) -> anyhow::Result<Option<B256>> {
+    match first_name(source)?.as_str() {
+        "root" => return dump::read(source, builder, folder).map(Some),
+        "format" => lines::read(source, builder, folder)?,
+        "" if source.fill_buf()?.is_empty() => bail!("the file is empty"),
+        "type" => bail!("its first line must be {{\"format\": \"{}\"}}", lines::FORMAT),
+        "balance" => bail!("it lacks the line with the state root, with which a dump of geth begins"),
+        _ => alloc::read(source, builder)?,
+    }
+    Ok(None)
+}
+
+/// Fuzzing entry point: converts `data` without writing a snapshot, and asserts that the entries are in strictly ascending
+/// order.
+#[cfg(feature = "fuzzing")]
+pub(crate) fn convert_in_memory(mut data: &[u8]) -> anyhow::Result<()> {
+    // A constructor may run for seconds, which the fuzzer would report as a timeout.
+    if String::from_utf8_lossy(data).contains("constructor") {
+        return Ok(());
+    }
+    let folder = std::env::temp_dir();
+    let mut builder = Builder::new(&folder, &[]);
+    read_any_format(&mut data, &mut builder, &folder)?;
+    let mut previous: Vec<u8> = Vec::new();
+    builder.finish(|entry| {
+        let key = entry.key();
+        assert!(previous < key, "{entry} is out of order");
+        previous = key;
+        Ok(())
+    })?;
+    Ok(())
 }
 
 /// Opens a file or the standard input, without a byte order mark. The first block of it is buffered in full.

@@ -6,7 +6,8 @@ use crate::{Governance, GovernanceLimits, Subject, Value};
 
 impl Governance {
     /// Returns whether the state's texts and lists are roughly within the [`GovernanceLimits`]. Check this on a state
-    /// from an untrusted node, because readers copy a text and scan a list once for each vote.
+    /// from an untrusted node, because readers copy a text and scan a list once for each vote. The threshold must be a
+    /// percentage, because readers multiply the committee's weight by it.
     pub fn is_plausible(&self) -> bool {
         let is_short = |text: &String| text.len() <= GovernanceLimits::REASON_BYTES;
         let counts = [
@@ -19,6 +20,7 @@ impl Governance {
         let mut votes = self.votes.values().flat_map(|votes| votes.values());
         // Allow twice the limit: it is checked at the vote, and changes that are already approved can exceed it.
         voters.chain(counts).all(|(count, limit)| count <= 2 * limit)
+            && self.threshold <= 100
             && self
                 .config
                 .iter()
@@ -78,6 +80,17 @@ mod tests {
             .map(|n| (althing_types::NodeId::new([n; 64]), proven))
             .collect();
         assert!(state.memory_bytes() >= 100 * 128);
+    }
+
+    #[test]
+    fn threshold_that_is_no_percentage_is_implausible_and_overflows_nothing() {
+        let mut state = empty_state();
+        state.seats = [1, 2]
+            .map(|n| (althing_types::Address::repeat_byte(n), u32::MAX))
+            .into();
+        state.threshold = u32::MAX;
+        assert!(!state.is_plausible());
+        assert!(state.required_weight() > 2 * u64::from(u32::MAX));
     }
 
     #[test]

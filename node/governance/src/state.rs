@@ -254,7 +254,8 @@ impl Governance {
     pub fn required_weight(&self) -> u64 {
         match self.seats.values().map(|weight| u64::from(*weight)).sum::<u64>() {
             0 => 0,
-            all => all * u64::from(self.threshold) / 100 + 1,
+            // A state from an untrusted node can have any weights and any threshold.
+            all => all.saturating_mul(u64::from(self.threshold)) / 100 + 1,
         }
     }
 

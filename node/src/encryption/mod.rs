@@ -36,6 +36,8 @@ use tracing::{error, info};
 use self::data_key::DataKey;
 use self::entries::Entries;
 use self::provider::Provider;
+#[cfg(feature = "fuzzing")]
+pub(crate) use self::provider::unwrap_with_fixed_key;
 use crate::files::NodeFiles;
 use crate::os::memory;
 use crate::os::one_line::one_line;

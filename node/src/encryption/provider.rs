@@ -150,3 +150,21 @@ impl Provider {
         }
     }
 }
+
+/// Fuzzing entry point: unwraps the text of a `disk.key` with the wrapping key that consists of the digit `a`, and
+/// asserts that the data key survives being wrapped again.
+#[cfg(feature = "fuzzing")]
+pub(crate) fn unwrap_with_fixed_key(suite: &dyn Suite, wrapped: &str) -> anyhow::Result<()> {
+    let secret = SecretKey::new(suite, KEY_FILE, &"a".repeat(64))?;
+    let provider = Provider {
+        keys: WrappingKeys::Secret(Box::new(secret), None),
+        hash: suite.hash_fn(),
+    };
+    let key = provider.unwrapped(wrapped)?;
+    assert!(
+        provider
+            .unwrapped(&provider.wrap(&key)?)
+            .is_ok_and(|again| again == key)
+    );
+    Ok(())
+}
