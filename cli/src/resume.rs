@@ -19,7 +19,7 @@ pub enum Step {
     Shared,
     /// Nothing can be decided yet, for this reason.
     Wait(String),
-    /// No member has restored a block. Starting at block 0 is the user's decision.
+    /// No member has restored a block, and no checkpoint shows that there was one. Starting at block 0 is the user's decision.
     Empty,
     /// The user has to recover the group, for this reason.
     Refuse(&'static str),
@@ -88,6 +88,11 @@ fn step_of_local_group(
     if is_pending {
         return Step::Refuse("the backups end before the recovery in spec.recovery took effect");
     }
+    if group.height == Some(0) && status.trusted_checkpoints(group.id).next().is_some() {
+        return Step::Refuse(
+            "no block was restored, but a node's checkpoint shows that the group has had blocks. Check the nodes' backup targets",
+        );
+    }
     if group.height == Some(0) && !may_be_empty {
         return Step::Empty;
     }
@@ -111,7 +116,7 @@ fn step_of_local_group(
 #[cfg(test)]
 mod tests {
     use althing_operator::name::AgencyName;
-    use althing_types::{B256, SealerSet};
+    use althing_types::{B256, Checkpoint, SealerSet};
 
     use super::*;
     use crate::status::AgencyState;
@@ -147,6 +152,23 @@ mod tests {
     fn empty_or_voting_group_is_not_recovered() {
         assert_eq!(step(vec![restored(0, &["a"])]), Step::Empty);
         assert_eq!(step(vec![node("a", Some(5), &["a"])]), Step::Running);
+    }
+
+    #[test]
+    fn group_with_a_checkpoint_is_not_started_empty() {
+        let checkpoint = Checkpoint {
+            height: 9,
+            hash: B256::ZERO,
+            unix_ms: 0,
+            sealers: SealerSet::new(vec![id("a")]),
+            recoveries: vec![],
+        };
+        let sealer = restored(0, &["a"]).with(|it| it.history.trusted_checkpoint = Some(checkpoint));
+        let status = status_of(vec![sealer]);
+        for may_be_empty in [false, true] {
+            let step = next_step(&status, &status.groups[0], None, may_be_empty);
+            assert!(matches!(step, Step::Refuse(why) if why.contains("has had blocks")));
+        }
     }
 
     #[test]

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{AgencyPowers, AgencyTolerance, GroupGenesis, Power};
 use althing_governance::{ChangeRequest, Governance, Role};
-use althing_types::FaultModel;
+use althing_types::{FaultModel, SealerSet};
 use serde::Serialize;
 
 use super::effect::Majority;
@@ -238,6 +238,20 @@ impl ToleranceChange {
             then,
             paused_bridges: if pauses { bridges.to_vec() } else { vec![] },
         })
+    }
+
+    /// Returns the change that a quorum recovery with these `sealers` causes. Approved changes do not count, because a
+    /// recovery discards them. No Bridge is named, because every recovery stops them all.
+    pub fn of_recovery(state: &Governance, owners: &Owners, sealers: &SealerSet) -> Self {
+        let mut shares = Shares::of_chain(state, owners);
+        let now = shares.tolerance();
+        let ids = sealers.as_slice().iter();
+        shares.sealers = ids.map(|id| owners.of_node(id).map(str::to_owned)).collect();
+        Self {
+            now,
+            then: shares.tolerance(),
+            paused_bridges: vec![],
+        }
     }
 
     /// Returns the powers that agencies have only after the change.
