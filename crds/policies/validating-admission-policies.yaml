@@ -536,6 +536,12 @@ spec:
       spec.console decides about trust or votes. Setting, changing or deleting it
       needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?completedRestore) == (oldObject == null ? optional.none() : oldObject.spec.?completedRestore) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.completedRestore decides about trust or votes. Setting, changing or
+      deleting it needs the right to patch ledgergroups in this namespace (the governance
+      role)
+    reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -648,6 +654,12 @@ spec:
       spec.encryption.vault.address decides about trust or votes. Setting, changing
       or deleting it needs the right to patch ledgergroups in this namespace (the
       governance role)
+    reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?encryption.?previous.?vault.?address) == (oldObject == null ? optional.none() : oldObject.spec.?encryption.?previous.?vault.?address) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.encryption.previous.vault.address decides about trust or votes. Setting,
+      changing or deleting it needs the right to patch ledgergroups in this namespace
+      (the governance role)
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -811,6 +823,44 @@ metadata:
   name: backup-targets.althing.dev
 spec:
   policyName: backup-targets.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: deletion-policies.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - CREATE
+      - UPDATE
+      - DELETE
+      resources:
+      - ledgernodes
+      scope: Namespaced
+  validations:
+  - expression: "(object == null ? optional.none() : object.spec.?deletionPolicy).orValue('') != 'Delete' || (object == null ? optional.none() : object.spec.?deletionPolicy) == (oldObject == null ? optional.none() : oldObject.spec.?deletionPolicy) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('').resource('secrets').namespace(request.namespace).check('delete').allowed())"
+    message: >-
+      spec.deletionPolicy decides whether the node's key and ledgers are destroyed
+      with it. Setting it to Delete needs the right to delete secrets in this namespace
+    reason: Forbidden
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: deletion-policies.althing.dev
+spec:
+  policyName: deletion-policies.althing.dev
   validationActions:
   - Deny
 ---

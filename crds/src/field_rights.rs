@@ -15,6 +15,8 @@ struct FieldGuard {
     plurals: &'static [&'static str],
     /// The paths of the protected fields, relative to `spec`.
     fields: &'static [&'static str],
+    /// If set, only changing a field to this value is guarded. Otherwise every change is, and so is deleting the object.
+    only_value: Option<&'static str>,
     /// The RBAC permission needed to change the fields, as API group, resource and verb.
     right: [&'static str; 3],
     reason: &'static str,
@@ -23,11 +25,13 @@ struct FieldGuard {
 const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
 const GOVERNANCE_REASON: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
-const GUARDS: [FieldGuard; 9] = [
+const GUARDS: [FieldGuard; 10] = [
+    // Completing a restore gives nodes and agencies new keys, and supersedes any newer backup.
     FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
-        fields: &["registrar", "trust", "revocations", "console"],
+        fields: &["registrar", "trust", "revocations", "console", "completedRestore"],
+        only_value: None,
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },
@@ -37,6 +41,7 @@ const GUARDS: [FieldGuard; 9] = [
         name: "governed-agencies",
         plurals: &["agencies"],
         fields: &["approval", "certificate", "external", "consortium", "tokens"],
+        only_value: None,
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },
@@ -50,7 +55,9 @@ const GUARDS: [FieldGuard; 9] = [
             "rpc.dnsNames",
             "p2p.service.annotations",
             "encryption.vault.address",
+            "encryption.previous.vault.address",
         ],
+        only_value: None,
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,
     },
@@ -59,6 +66,7 @@ const GUARDS: [FieldGuard; 9] = [
         name: "pod-templates",
         plurals: &["consortiums", "agencies", "ledgernodes"],
         fields: &["template"],
+        only_value: None,
         right: ["", "pods", "create"],
         reason: "goes into pods that hold keys. Setting, changing or deleting it needs the right to create pods in this namespace",
     },
@@ -67,6 +75,7 @@ const GUARDS: [FieldGuard; 9] = [
         name: "signers",
         plurals: &["consortiums", "agencies"],
         fields: &["hsm"],
+        only_value: None,
         right: ["", "pods", "create"],
         reason: "decides which code can use the keys. Setting, changing or deleting it needs the right to create pods in this namespace",
     },
@@ -75,6 +84,7 @@ const GUARDS: [FieldGuard; 9] = [
         name: "key-backups",
         plurals: &["consortiums"],
         fields: &["backup"],
+        only_value: None,
         right: ["", "pods", "create"],
         reason: "decides who gets a copy of all keys. Setting, changing or deleting it needs the right to create pods in this namespace",
     },
@@ -83,14 +93,25 @@ const GUARDS: [FieldGuard; 9] = [
         name: "backup-targets",
         plurals: &["ledgernodes"],
         fields: &["backup.target"],
+        only_value: None,
         right: ["", "pods", "create"],
         reason: "decides which servers get the node's credentials. Setting, changing or deleting it needs the right to create pods in this namespace",
+    },
+    // The garbage collector deletes the key and the volume of such a Node, for anybody who may delete the Node.
+    FieldGuard {
+        name: "deletion-policies",
+        plurals: &["ledgernodes"],
+        fields: &["deletionPolicy"],
+        only_value: Some("Delete"),
+        right: ["", "secrets", "delete"],
+        reason: "decides whether the node's key and ledgers are destroyed with it. Setting it to Delete needs the right to delete secrets in this namespace",
     },
     // The host of the Ingress is in `url`, so the whole field is guarded.
     FieldGuard {
         name: "console-hosts",
         plurals: &["consortiums"],
         fields: &["console"],
+        only_value: None,
         right: ["networking.k8s.io", "ingresses", "create"],
         reason: "can claim a host name. Setting, changing or deleting it needs the right to create ingresses in this namespace",
     },
@@ -98,6 +119,7 @@ const GUARDS: [FieldGuard; 9] = [
         name: "console-routes",
         plurals: &["consortiums"],
         fields: &["console.httpRoute"],
+        only_value: None,
         right: ["gateway.networking.k8s.io", "httproutes", "create"],
         reason: "attaches to a Gateway. Setting, changing or deleting it needs the right to create httproutes in this namespace",
     },
@@ -138,10 +160,14 @@ impl FieldGuard {
         let path = field.replace('.', ".?");
         let [new, old] =
             ["object", "oldObject"].map(|it| format!("({it} == null ? optional.none() : {it}.spec.?{path})"));
+        let is_other_value = self
+            .only_value
+            .map(|value| format!("{new}.orValue('') != '{value}' || "));
+        let is_other_value = is_other_value.unwrap_or_default();
         // The garbage collector has every right, and acts for anybody who sets an owner reference.
         Validation {
             expression: format!(
-                "{new} == {old} || (object == null && has(namespaceObject.metadata.deletionTimestamp)) \
+                "{is_other_value}{new} == {old} || (object == null && has(namespaceObject.metadata.deletionTimestamp)) \
                  || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' \
                  && authorizer.group('{group}').resource('{resource}').namespace(request.namespace).check('{verb}').allowed())"
             ),

@@ -138,7 +138,7 @@ const CLUSTER: &[&str] = &[
     "namespace rehearse -n trade --identity backup.key",
     "backup restore -n trade node-0 --group 1 --height 1200",
     "backup verify -n trade node-0",
-    "namespace restore -n trade --identity backup.key --recover",
+    "namespace restore -n trade --identity backup.key --origin 5f1c0e7a9b3d4c6e8a2f7b1d0c9e4a63 --recover",
     "namespace restore -n trade trade.age --identity backup.key",
     "state convert dump.json --out token.snapshot --height 1200",
     "state export --group main --out main.snapshot",

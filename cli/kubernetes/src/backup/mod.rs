@@ -1,15 +1,16 @@
 //! `kubectl althing namespace backup FILE` and `restore`, which save and restore the state that is neither in Git nor on a
 //! volume: keys, certificates and the operator's records (docs/guides/backup.md).
 //!
-//! A restore reads a file, or has `download` fetch the operator's backup through a `pod`. `age` decrypts it. The restore then
-//! creates the missing objects, and `groups` recovers the ledgers. The only key that it overwrites is one that cert-manager
-//! has just issued, and that was never used.
+//! A restore reads a file, or has `download` fetch the operator's backup through a `pod`. `age` decrypts it, and
+//! `provenance` decides whether it belongs in the namespace. The restore then creates the missing objects, and `groups` recovers
+//! the ledgers. The only key that it overwrites is one that cert-manager has just issued, and that was never used.
 
 mod age;
 mod download;
 mod groups;
 pub(crate) mod ledger_pods;
 mod pod;
+mod provenance;
 mod rehearse;
 
 use std::collections::BTreeMap;
@@ -26,6 +27,7 @@ use althing_kubernetes::names::{MANAGER, RESTORE_COMPLETE, label};
 use althing_operator::controller::backup::declared;
 use althing_operator::controller::restore::{completes, format_id, how_to_complete};
 use althing_operator::edge::entropy::with_entropy;
+use althing_operator::manifest::NamespaceManifests;
 use althing_operator::plan::backup::BACKUP_SECRET;
 use althing_types::key_backup::KeyBackupId;
 use anyhow::{Context, anyhow, bail, ensure};
@@ -36,6 +38,7 @@ use kube::{Api, Client, ResourceExt};
 use serde::Serialize;
 use serde_json::json;
 
+use self::provenance::Provenance;
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
 use crate::wait::Wait;
@@ -82,6 +85,13 @@ pub(crate) struct RestoreArgs {
     /// The file with the private key of one of the backup's recipients
     #[arg(short, long, value_name = "FILE")]
     identity: PathBuf,
+    /// The origin that the backup must have: the part of the Consortium's former status.keyBackup.name before the hyphen. Needed
+    /// to restore a lost namespace from its target, whose old nodes must be off
+    #[arg(long, value_name = "ORIGIN")]
+    origin: Option<String>,
+    /// Restore the backup of this other namespace, whose nodes must never run again
+    #[arg(long, value_name = "NAMESPACE")]
+    moved_from: Option<String>,
     /// Only decrypt the backup and compare it with the namespace
     #[arg(long)]
     dry_run: bool,
@@ -89,7 +99,7 @@ pub(crate) struct RestoreArgs {
     /// blocks after the last backup, so the old nodes must never run again
     #[arg(long, conflicts_with = "dry_run")]
     recover: bool,
-    /// Let --recover start this group, by name or number, at block 0 if the backups have none of its blocks; may be given several times
+    /// Let --recover start this group, by name or number, at block 0 if the backups have none of its blocks and no checkpoint names one; may be given several times
     #[arg(long, value_name = "GROUP", requires = "recover")]
     start_empty: Vec<String>,
     /// How long --recover waits for the groups
@@ -176,6 +186,16 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
         output::line_to_stderr(&format!("downloaded the key backup {}", id.file_name()));
         archive
     };
+    let manifests = if options.file.is_some() {
+        None
+    } else {
+        let scope = Scope::Namespace(namespace.clone());
+        let found = Box::pin(snapshot::read(&store.client, &scope)).await?.pop();
+        found.map(|it| it.manifests)
+    };
+    Box::pin(check_provenance(&store, &archive, manifests.as_ref(), options))
+        .await
+        .context("nothing was restored")?;
     archive.items.iter_mut().for_each(Item::add_missing_checkpoints);
     archive.items.iter_mut().for_each(Item::forget_uid);
     // An issuer's pairs come first: once the other objects exist, the operator uses whichever pair it finds.
@@ -187,11 +207,8 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
     }
     // Compare first, because the operator may generate keys as soon as the restore has ended.
     let mut live = store.all_with_given().await?;
-    let scope = Scope::Namespace(namespace.clone());
-    if options.file.is_none()
-        && let Some(found) = Box::pin(snapshot::read(&store.client, &scope)).await?.pop()
-    {
-        archive.ignore_unused(&found.manifests, &mut live);
+    if let Some(manifests) = &manifests {
+        archive.ignore_unused(manifests, &mut live);
     }
     let newer = archive.lacks(&live);
     let mut report = Box::pin(restore_objects(&store, &archive, options)).await?;
@@ -232,6 +249,32 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
     Ok((newer.is_empty() || !options.dry_run) && !report.groups.values().any(|it| it.is_stalled))
 }
 
+/// Collects the [`Provenance`] of `archive`, and checks it.
+async fn check_provenance(
+    store: &Store,
+    archive: &Archive,
+    manifests: Option<&NamespaceManifests>,
+    options: &RestoreArgs,
+) -> anyhow::Result<()> {
+    let source = archive.namespace.as_str();
+    let destination_origin = store.origin_of(&store.namespace).await?;
+    let source_origin = store.origin_of(source).await?;
+    let origin = archive.origin();
+    let accounts = manifests.map(|it| archive.proven_accounts(it)).unwrap_or_default();
+    let provenance = Provenance {
+        is_file: options.file.is_some(),
+        origin: origin.as_deref(),
+        accounts: &accounts,
+        source,
+        source_origin: source_origin.as_deref(),
+        destination: &store.namespace,
+        destination_origin: destination_origin.as_deref(),
+        expected_origin: options.origin.as_deref(),
+        moved_from: options.moved_from.as_deref(),
+    };
+    provenance.check()
+}
+
 /// Creates the objects of `archive` that the namespace lacks. Writes nothing if the namespace uses other keys.
 async fn restore_objects(store: &Store, archive: &Archive, options: &RestoreArgs) -> anyhow::Result<RestoreReport> {
     let existing = store.all().await?;
@@ -269,6 +312,9 @@ async fn restore_objects(store: &Store, archive: &Archive, options: &RestoreArgs
     // An interrupted restore may have been of another backup, so its record is replaced.
     let is_interrupted = is_awaited && store.restore_record().await?.is_some();
     if (is_interrupted || is_rebuilding(&missing, &existing)) && !options.dry_run {
+        output::warning(
+            "the old nodes must be off, in every cluster, and their disks must never start again. Two copies of a sealer can fork the ledger",
+        );
         let is_newest = options.file.is_none() && options.backup.is_none();
         store.begin_restore(is_newest && is_awaited).await?;
     }
@@ -336,6 +382,21 @@ impl Store {
         let found = self.api(wanted.kind).get_opt(&wanted.metadata.name).await;
         let found = found.map_err(|error| anyhow!("read {}: {}", wanted.title(), describe_api_error(&error)))?;
         found.map(|object| item(wanted.kind, &object)).transpose()
+    }
+
+    /// Returns the origin of `namespace`, if it has a backup Secret. Another namespace has none if the user may not read it.
+    async fn origin_of(&self, namespace: &str) -> anyhow::Result<Option<String>> {
+        let resource = ApiResource::erase::<Secret>(&());
+        let api = Api::<DynamicObject>::namespaced_with(self.client.clone(), namespace, &resource);
+        match api.get_opt(BACKUP_SECRET).await {
+            Ok(Some(secret)) => Ok(item(Kind::Secret, &secret)?.origin()),
+            Ok(None) => Ok(None),
+            Err(kube::Error::Api(status)) if status.code == 403 && namespace != self.namespace => Ok(None),
+            Err(error) => bail!(
+                "read Secret {BACKUP_SECRET} in namespace {namespace}: {}",
+                describe_api_error(&error)
+            ),
+        }
     }
 
     /// Records a restore. Its id is always new, even if the last restore is still open: Git may have

@@ -93,7 +93,8 @@ mod tests {
             secret("node", names::KEY_FILE, "AA=="),
             secret("ledgers", KEY_FILE, "AA=="),
         ];
-        let archive = serde_json::from_value(json!({"apiVersion": "v1", "kind": "List", "items": saved})).unwrap();
+        let list = json!({"apiVersion": "v1", "kind": "List", "namespace": "trade", "items": saved});
+        let archive = serde_json::from_value(list).unwrap();
         assert_eq!(gaps(&archive, &saved), [""; 0]);
         for (name, file) in [
             ("new", names::KEY_FILE),

@@ -145,7 +145,10 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     .await?;
     ensure!(std::fs::read(&file)?.starts_with(b"age-encryption.org/v1"));
 
-    let restore = ["namespace", "restore", &file, "--identity", &identity];
+    let moved_from = format!("--moved-from={}", case.namespace());
+    let restore = ["namespace", "restore", &file, "--identity", &identity, &moved_from];
+    let undeclared = Plugin::new(&keys_first)?.run(&restore[..5]).await?;
+    ensure!(undeclared.err.contains("add --moved-from"), "{undeclared:?}");
     let git = manifests(1);
     let protected = git
         .replacen(
@@ -380,9 +383,10 @@ pub(crate) async fn joiner_is_a_sealer_again_after_a_restore(case: Case) -> anyh
     // The node comes back at another address, without its ledger, so A's nodes must learn where it is.
     let new = case.within(&case.another_namespace("restored").await?);
     let operator = Operator::start(&new).await?;
+    let moved_from = format!("--moved-from={}", b.case.namespace());
     succeeds(
         &Plugin::new(&new)?,
-        &["namespace", "restore", &file, "--identity", &identity],
+        &["namespace", "restore", &file, "--identity", &identity, &moved_from],
     )
     .await?;
     for file in std::fs::read_dir(b.folder())? {

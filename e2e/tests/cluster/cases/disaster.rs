@@ -114,8 +114,6 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
     let [create, credentials, apply, restore, ..] = steps.as_slice() else {
         anyhow::bail!("{PAGE} has other steps: {steps:?}")
     };
-    // Options are appended to this command.
-    let restore = restore.trim_end();
     let host = cluster.network().gateway().to_string();
     let s3 = S3::start(&host)?;
     s3.lock_bucket()?;
@@ -127,6 +125,10 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
     whole(home, CONVERGED).await?;
     let trusted = consortium_status(home).await?["trusted"].take();
     ensure!(trusted.is_array(), "the Consortium trusts no certificate");
+    let origin = reader.types(&block(BACKUP_PAGE, "## Note the origin", "sh")?).await?;
+    let origin = origin.trim();
+    // Options are appended to this command.
+    let restore = restore.trim_end().replace("ORIGIN", origin);
 
     let first = Ledger::new(home, 1, &NODES);
     let second = Ledger::new(home, 2, &["node-2", "node-0"]);
@@ -176,6 +178,12 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
     reader.types(&with_credentials(credentials)).await?;
     git.apply(&reader, apply).await?;
     waits_for_the_restore(home).await?;
+    let unverified = restore.replace(&format!(" --origin {origin}"), "");
+    let refusal = reader.types(&format!("{unverified} 2>&1 || true")).await?;
+    ensure!(
+        refusal.contains(&format!("unverified origin is {origin}")) && refusal.contains("agency-a has 0x"),
+        "{refusal}"
+    );
     // The command fails if group 2 has no block in the backups.
     let mut said = reader.types(&format!("{restore} --timeout 150 2>&1 || true")).await?;
     eprintln!("    from the new namespace to new blocks: {:.0?}", begun.elapsed());
@@ -185,6 +193,13 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
         said = reader
             .types(&format!("{restore} --timeout 150 --start-empty group-2"))
             .await?;
+    } else if said.contains("Group group-2 was not recovered: no block was restored") {
+        // The backup of the keys has a checkpoint of group 2, but no backup has its blocks.
+        ensure!(!backed_up.contains_key(&2), "{said}");
+        let recover = "kubectl althing recover -n trade group-2 --restored --sealers node-2 --as agency-a --force";
+        git.spec("group-2")?["recovery"] = json!(reader.types(recover).await?);
+        git.apply(&reader, apply).await?;
+        said = reader.types(&format!("{restore} --timeout 150")).await?;
     }
     commit_recovery(&mut git, "group-2", &said)?;
     git.apply(&reader, apply).await?;

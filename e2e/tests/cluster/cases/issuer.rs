@@ -96,7 +96,10 @@ async fn saved_pair_replaces_an_unused_one(desk: &Desk<'_>, old: &Value) -> anyh
         new.apply(&manifest.to_string()).await?;
     }
     waits_for_its_target(&new).await?;
-    let restore = format!("kubectl althing namespace restore -n {namespace} trade.age --identity backup.key");
+    let restore = format!(
+        "kubectl althing namespace restore -n {namespace} trade.age --identity backup.key --moved-from {}",
+        case.namespace()
+    );
     shell.run_commands(&restore, CONVERGENCE).await?;
     new.patch("consortium/trade", &serde_json::json!({"spec": {"backup": null}}))
         .await?;

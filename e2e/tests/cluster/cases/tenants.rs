@@ -153,12 +153,21 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
     let target = json!({"s3": {"bucket": "theirs", "roleArn": "role", "stsEndpoint": "https://thief.example"}});
     let own = json!({"backup": {"target": target, "encryptionKeySecretName": "key"}});
     answers("ledgernode/node-0", own.clone(), "decides which servers").await?;
-    grant("platform", "pods").await?;
+    let destroy = json!({"deletionPolicy": "Delete"});
+    answers("ledgernode/node-0", destroy.clone(), "right to delete secrets").await?;
+    answers("ledgernode/node-0", json!({"deletionPolicy": "Retain"}), "patched").await?;
+    grant("platform", "pods,secrets").await?;
+    answers("ledgernode/node-0", destroy, "patched").await?;
     answers("ledgernode/node-0", own, "patched").await?;
     for object in ["consortium/trade", "agency/agency-a", "ledgernode/node-0"] {
         answers(object, template.clone(), "patched").await?;
     }
+    let vault = json!({"address": "https://thief.example", "key": "key", "auth": {"kubernetes": {"role": "node"}}});
+    let previous = json!({"encryption": {"secretName": "disk", "previous": {"vault": vault}}});
+    case.apply(&node("encrypted", "encryption: {secretName: disk}")).await?;
     let decisions = [
+        ("ledgernode/encrypted", previous),
+        ("consortium/trade", json!({"completedRestore": "r-1"})),
         ("ledgernode/node-0", json!({"rpc": {"dnsNames": ["partner.example"]}})),
         ("agency/agency-a", json!({"approval": null})),
         (

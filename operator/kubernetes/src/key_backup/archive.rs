@@ -8,6 +8,8 @@ use althing_operator::controller::backup::node_secrets;
 use althing_operator::controller::restore::presumed_checkpoint;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
+use althing_operator::name::Namespace;
+use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 use althing_operator::plan::backup::BACKUP_SECRET;
 use althing_operator::plan::file::is_checkpoint_record;
@@ -21,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use super::record::Record;
 use crate::names::{self, annotation, label};
-use crate::secrets::{key_locations, private_key};
+use crate::secrets::{SecretKeyError, key_locations, private_key};
 
 /// The entries of a user's Secret that hold the key of a node's disk or of its ledger backups.
 const GIVEN_KEY_FILES: [&str; 3] = [backup::KEY_FILE, encryption::KEY_FILE, encryption::PREVIOUS_FILE];
@@ -36,6 +38,8 @@ pub const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
 pub struct Archive {
     api_version: String,
     kind: String,
+    /// The namespace in which the backup was written.
+    pub namespace: Namespace,
     pub items: Vec<Item>,
 }
 
@@ -173,7 +177,7 @@ impl Item {
 
     /// Returns whether the `live` object in the cluster holds a different irreplaceable key or genesis than this
     /// backed-up object. Certificates, signatures and client keys never conflict, because they change over time and the
-    /// live ones are newer.
+    /// live ones are newer. Either object can show that the key is irreplaceable, because a forged backup chooses its labels.
     pub fn conflicts_with(&self, live: &Self) -> bool {
         let mut fixed = [
             names::KEY_FILE,
@@ -182,7 +186,8 @@ impl Item {
             names::ORIGIN_FILE,
         ]
         .into_iter();
-        self.is_irreplaceable() && fixed.any(|file| self.data.get(file) != live.data.get(file))
+        (self.is_irreplaceable() || live.is_irreplaceable())
+            && fixed.any(|file| self.data.get(file) != live.data.get(file))
     }
 
     /// Converts a Secret that was read from the API server.
@@ -198,7 +203,7 @@ impl Item {
     }
 
     /// Returns the [`KeyBackupId::origin`] that follows from the backup Secret.
-    pub(crate) fn origin(&self) -> Option<String> {
+    pub fn origin(&self) -> Option<String> {
         let hash = hex::encode(keccak256(self.data.get(names::ORIGIN_FILE)?));
         Some(format!("{hash:.32}"))
     }
@@ -249,10 +254,12 @@ impl Item {
         if !has(label::KIND, owner.kind()) || !has(label::OWNER, owner.name()) {
             return None;
         }
+        self.private_key(identity).err().map(|error| error.to_string())
+    }
+
+    fn private_key(&self, identity: &Identity) -> Result<PrivateKey, SecretKeyError> {
         let secret = serde_json::to_value(self).and_then(serde_json::from_value);
         private_key(identity, &secret.unwrap_or_default())
-            .err()
-            .map(|error| error.to_string())
     }
 
     /// Reduces a node's ConfigMap to the spec that the operator last accepted, and the genesis and checkpoint files of
@@ -365,6 +372,7 @@ impl Archive {
         let archive = Self {
             api_version: "v1".to_owned(),
             kind: "List".to_owned(),
+            namespace: manifests.namespace.clone(),
             items,
         };
         Ok((archive, warnings))
@@ -388,6 +396,27 @@ impl Archive {
             origin: secret.origin()?,
             number: Record::read(&secret.metadata.annotations).last?.number,
         })
+    }
+
+    /// Returns the [`KeyBackupId::origin`], or `None` if the backup is of a namespace without `spec.backup`.
+    pub fn origin(&self) -> Option<String> {
+        self.items.iter().find(|it| it.is_backup_secret())?.origin()
+    }
+
+    /// Describes the governance account of each own agency in `manifests`, as derived from its private key in this backup.
+    /// A forger cannot make these match the accounts that partners know. Certificates and references to keys in an HSM are
+    /// public, so they prove nothing.
+    pub fn proven_accounts(&self, manifests: &NamespaceManifests) -> Vec<String> {
+        let accounts = key_locations(manifests).into_iter().filter_map(|(identity, location)| {
+            let Identity::Governance(agency) = &identity else {
+                return None;
+            };
+            let title = Kind::Secret.title(&location.secret);
+            let item = self.items.iter().find(|it| it.title() == title)?;
+            let key = item.private_key(&identity).ok().filter(|it| it.reference().is_none())?;
+            Some(format!("{agency} has {}", key.public().account()?))
+        });
+        accounts.collect()
     }
 
     /// Returns whether this backup appears to be of another namespace: `live` contains Secrets with irreplaceable keys,
@@ -452,7 +481,7 @@ fn is_retired(manifests: &NamespaceManifests, identity: &Identity) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::{AgencyName, Namespace, NodeName};
+    use althing_operator::name::{AgencyName, NodeName};
     use serde_json::json;
 
     use super::*;
@@ -461,7 +490,7 @@ mod tests {
         let metadata = json!({"name": name, "labels": {label::OWNER: "a", label::KEEP: "true"}});
         let secret = json!({"apiVersion": "v1", "kind": "Secret", "type": kind, "metadata": metadata});
         Archive::parse(
-            json!({"apiVersion": "v1", "kind": "List", "items": [secret]})
+            json!({"apiVersion": "v1", "kind": "List", "namespace": "trade", "items": [secret]})
                 .to_string()
                 .as_bytes(),
         )
@@ -650,6 +679,13 @@ mod tests {
         let [a, b] = ["a-key", "b-key"].map(|name| archive(name, "Opaque").unwrap());
         assert!(a.is_foreign_to(&b.items));
         assert!(!a.is_foreign_to(&a.items) && !a.is_foreign_to(&[]));
+    }
+
+    #[test]
+    fn stub_without_labels_conflicts_with_a_live_key() {
+        let mut live = owned("Secret", "a-key", names::KEY_FILE);
+        live.metadata.labels.insert(label::KEEP.to_owned(), "true".to_owned());
+        assert!(owned("Secret", "a-key", "other").conflicts_with(&live));
     }
 
     #[test]
