@@ -6,7 +6,7 @@
 //!
 //! ```text
 //! Group.spec.agreed ─▶ Entry (node, agency or key; its number) ─┐
-//! an own node's answer ─▶ ChainView ────────────────────────────┼─▶ plan_votes ─▶ VotePlan { acts, changes, differences }
+//! own nodes' answers ─▶ ChainView ──────────────────────────────┼─▶ plan_votes ─▶ VotePlan { acts, changes, differences }
 //! own agencies with a seat ─▶ Voter ────────────────────────────┘
 //! Act ─▶ crate::transaction, signed with the agency's governance key
 //! ```
@@ -32,6 +32,7 @@ pub mod tolerance;
 mod version;
 mod view;
 mod votes;
+mod witnesses;
 
 pub use act::{Act, Call, RETURNING, by_account, sign_acts};
 pub use approval::{OpenChange, open};
@@ -40,5 +41,6 @@ pub use effect::{Deployment, Effect, Majority, SealerTolerance};
 pub use entry::{Entry, Unresolved, entries, requested_entries};
 pub use names::{Names, UnverifiedKey, role_text, short};
 pub use version::{AwaitedSealer, awaited_sealers};
-pub use view::{ChainView, ResponseError, best_source, keep_newest};
+pub use view::{ChainView, ResponseError, keep_newest, sources};
 pub use votes::{AgencyRequest, VotePlan, Voter, VotingContext, plan_votes};
+pub use witnesses::Witnesses;

@@ -1,4 +1,4 @@
-//! The state of a chain, as reported by a local node that is in sync.
+//! The state of a chain, as reported by local nodes that are in sync.
 
 use std::collections::BTreeMap;
 
@@ -62,12 +62,12 @@ impl ChainView {
     }
 }
 
-/// Selects the local node through which to query a group and submit votes: the in-sync node with the most blocks, or
-/// `None` if no node is in sync.
+/// Returns the local nodes through which to query a group and submit votes: those that are in sync, starting with the
+/// one that claims the most blocks. [`Witnesses`](super::Witnesses) decides which of their answers to believe.
 ///
 /// Sealers win ties. At block 0, a node that has not yet joined has the same height as the members, but they accept no
 /// transactions from it.
-pub fn best_source(reports: &BTreeMap<NodeName, NodeStatus>, group: GroupId) -> Option<&NodeName> {
+pub fn sources(reports: &BTreeMap<NodeName, NodeStatus>, group: GroupId) -> Vec<&NodeName> {
     let reported = reports.iter().filter_map(|(node, report)| {
         let group_report = report.groups.get(&group)?;
         (group_report.in_sync && group_report.halted.is_none()).then_some((
@@ -76,10 +76,14 @@ pub fn best_source(reports: &BTreeMap<NodeName, NodeStatus>, group: GroupId) -> 
             node,
         ))
     });
-    reported.max().map(|(_, _, node)| node)
+    let mut reported: Vec<_> = reported.collect();
+    reported.sort_unstable();
+    reported.into_iter().rev().map(|(_, _, node)| node).collect()
 }
 
 /// Stores `reported` as the state of `group`, unless `views` already has a state from the same or a later block.
+///
+/// This believes any node, so it suits only nodes on one machine, which can read each other's keys anyway.
 pub fn keep_newest(views: &mut BTreeMap<GroupName, ChainView>, group: GroupName, reported: ChainView) {
     let known = views.get(&group).map(|known| known.now.height);
     if known.is_none_or(|height| height < reported.now.height) {
@@ -110,7 +114,7 @@ mod tests {
                 },
             )
         });
-        assert_eq!(best_source(&reports.into(), group).unwrap().as_str(), "founder");
+        assert_eq!(sources(&reports.into(), group)[0].as_str(), "founder");
     }
 
     #[test]
@@ -133,10 +137,10 @@ mod tests {
             (name("behind"), report(9, false, None)),
             (name("halted"), report(9, true, Some("the disk is full"))),
         ]);
-        assert_eq!(best_source(&reports, group), None);
+        assert!(sources(&reports, group).is_empty());
         reports.insert(name("a"), report(7, true, None));
         reports.insert(name("b"), report(8, true, None));
-        assert_eq!(best_source(&reports, group), Some(&name("b")));
-        assert_eq!(best_source(&reports, GroupId::try_from(2).unwrap()), None);
+        assert_eq!(sources(&reports, group), [&name("b"), &name("a")]);
+        assert!(sources(&reports, GroupId::try_from(2).unwrap()).is_empty());
     }
 }

@@ -1,4 +1,4 @@
-//! Determines which groups a node takes part in. The on-chain membership decides if a local node reports it. The
+//! Determines which groups a node takes part in. The on-chain membership decides if local nodes agree on it. The
 //! manifest adds joining nodes, and supplies the founders until the chain is known.
 
 use std::collections::BTreeSet;
@@ -9,7 +9,7 @@ use althing_types::{GroupId, NodeId};
 
 use crate::controller::Context;
 use crate::controller::group::inventory::{ended, groups_written, id_of};
-use crate::governance::ChainView;
+use crate::governance::{ChainView, Witnesses};
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::status::ObjectRef;
@@ -42,7 +42,15 @@ impl Outcomes {
         has_files || is_founder() && !has_left(ctx, name, id)
     }
 
-    /// Returns a group's on-chain governance state as a local node reports it. Returns `None` if there is no report
+    /// Returns the local nodes that must agree on a claim about a group.
+    pub(crate) fn witnesses(&self, ctx: &Context<'_>, name: &GroupName) -> Witnesses {
+        let last = ctx.facts(&ObjectRef::Group(name.clone()));
+        let id_of = |node: &NodeName| self.node_ids.get(node).copied();
+        let group = ctx.manifests.groups.get(name);
+        group.map_or_else(Witnesses::default, |it| Witnesses::new(ctx.manifests, it, last, id_of))
+    }
+
+    /// Returns a group's on-chain governance state as local nodes agree on it. Returns `None` if there is no report
     /// with this Group's genesis.
     pub(crate) fn chain_view<'a>(&self, ctx: &Context<'a>, group: &GroupName) -> Option<&'a ChainView> {
         let known = self.groups.get(group)?.as_ref().ok()?;

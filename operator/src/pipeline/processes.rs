@@ -263,6 +263,7 @@ fn declared_groups(ctx: &Context<'_>, outcomes: &Outcomes, own: &BTreeSet<NodeNa
                 .unwrap_or_default(),
             genesis_hash: facts.map(|facts| facts.genesis.hash),
             pause_until: pause.map(|until| until.0),
+            witnesses: outcomes.witnesses(ctx, name),
         })
     };
     ctx.manifests.groups.iter().filter_map(declared).collect()

@@ -84,15 +84,48 @@ fn checkpoints_advance_hourly_and_only_from_the_own_agency() {
 fn checkpoint_of_another_agency_lasts_only_until_an_own_node_is_in_sync() {
     let (all, mut edge) = running_in_cluster();
     for height in [900, 901] {
-        report(&mut edge, [0, 0, 0, height]);
-        assert_eq!(settle(&mut edge, &all), [(900, 0), (900, 0), (900, 0), (900, 900)]);
+        report(&mut edge, [height, height, height, 0]);
+        assert_eq!(settle(&mut edge, &all)[3], (900, 0));
     }
-    report(&mut edge, [10, 0, 0, 901]);
+    report(&mut edge, [901, 901, 901, 10]);
+    assert_eq!(settle(&mut edge, &all), [(900, 900), (900, 900), (900, 900), (10, 10)]);
+}
+
+#[test]
+fn copies_remain_the_agencys_own_when_the_node_that_confirmed_them_loses_everything() {
+    let (all, mut edge) = running_in_cluster();
+    report(&mut edge, [10, 0, 0, 900]);
     assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 0), (10, 0), (900, 900)]);
-    // The copies remain the agency's own when the node that confirmed them loses everything.
     edge.observed.checkpoints.retain(|at, _| at.node.as_str() != "node-0");
     report(&mut edge, [0, 0, 0, 901]);
     assert_eq!(settle(&mut edge, &all), [(10, 0), (10, 0), (10, 0), (900, 900)]);
+}
+
+#[test]
+fn one_sealer_gives_no_checkpoint_to_another_agency() {
+    let (all, mut edge) = running_in_cluster();
+    report(&mut edge, [0, 0, 0, 1_000_000]);
+    assert_eq!(settle(&mut edge, &all)[..3], [(0, 0); 3]);
+
+    // Neither a true height nor the copies that its agency's other nodes get confirm a false hash.
+    let (all, mut edge) = running_in_cluster();
+    report(&mut edge, [10, 10, 0, 0]);
+    let lie = edge.group_report("node-0", 1).history.latest_checkpoint.as_mut();
+    lie.unwrap().hash = B256::repeat_byte(0xab);
+    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 10), (10, 0), (0, 0)]);
+}
+
+#[test]
+fn one_sealer_reports_no_other_out_of_the_group() {
+    let (all, mut edge) = running_in_cluster();
+    let sealers = group_facts(&mut edge, &all).sealers;
+    let liar = edge.observed.processes[&crate::support::node("node-3")].process.node_id;
+    let report = edge.group_report("node-3", 1);
+    report.height = 1_000_000;
+    report.sealers = vec![liar];
+    let facts = group_facts(&mut edge, &all);
+    assert_eq!(facts.sealers, sealers);
+    assert!(facts.voted_out.is_empty());
 }
 
 #[test]

@@ -395,8 +395,12 @@ fn group_is_not_ready_when_its_only_own_sealer_is_isolated() {
         report.groups.retain(|id, _| u32::from(*id) != 1);
     }
     let partners = (1..4).map(|i| althing_types::NodeId::new([i; 64]));
+    let sealers: Vec<_> = partners.chain([own]).collect();
+    let mut statuses = edge.observed.statuses.iter_mut();
+    let last = statuses.find(|it| it.object.name() == "group-1").unwrap();
+    last.facts.sealers.clone_from(&sealers);
     let group_report = edge.group_report("node-0", 1);
-    group_report.sealers = partners.chain([own]).collect();
+    group_report.sealers = sealers;
     group_report.live = [own].into();
     group_report.not_ready = Some("reaches 0 peers".to_owned());
     let plan = edge.plan(&all, "trade", now());

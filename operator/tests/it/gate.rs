@@ -203,6 +203,7 @@ fn later_sealer_still_counts_when_no_own_node_answers() {
             genesis_hash: None,
             fault_model: FaultModel::Byzantine,
             pause_until: None,
+            witnesses: althing_operator::governance::Witnesses::default(),
         };
         let fixture = take_snapshot(&edge.observed, &own, &BTreeMap::new(), &[group], BTreeMap::new());
         let mut sealers = fixture.groups[&name].sealers.iter();

@@ -8,12 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_governance::logs::Removals;
-use althing_operator::governance::{ChainView, best_source};
+use althing_operator::governance::{ChainView, Witnesses, sources};
 use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::Identity;
-use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus};
+use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus, StatusFacts};
 use althing_types::status::NodeStatus;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, stream};
@@ -267,10 +267,10 @@ fn answer_bytes_max(requests: usize) -> usize {
 }
 
 /// Returns `address` with its response size limit set to an equal share of the poll's memory (`ANSWERS_BYTES`) for each
-/// of `groups` groups. One node may be queried about every group, so a share for each node would not bound the total.
-fn with_group_share(address: &RpcAddress, groups: usize) -> RpcAddress {
+/// of `requests` requests. One node may be queried about every group, so a share for each node would not bound the total.
+fn with_group_share(address: &RpcAddress, requests: usize) -> RpcAddress {
     RpcAddress {
-        response_bytes_max: answer_bytes_max(groups),
+        response_bytes_max: answer_bytes_max(requests),
         ..address.clone()
     }
 }
@@ -302,25 +302,45 @@ impl<'a> NodeClient<'a> {
         (reports.collect(), silent)
     }
 
-    /// Fetches the governance state of each group from one of its nodes.
+    /// Fetches the governance state of each group on which enough of its nodes agree.
     async fn chains(
         self,
         manifests: &NamespaceManifests,
         reports: &BTreeMap<NodeName, NodeStatus>,
     ) -> BTreeMap<GroupName, ChainView> {
-        let sources = manifests.groups.iter().filter_map(|(name, object)| {
-            let id = group_id(object)?;
-            Some((name, id, best_source(reports, id)?))
-        });
-        let count = sources.clone().count();
-        let requests = sources.map(|(name, id, node)| async move {
+        let id_of = |node: &NodeName| StatusFacts::from(manifests.nodes.get(node)?.status.as_ref()?).node_id;
+        let ids: BTreeMap<_, _> = manifests.nodes.keys().map(|node| (node, id_of(node))).collect();
+        let mut groups = BTreeMap::new();
+        let mut asked = vec![];
+        for (name, object) in &manifests.groups {
+            let Some(id) = group_id(object) else { continue };
+            let last = object.status.as_ref().map(StatusFacts::from);
+            let witnesses = Witnesses::new(manifests, object, last.as_ref(), |node| *ids.get(node)?);
+            let mut nodes = sources(reports, id);
+            if witnesses.suffice(nodes.first().copied()) {
+                nodes.truncate(1);
+            }
+            asked.extend(nodes.into_iter().map(|node| (name, id, node)));
+            groups.insert(name, (witnesses, BTreeMap::new()));
+        }
+        let count = asked.len();
+        let requests = asked.into_iter().map(|(name, id, node)| async move {
             let answer = match self.resolve(node).await {
                 Ok((tls, address)) => fetch_chain(tls, &with_group_share(address, count), id).await,
                 Err(error) => Err(error),
             };
-            self.ok_or_log(node, answer).map(|chain| (name.clone(), chain))
+            let chain = self.ok_or_log(node, answer)?;
+            Some(((name.clone(), node.clone()), chain))
         });
-        collect_concurrently(requests).await
+        for ((name, node), chain) in collect_concurrently(requests).await {
+            if let Some((_, answers)) = groups.get_mut(&name) {
+                answers.insert(node, chain);
+            }
+        }
+        groups
+            .into_iter()
+            .filter_map(|(name, (witnesses, answers))| Some((name.clone(), witnesses.agreed_view(&answers)?)))
+            .collect()
     }
 
     /// Fetches the votes that removed this namespace's nodes from groups, if the Group's status does not name the

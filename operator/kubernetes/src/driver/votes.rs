@@ -1,9 +1,13 @@
 //! Signs the planned governance calls (*acts*, such as votes) with the keys of this namespace's agencies, and submits
-//! them to one of its nodes in the group.
+//! them to its nodes in the group.
 
-use althing_operator::governance::{Act, best_source, by_account};
-use althing_operator::name::AgencyName;
+use std::collections::BTreeSet;
+
+use althing_operator::governance::{Act, by_account, sources};
+use althing_operator::name::{AgencyName, NodeName};
 use althing_operator::plan::Identity;
+use althing_types::status::GroupRole;
+use futures::future::join_all;
 use tracing::{info, warn};
 
 use super::backoff_key::BackoffKey;
@@ -56,18 +60,42 @@ async fn submit(
     let Some(group) = acts.first().map(|act| act.chain.group) else {
         return Ok(());
     };
-    let node =
-        best_source(&snapshot.state.observed.reports, group).ok_or_else(|| refused(&"no local node is in sync"))?;
+    let reports = &snapshot.state.observed.reports;
+    let manifests = &snapshot.cached.manifests;
+    let agency_of = |node: &NodeName| manifests.nodes.get(node).map(|it| it.spec.agency.as_str());
+    let is_own_sealer = |node: &NodeName| {
+        let report = reports.get(node).and_then(|it| it.groups.get(&group));
+        agency_of(node) == Some(agency.as_str())
+            && report.is_some_and(|it| it.takes_part() && it.role == Some(GroupRole::Sealer))
+    };
+    // Another agency's node could drop the transactions. Without an own sealer, one node of every agency gets them.
+    let mut nodes = sources(reports, group);
+    if nodes.iter().any(|node| is_own_sealer(node)) {
+        nodes.retain(|node| is_own_sealer(node));
+    }
+    let mut agencies = BTreeSet::new();
+    nodes.retain(|node| agencies.insert(agency_of(node)));
+    if nodes.is_empty() {
+        return Err(refused(&"no local node is in sync"));
+    }
     let client = NodeClient {
         context: reconciliation.context,
         namespace: reconciliation.namespace.as_str(),
         contents: &snapshot.state.contents,
         node_endpoints,
     };
-    let (tls, address) = client.resolve(node).await?;
     let state = &snapshot.state;
     let writer = &reconciliation.context.writer;
     let signer = Signer::new(writer, &snapshot.cached.manifests, &state.observed, &state.locations);
     let signed = signer.acts(&Identity::Governance(agency.clone()), acts).await?;
-    send(tls, address, group, &signed).await
+    let signed = &signed;
+    let mut requests = vec![];
+    for node in nodes {
+        requests.push(async move {
+            let (tls, address) = client.resolve(node).await?;
+            send(tls, address, group, signed).await
+        });
+    }
+    let results = join_all(requests).await;
+    results.into_iter().reduce(Result::or).unwrap_or(Ok(()))
 }

@@ -46,8 +46,6 @@ pub(super) struct Member<'a> {
     /// Whether the recorded checkpoint (trusted block) came from another agency, and the node has not been in sync
     /// since.
     pub(super) is_provisional: bool,
-    /// Whether the Group's manifest declares the node a sealer.
-    pub(super) is_sealer: bool,
     /// Whether the node is declared to leave the group, was voted out, or has left.
     pub(super) is_leaving: bool,
     /// Whether the node updates its checkpoint file itself, because it has the group in a writable folder.
@@ -102,7 +100,6 @@ impl<'a> Member<'a> {
             report,
             reported: latest.filter(|it| it.validate().is_ok()),
             is_provisional: false,
-            is_sealer: object.spec.declared_role(node.name.as_str()) == Some(MemberRole::Sealer),
             is_leaving: has_left || is_voted_out || agreed == Some(MemberRole::Free),
             writes_own_file: ctx.observed.keeps_group_files && ctx.observed.files.contains_key(&genesis_file),
             has_left,
@@ -124,6 +121,15 @@ impl<'a> Member<'a> {
             .and_then(|it| it.checkpoint.as_ref())
             .into_iter()
             .chain(self.reported)
+    }
+
+    /// Returns the [confirmed](Self::confirmed) checkpoints that this node has reported itself. A copy from another node
+    /// of its agency is left out, because it would let one node speak for several.
+    pub(super) fn witnessed(&self) -> impl Iterator<Item = &'a Checkpoint> + use<'a> {
+        let reported = self.reported;
+        let seen_height = self.kept.map(|it| it.seen_height);
+        self.confirmed()
+            .filter(move |it| Some(*it) == reported || Some(it.height) == seen_height)
     }
 
     /// Returns the node's checkpoint (trusted block) file if a user set it in `spec.local.checkpoint`, and it is not

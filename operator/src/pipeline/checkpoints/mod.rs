@@ -6,7 +6,8 @@
 //! 1. the checkpoint that a user has set in `spec.local.checkpoint`;
 //! 2. the checkpoint that the node itself reports while it is in sync;
 //! 3. the newest checkpoint of its own agency;
-//! 4. a checkpoint of another agency in this namespace, or else one that a partner (an external agency) has signed.
+//! 4. a checkpoint on which enough nodes of other agencies in this namespace agree, or else one that a partner (an
+//!    external agency) has signed.
 //!
 //! The first and last kinds are *provisional* until a node of the agency is in sync with them: they can be replaced by
 //! any other, and are not passed on. `group.N.checkpoint-origin` identifies them, and `group.N.checkpoint-former` keeps
@@ -27,6 +28,7 @@ use super::outcomes::Outcomes;
 use crate::controller::Context;
 use crate::controller::group::GroupFacts;
 use crate::controller::restore::presumed_checkpoint;
+use crate::governance::Witnesses;
 use crate::name::{AgencyName, GroupName, NodeName};
 use crate::plan::File;
 
@@ -40,7 +42,7 @@ pub(crate) struct GroupCheckpoints<'a> {
     /// The newest checkpoint (trusted block) of each local agency that its own nodes have confirmed.
     of_agencies: BTreeMap<&'a AgencyName, &'a Checkpoint>,
     /// The checkpoint (trusted block) that a local agency takes from the other local agencies if it has none of its
-    /// own. Those of sealers are preferred.
+    /// own. Enough of their nodes have found exactly this block in their own ledgers.
     of_namespace: Option<&'a Checkpoint>,
     /// The checkpoint (trusted block) chosen from those that external agencies have signed, or an error if they
     /// disagree. `Ok(None)` means that none is needed or offered.
@@ -82,11 +84,7 @@ impl<'a> GroupCheckpoints<'a> {
             }
         }
         let staying = || members.values().filter(|it| !it.is_leaving);
-        let of_sealers = staying()
-            .filter(|it| it.is_sealer)
-            .flat_map(Member::confirmed)
-            .reduce(newer);
-        let of_namespace = of_sealers.or_else(|| staying().flat_map(Member::confirmed).reduce(newer));
+        let of_namespace = agreed_checkpoint(&members, &outcomes.witnesses(ctx, &group.group.name));
         let needs_partner = of_namespace.is_none() && staying().any(|it| !of_agencies.contains_key(it.agency));
         let of_partners = if needs_partner {
             partners::first_checkpoint(ctx, outcomes, group)
@@ -237,6 +235,27 @@ fn set_unconfirmed_pins_aside<'a>(ctx: &Context<'a>, members: &mut BTreeMap<&'a 
     for (_, member) in members.iter_mut().filter(|(name, _)| unconfirmed.contains(*name)) {
         member.kept = member.former(ctx);
     }
+}
+
+/// Returns the newest checkpoint that enough staying nodes have found in their own ledgers. All its fields must match,
+/// because a false hash at a true height would halt the node that gets it.
+fn agreed_checkpoint<'a>(
+    members: &BTreeMap<&'a NodeName, Member<'a>>,
+    witnesses: &Witnesses,
+) -> Option<&'a Checkpoint> {
+    let staying = members.iter().filter(|(_, it)| !it.is_leaving);
+    let claims: Vec<(&NodeName, &'a Checkpoint)> = staying
+        .flat_map(|(node, member)| member.witnessed().map(move |it| (*node, it)))
+        .collect();
+    let is_agreed = |checkpoint: &Checkpoint| {
+        let same = claims.iter().filter(|(_, it)| **it == *checkpoint);
+        witnesses.suffice(same.map(|(node, _)| *node))
+    };
+    claims
+        .iter()
+        .map(|(_, it)| *it)
+        .filter(|it| is_agreed(it))
+        .reduce(newer)
 }
 
 fn newer<'a>(one: &'a Checkpoint, other: &'a Checkpoint) -> &'a Checkpoint {

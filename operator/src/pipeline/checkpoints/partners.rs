@@ -97,7 +97,8 @@ fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts, agency: &Ag
     let signed = agency.genesis.iter().find(|it| it.group == group.group.name.as_str())?;
     let file = CheckpointFile::parse(signed.checkpoint.as_deref()?).ok()?;
     let chain = outcomes.chains.get(&agency.consortium)?.as_ref().ok()?;
-    let is_revoked = chain.consortium.revocations.has_agency(&agency.certificate);
+    let revoked = &chain.consortium.revocations;
+    let is_revoked = revoked.has_agency(&agency.certificate) || revoked.accounts.contains(&agency.governance_account);
     if is_revoked || agency.consortium != group.group.consortium || file.genesis != group.genesis.hash {
         return None;
     }

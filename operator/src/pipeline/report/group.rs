@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
 use althing_crds::v1alpha1::PermissionName;
+use althing_types::NodeId;
+use althing_types::status::GroupRole;
 
 use super::{StatusContext, voted_out};
 use crate::accounts::key_warning;
@@ -65,11 +67,12 @@ impl StatusContext<'_> {
             let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
             let is_current = !self.checkpoints.get(name).is_some_and(|it| it.is_ledger_outdated());
             if let Some(chain) = chain.filter(|_| is_current) {
-                // The chain state is the newest source: it is fetched after the reports, from the node with the most
-                // blocks.
+                // The chain state is the newest source: it is fetched after the reports.
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
                 facts.protocol_version = Some(chain.governance.protocol_version());
+                let recoveries = chain.governance.recoveries().len();
+                facts.recoveries = u32::try_from(recoveries).ok().filter(|count| *count > 0);
                 facts.permissions = self.outcomes.names().permissions(&chain.governance);
                 facts.tolerance = Some(Shares::of_chain(&chain.governance, &self.outcomes.owners()).tolerance());
             } else if snapshot.is_reported && is_current {
@@ -79,7 +82,7 @@ impl StatusContext<'_> {
                     facts.tolerance = None;
                 }
                 facts.sealers = sealers;
-                facts.observers = snapshot.observers.clone();
+                facts.observers = self.observers(snapshot, &facts);
             } else if facts.sealers.is_empty() {
                 facts.sealers = group.genesis.genesis.sealers.as_slice().to_vec();
             }
@@ -100,6 +103,26 @@ impl StatusContext<'_> {
         let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note(self.ctx));
         note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
+    }
+
+    /// Returns a group's observers while its governance state is unknown: the nodes that report that role, and the
+    /// observers in `facts` that have neither become sealers nor reported their removal. An observer that is merely
+    /// silent stays, so that the other nodes are not believed without it.
+    fn observers(&self, snapshot: &GroupSnapshot, facts: &StatusFacts) -> Vec<NodeId> {
+        let is_removed = |node: &NodeName| {
+            let report = self.current_report(node).and_then(|it| it.groups.get(&snapshot.id));
+            report.is_some_and(|it| it.role == Some(GroupRole::Removed))
+        };
+        let removed = self.outcomes.node_ids.iter().filter(|(node, _)| is_removed(node));
+        let removed: Vec<NodeId> = removed.map(|(_, id)| *id).collect();
+        let mut observers = facts.observers.clone();
+        observers.retain(|id| !facts.sealers.contains(id) && !removed.contains(id));
+        for id in &snapshot.observers {
+            if !observers.contains(id) {
+                observers.push(*id);
+            }
+        }
+        observers
     }
 
     /// Records in the status that the group has had an archive node, unless its manifest declares that it needs none.

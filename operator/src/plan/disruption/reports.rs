@@ -12,6 +12,7 @@ use jiff::Timestamp;
 
 use super::snapshot::DesiredNode;
 use super::{GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer, images};
+use crate::governance::Witnesses;
 use crate::name::{GroupName, NodeName};
 use crate::plan::{Identity, Observed, ProcessState};
 use crate::status::{ConditionStatus, ConditionType, ObjectRef};
@@ -31,6 +32,8 @@ pub struct DeclaredGroup {
     pub genesis_hash: Option<B256>,
     /// The time until which disruptions may stop the group, from `spec.local.pauseUntil`.
     pub pause_until: Option<Timestamp>,
+    /// The local nodes that must agree on a reported list of sealers.
+    pub witnesses: Witnesses,
 }
 
 /// Combines observations and manifests into the state that the safety rules for stopping nodes read. `own` lists the
@@ -196,10 +199,15 @@ impl<'a> ReportIndex<'a> {
             self.reports_of(group.id)
                 .filter(|member| Self::is_same_chain(group, member.report))
         };
+        let listing = || reports_of().filter(|member| !member.report.sealers.is_empty());
+        // A list of sealers counts only up to the height at which enough nodes report it.
+        let agreed = listing().filter_map(|member| {
+            let same = listing().filter(|it| it.report.sealers == member.report.sealers);
+            let height = group.witnesses.reached(same.map(|it| (it.node, it.report.height)))?;
+            Some((height.min(member.report.height), member))
+        });
         // A participating node outranks a higher one that is halted or cut off.
-        let newest = reports_of()
-            .filter(|member| !member.report.sealers.is_empty())
-            .max_by_key(|member| (member.report.takes_part(), member.report.height, member.report.view));
+        let newest = agreed.max_by_key(|(height, member)| (member.report.takes_part(), *height, member.report.view));
         let live_peers: BTreeSet<NodeId> = reports_of()
             .filter(|member| member.report.takes_part())
             .flat_map(|member| member.report.live.iter().copied())
@@ -218,7 +226,8 @@ impl<'a> ReportIndex<'a> {
             .filter(|node| self.is_in_sync(group, node))
             .cloned()
             .collect();
-        let reported = newest.as_ref().map(|member| self.sealers(group, member));
+        let agreed = newest.as_ref().map(|(height, member)| (*height, member));
+        let reported = listing().next().and_then(|_| self.sealers(group, agreed));
         let sealers = match reported.or_else(|| self.last_sealers(group)) {
             Some(ids) => self.identify_sealers(ids.iter().map(|id| (self.name_of(id), Some(*id)))),
             None => self.identify_sealers(
@@ -237,7 +246,7 @@ impl<'a> ReportIndex<'a> {
         let genesis_mismatches = self
             .reports_of(group.id)
             .filter(|member| !Self::is_same_chain(group, member.report));
-        let is_reported = newest.as_ref().is_some_and(|member| member.report.takes_part());
+        let is_reported = listing().any(|member| member.report.takes_part());
         GroupSnapshot {
             non_participants: reports_of()
                 .next()
@@ -256,7 +265,7 @@ impl<'a> ReportIndex<'a> {
             fault_model: group.fault_model,
             is_reported,
             leader: newest
-                .and_then(|member| member.report.leader)
+                .and_then(|(_, member)| member.report.leader)
                 .and_then(|id| self.name_of(&id)),
             observers: self.observers(reports_of()),
             sealers: sealers
@@ -282,17 +291,18 @@ impl<'a> ReportIndex<'a> {
         }
     }
 
-    /// Returns the group's sealers from the node report `newest`, or from the governance state if that is more recent.
-    /// The state is read after the reports, and a block in between may have changed the sealers.
-    fn sealers(&self, group: &DeclaredGroup, newest: &MemberReport<'a>) -> Vec<NodeId> {
+    /// Returns the group's sealers from the report on which enough nodes have `agreed` up to a height, or from the
+    /// governance state if that is more recent or there is no such report. The state is read after the reports, and a
+    /// block in between may have changed the sealers.
+    fn sealers(&self, group: &DeclaredGroup, agreed: Option<(u64, &MemberReport<'a>)>) -> Option<Vec<NodeId>> {
         let is_one_chain = self
             .reports_of(group.id)
             .all(|member| Self::is_same_chain(group, member.report));
         match self.observed.chains.get(&group.name) {
-            Some(chain) if is_one_chain && chain.now.height > newest.report.height => {
-                chain.governance.sealers().as_slice().to_vec()
+            Some(chain) if is_one_chain && agreed.is_none_or(|(height, _)| chain.now.height > height) => {
+                Some(chain.governance.sealers().as_slice().to_vec())
             }
-            _ => newest.report.sealers.clone(),
+            _ => agreed.map(|(_, member)| member.report.sealers.clone()),
         }
     }
 

@@ -197,6 +197,7 @@ impl World {
             members: all().filter(|i| Self::takes_part(ledger, *i)).map(name).collect(),
             genesis_hash: None,
             fault_model: FaultModel::Byzantine,
+            witnesses: althing_operator::governance::Witnesses::default(),
             pause_until: ledger.paused.then(|| now() + SignedDuration::from_mins(5)),
         });
         let wanted = all().map(|i| {

@@ -4,6 +4,7 @@ mod conflicts;
 mod recoveries;
 mod removed;
 mod tolerance;
+mod witnesses;
 
 use std::collections::BTreeMap;
 

@@ -83,6 +83,7 @@ impl World {
             genesis_hash: None,
             fault_model: FaultModel::Byzantine,
             pause_until: group.pause_until,
+            witnesses: althing_operator::governance::Witnesses::default(),
         });
         let wanted = own().map(|(i, member)| {
             let wanted = DesiredNode {
