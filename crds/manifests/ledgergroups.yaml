@@ -981,6 +981,13 @@ spec:
                 format: int32
                 nullable: true
                 type: integer
+              recoveries:
+                description: >-
+                  The number of recoveries from a lost quorum that the chain has recorded. Absent
+                  if there is none.
+                format: int32
+                nullable: true
+                type: integer
               requests:
                 description: |-
                   The signed requests for node roles or a committee seat by this namespace's agencies that cannot vote themselves.

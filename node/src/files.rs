@@ -9,7 +9,7 @@ use std::sync::{Arc, LazyLock};
 use alloy_primitives::keccak256;
 use althing_crypto::{SigningKey, Suite};
 use althing_key_files::{Error as FileError, Key, PASSPHRASE, certificates_pem, key_pem};
-use althing_network::{Blacklist, DialTarget, Lists, PemText, Settings, TlsKey};
+use althing_network::{DialTarget, Lists, PemText, Settings, TlsKey};
 use althing_replica::{GroupSpec, RecoveryFile};
 use althing_signer_client::MonitoredKey;
 use althing_signer_types::{Curve, KeyReference};
@@ -220,7 +220,7 @@ impl NodeFiles {
             node_id: self.node_id(config)?,
             roots: vec![self.chain_certificates(config)?],
             lists: Lists {
-                blacklist: self.blacklist(config)?,
+                blacklist: config.blacklist.clone(),
                 whitelist: config.whitelist.clone(),
             },
             peers: self.peers(config)?,
@@ -239,22 +239,6 @@ impl NodeFiles {
         parsed.map(Some).map_err(|e| FilesError::Value {
             file,
             what: e.to_string(),
-        })
-    }
-
-    /// Returns the configured certificate blacklist, which applies to both peers and RPC clients.
-    pub(crate) fn blacklist(&self, config: &NodeConfig) -> Result<Blacklist, FilesError> {
-        let serial = |text: &String| {
-            text.parse()
-                .map_err(|e: althing_network::SerialError| FilesError::Value {
-                    file: self.config_file.clone(),
-                    what: format!("[certificate_blacklist]: {e}"),
-                })
-        };
-        Ok(Blacklist {
-            node_ids: config.blacklist.node_ids.clone(),
-            agencies: config.blacklist.agencies.clone(),
-            serials: config.blacklist.serials.iter().map(serial).collect::<Result<_, _>>()?,
         })
     }
 

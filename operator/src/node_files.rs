@@ -21,7 +21,7 @@ use althing_types::{AgencyKey, B256, GroupId, Recovery};
 
 use crate::clients::ListenerFiles;
 use crate::controller::certificate::Certificate;
-use crate::controller::consortium::{ChainFacts, RevocationList};
+use crate::controller::consortium::ChainFacts;
 use crate::controller::group::GroupFacts;
 use crate::controller::node::{NodeFacts, OwnNode, group_config};
 use crate::controller::{Hold, Outcome};
@@ -49,7 +49,7 @@ pub struct NodeFiles {
 pub fn node_files(
     node: &NodeFacts,
     own: &OwnNode,
-    (chain, enforced): (&ChainFacts, &RevocationList),
+    (chain, enforced): (&ChainFacts, &Blacklist),
     agency_keys: BTreeSet<AgencyKey>,
     groups: &[&GroupFacts],
     peers: &[Peer],
@@ -196,7 +196,7 @@ fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl
 
 /// Completes the configuration from a Node's manifest with its addresses, ports and folders, the consortium's chain id
 /// and cryptographic edition, and the revocations.
-fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &RevocationList) -> Outcome<NodeConfig> {
+fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &Blacklist) -> Outcome<NodeConfig> {
     let address = |what: &str, text: &str| {
         text.parse::<IpAddr>()
             .map_err(|_| Hold::field(what, format!("{text:?}"), "an IP address to listen on"))
@@ -220,9 +220,8 @@ fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &RevocationList)
     config.p2p.listen_port = ports.p2p;
     config.metrics.listen_ip = client;
     config.metrics.listen_port = ports.metrics;
-    config.blacklist.node_ids.extend(&enforced.node_ids);
-    config.blacklist.agencies.extend(&enforced.agencies);
-    config.blacklist.serials.extend(enforced.serials.iter().cloned());
+    let denied = std::mem::replace(&mut config.blacklist, enforced.clone());
+    config.blacklist.node_ids.extend(denied.node_ids);
     config.groups.data_path.clone_from(&folders.data);
     config.groups.config_path.clone_from(&folders.configuration);
     config.security = NetworkSecurity {

@@ -675,19 +675,19 @@ spec:
                 - message: at least one of managed and secretName must be given
                   rule: has(self.managed) || has(self.secretName)
               revocations:
-                description: |-
-                  The list of revoked nodes, agencies and certificates, signed by the consortium's root CA. Entries cannot be
-                  removed.
+                description: >-
+                  The list of revoked agencies and keys, signed by the consortium's root CA.
+                  Entries cannot be removed.
                 nullable: true
                 properties:
-                  agencies:
-                    description: >-
-                      Revoked agencies, by the hash of their CA key (`status.keyHash` of the Agency),
-                      64 hex digits each.
+                  accounts:
+                    description: |-
+                      Revoked agencies, by governance account (`status.governanceAccount` of the Agency), `0x` and 40 hex digits each.
+                      An entry covers all nodes and clients of the agency, under every CA key that it has ever had.
                     items:
-                      maxLength: 64
-                      minLength: 64
-                      pattern: ^[0-9a-f]{64}$
+                      maxLength: 42
+                      minLength: 42
+                      pattern: ^0x[0-9a-fA-F]{40}$
                       type: string
                     maxItems: 256
                     type: array
@@ -696,6 +696,17 @@ spec:
                       Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
                       For emergencies only.
                     type: boolean
+                  keyHashes:
+                    description: |-
+                      The hashes of revoked CA keys (`status.keyHash` of the Agency) or client keys, 64 hex digits each. An entry covers
+                      one key and the certificates issued under it. To expel an agency, use `accounts`.
+                    items:
+                      maxLength: 64
+                      minLength: 64
+                      pattern: ^[0-9a-f]{64}$
+                      type: string
+                    maxItems: 256
+                    type: array
                   nodeIds:
                     description: Revoked nodeIDs or public keys of clients, 128 hex digits each.
                     items:
@@ -711,15 +722,6 @@ spec:
                     maximum: 9007199254740991.0
                     minimum: 1.0
                     type: integer
-                  serials:
-                    description: Revoked certificate serial numbers, in hex.
-                    items:
-                      maxLength: 40
-                      minLength: 1
-                      pattern: ^[0-9a-f]+$
-                      type: string
-                    maxItems: 1024
-                    type: array
                   signature:
                     description: |-
                       The root CA's signature over the revocation list: its values r and s, as 128 hex digits. Omit it in the
@@ -980,6 +982,36 @@ spec:
             description: The observed state of a consortium.
             nullable: true
             properties:
+              acceptedRevocations:
+                description: The revocation list that is in force in this namespace.
+                nullable: true
+                properties:
+                  enforced:
+                    description: >-
+                      The entries that apply to everyone. They never wait again, even if a revoked
+                      node is later voted in as a sealer.
+                    items:
+                      maxLength: 128
+                      type: string
+                    maxItems: 1536
+                    type: array
+                  force:
+                    description: Whether the list has `force`.
+                    type: boolean
+                  sequence:
+                    description: The version of the list.
+                    format: int64
+                    type: integer
+                  waiting:
+                    description: The entries that do not disconnect sealers yet.
+                    items:
+                      maxLength: 128
+                      type: string
+                    maxItems: 1536
+                    type: array
+                required:
+                - sequence
+                type: object
               certificate:
                 description: >-
                   The chain certificate (root CA certificate) that currently issues agency
@@ -1094,14 +1126,14 @@ spec:
                   the root CA's key.
                 nullable: true
                 properties:
-                  agencies:
-                    description: >-
-                      Revoked agencies, by the hash of their CA key (`status.keyHash` of the Agency),
-                      64 hex digits each.
+                  accounts:
+                    description: |-
+                      Revoked agencies, by governance account (`status.governanceAccount` of the Agency), `0x` and 40 hex digits each.
+                      An entry covers all nodes and clients of the agency, under every CA key that it has ever had.
                     items:
-                      maxLength: 64
-                      minLength: 64
-                      pattern: ^[0-9a-f]{64}$
+                      maxLength: 42
+                      minLength: 42
+                      pattern: ^0x[0-9a-fA-F]{40}$
                       type: string
                     maxItems: 256
                     type: array
@@ -1110,6 +1142,17 @@ spec:
                       Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
                       For emergencies only.
                     type: boolean
+                  keyHashes:
+                    description: |-
+                      The hashes of revoked CA keys (`status.keyHash` of the Agency) or client keys, 64 hex digits each. An entry covers
+                      one key and the certificates issued under it. To expel an agency, use `accounts`.
+                    items:
+                      maxLength: 64
+                      minLength: 64
+                      pattern: ^[0-9a-f]{64}$
+                      type: string
+                    maxItems: 256
+                    type: array
                   nodeIds:
                     description: Revoked nodeIDs or public keys of clients, 128 hex digits each.
                     items:
@@ -1125,15 +1168,6 @@ spec:
                     maximum: 9007199254740991.0
                     minimum: 1.0
                     type: integer
-                  serials:
-                    description: Revoked certificate serial numbers, in hex.
-                    items:
-                      maxLength: 40
-                      minLength: 1
-                      pattern: ^[0-9a-f]+$
-                      type: string
-                    maxItems: 1024
-                    type: array
                   signature:
                     description: |-
                       The root CA's signature over the revocation list: its values r and s, as 128 hex digits. Omit it in the

@@ -1029,8 +1029,9 @@ spec:
                       copies:
                         default: 2
                         description: |-
-                          The number of non-pruning members that must have a block before this node prunes it. One node of the same agency
-                          with an external database is always enough. With 0, a block may be lost from all members. Defaults to 2.
+                          The number of non-pruning members that must have a block before this node prunes it. All members of another
+                          agency count as one. One node of the same agency with an external database is always enough. With 0, a block may
+                          be lost from all members. Defaults to 2.
                         format: int32
                         maximum: 256.0
                         minimum: 0.0

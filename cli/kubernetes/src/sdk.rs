@@ -132,19 +132,16 @@ async fn copy(
     written.map(drop).map_err(failed)
 }
 
-/// Returns the keys, agencies and certificate serial numbers that the consortium of `agency` has revoked.
+/// Returns the keys and agencies that the consortium of `agency` has revoked.
 fn revoked(manifests: &NamespaceManifests, agency: &AgencyName) -> Blacklist {
     let agency = manifests.agencies.get(agency);
     let consortium = agency.and_then(|it| manifests.consortiums.get(it.spec.consortium.as_str()));
     let list = consortium.and_then(|it| it.spec.revocations.as_ref());
     list.map_or_else(Blacklist::default, |list| Blacklist {
         node_ids: list.node_ids.iter().filter_map(|id| id.parse().ok()).collect(),
-        agencies: list.agencies.iter().filter_map(|hash| hash.parse().ok()).collect(),
-        serials: list
-            .serials
-            .iter()
-            .map(|it| it.trim_start_matches('0').to_owned())
-            .collect(),
+        key_hashes: list.key_hashes.iter().filter_map(|hash| hash.parse().ok()).collect(),
+        accounts: list.accounts.iter().filter_map(|it| it.parse().ok()).collect(),
+        ..Blacklist::default()
     })
 }
 
@@ -196,7 +193,8 @@ mod tests {
     fn revocations_are_read_as_nodes_read_them() {
         let mut consortium = examples::consortium();
         let agency = examples::agency();
-        let list = json!({"sequence": 1, "nodeIds": ["ab".repeat(64)], "serials": ["0a"]});
+        let account = format!("0x{}", "Ab".repeat(20));
+        let list = json!({"sequence": 1, "nodeIds": ["ab".repeat(64)], "accounts": [account]});
         consortium.spec.revocations = from_value(list).unwrap();
         let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
         manifests
@@ -205,6 +203,6 @@ mod tests {
         let name = AgencyName::new("a").unwrap();
         manifests.agencies.insert(name.clone(), agency);
         let found = revoked(&manifests, &name);
-        assert!(found.node_ids.len() == 1 && found.serials.contains("a"), "{found:?}");
+        assert!(found.node_ids.len() == 1 && found.accounts.len() == 1, "{found:?}");
     }
 }

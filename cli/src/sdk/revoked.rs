@@ -2,6 +2,7 @@
 
 use althing_operator::pki::inspect;
 use althing_operator::sdk;
+use althing_types::Address;
 use althing_types::config::Blacklist;
 use anyhow::ensure;
 
@@ -13,29 +14,24 @@ impl SdkFolder {
     ///
     /// # Errors
     ///
-    /// Fails if the agency, the key or any certificate in the chain is revoked.
+    /// Fails if the agency or any key in the chain is revoked.
     pub fn unless_revoked(self, revoked: &Blacklist, replace: &str) -> anyhow::Result<Self> {
         let agency = &self.agency;
         let chain = inspect::all(self.credentials.get(sdk::CERTIFICATE).map_or("", String::as_str))?;
         let Some((leaf, above)) = chain.split_first() else {
             return Ok(self);
         };
+        let has_account = |account: Address| revoked.accounts.contains(&account);
         ensure!(
             !above
                 .iter()
-                .any(|it| revoked.agencies.contains(&it.key_hash) || revoked.serials.contains(&it.serial)),
-            "{agency} or its own certificate is revoked, so nodes refuse all its applications; nothing was written. Ask the registrar"
+                .any(|it| revoked.key_hashes.contains(&it.key_hash) || it.governance_account.is_some_and(has_account)),
+            "{agency} or its CA key is revoked, so nodes refuse all its applications; nothing was written. Ask the registrar"
         );
-        let again = format!("nothing was written. For a new key, {replace}; then run this command again");
+        let has_key = leaf.public_key.is_some_and(|key| revoked.node_ids.contains(&key));
         ensure!(
-            leaf.public_key.is_none_or(|key| !revoked.node_ids.contains(&key)),
-            "the key of {agency}'s applications is revoked; {again}"
-        );
-        ensure!(
-            !revoked.serials.contains(&leaf.serial),
-            "the certificate of {agency}'s applications is revoked; {again}. If the key was stolen, also add it to \
-             spec.revocations.nodeIds, because its earlier certificates stay valid: {}",
-            self.public_key
+            !has_key && !revoked.key_hashes.contains(&leaf.key_hash),
+            "the key of {agency}'s applications is revoked; nothing was written. For a new key, {replace}; then run this command again"
         );
         Ok(self)
     }
@@ -44,19 +40,22 @@ impl SdkFolder {
 #[cfg(test)]
 mod tests {
     use althing_operator::name::AgencyName;
-    use rcgen::{CertificateParams, DnType, KeyPair};
+    use althing_types::GOVERNANCE_URI;
+    use rcgen::{CertificateParams, DnType, KeyPair, SanType};
 
     use super::*;
 
     #[test]
     fn each_kind_of_revocation_is_refused_with_its_remedy() {
-        let certificate = |serial: u64| {
+        let account = Address::repeat_byte(7);
+        let certificate = || {
             let mut params = CertificateParams::default();
             params.distinguished_name.push(DnType::CommonName, "a");
-            params.serial_number = Some(serial.into());
+            let uri = format!("{GOVERNANCE_URI}{account:#x}");
+            params.subject_alt_names = vec![SanType::URI(uri.as_str().try_into().unwrap())];
             params.self_signed(&KeyPair::generate().unwrap()).unwrap().pem()
         };
-        let chain = certificate(1) + &certificate(2);
+        let chain = certificate() + &certificate();
         let refusal = |list: &dyn Fn(&mut Blacklist) -> bool| {
             let folder = SdkFolder {
                 agency: AgencyName::new("a").unwrap(),
@@ -72,10 +71,11 @@ mod tests {
         };
         let key = inspect::first(&chain).unwrap().public_key.unwrap();
         assert!(refusal(&|it| it.node_ids.insert(key)).contains("delete it"));
-        assert!(refusal(&|it| it.serials.insert("1".into())).contains("nodeIds"));
-        assert!(refusal(&|it| it.serials.insert("2".into())).contains("registrar"));
+        let hash = inspect::first(&chain).unwrap().key_hash;
+        assert!(refusal(&|it| it.key_hashes.insert(hash)).contains("delete it"));
+        assert!(refusal(&|it| it.accounts.insert(account)).contains("registrar"));
         let agency = inspect::all(&chain).unwrap()[1].key_hash;
-        assert!(refusal(&|it| it.agencies.insert(agency)).contains("registrar"));
-        assert_eq!(refusal(&|it| it.serials.insert("3".into())), "");
+        assert!(refusal(&|it| it.key_hashes.insert(agency)).contains("registrar"));
+        assert_eq!(refusal(&|it| it.accounts.insert(Address::ZERO)), "");
     }
 }

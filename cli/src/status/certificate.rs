@@ -21,6 +21,9 @@ pub struct Certificate {
     pub issuer: String,
     /// The certificate's serial number, in lower-case hex.
     pub serial: String,
+    /// The entries of a revocation list that would cover this certificate: its key, the key's hash, and the account
+    /// that it names, in lower-case hex.
+    pub revocable_as: Vec<String>,
     /// The certificate's SHA-256 fingerprint, as 64 hex digits.
     pub fingerprint: String,
     pub not_before: Timestamp,
@@ -29,11 +32,19 @@ pub struct Certificate {
     pub renewal_due: Timestamp,
 }
 
+fn revocable_as(facts: &inspect::CertificateFacts) -> Vec<String> {
+    let mut entries = vec![facts.key_hash.to_string()];
+    entries.extend(facts.public_key.map(|key| key.to_string()));
+    entries.extend(facts.governance_account.map(|account| format!("{account:#x}")));
+    entries
+}
+
 pub(super) fn all(observation: &Observation) -> Vec<Certificate> {
     let mut all = vec![];
     let mut add = |kind, holder: &str, is_own, pem: &String| {
         all.extend(inspect::first(pem).ok().map(|facts| Certificate {
             renewal_due: renewal::moment(&facts, renewal::seed(&facts)),
+            revocable_as: revocable_as(&facts),
             kind,
             holder: holder.to_owned(),
             is_own,

@@ -420,6 +420,13 @@ impl NamespaceStatus {
         self.members(id).filter(|(_, member)| member.is_hosted())
     }
 
+    /// Returns the trusted checkpoints that this namespace's nodes report for a group. Each names a block that has
+    /// existed, even if no ledger here has it any more.
+    pub fn trusted_checkpoints(&self, id: GroupId) -> impl Iterator<Item = &althing_types::Checkpoint> {
+        self.hosts(id)
+            .filter_map(|(_, member)| member.history.as_ref()?.trusted_checkpoint.as_ref())
+    }
+
     /// Returns how far a group is with its genesis snapshot, unless the member with the most blocks has loaded it.
     pub fn loading(&self, id: GroupId) -> Option<&str> {
         let members = self

@@ -12,7 +12,7 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, AgentName, BridgeName, GroupName, Namespace, NodeName};
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
-use althing_types::{GroupId, NodeId};
+use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
 use serde_json::json;
 
 /// An own node with group 1.
@@ -42,6 +42,21 @@ pub(crate) fn id(name: &str) -> NodeId {
 
 pub(crate) fn first_group() -> GroupId {
     GroupId::try_from(1).unwrap()
+}
+
+/// An unsigned quorum-recovery document that continues group 1 from `height` with these sealers.
+pub(crate) fn document(height: u64, sealers: &[&str]) -> Recovery {
+    Recovery {
+        genesis: B256::ZERO,
+        group: first_group(),
+        height,
+        block: B256::ZERO,
+        replaces: None,
+        incarnations: vec![],
+        earlier: vec![],
+        sealers: SealerSet::new(sealers.iter().map(|name| id(name)).collect()),
+        signatures: vec![],
+    }
 }
 
 /// A node that sees only itself live. Unless it is among its sealers it is joining, but `c` observes.

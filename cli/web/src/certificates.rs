@@ -71,7 +71,7 @@ fn figures(cx: &Context) -> Markup {
     let all = &cx.status.certificates;
     let due = all.iter().filter(|it| it.renewal_due <= cx.now).count();
     let revoked: usize = revocations(cx)
-        .map(|it| it.node_ids.len() + it.agencies.len() + it.serials.len())
+        .map(|it| it.node_ids.len() + it.accounts.len() + it.key_hashes.len())
         .sum();
     let own = all.iter().filter(|it| it.is_own).count();
     html! {
@@ -79,7 +79,7 @@ fn figures(cx: &Context) -> Markup {
             (next(cx))
             (ui::figure(t!(cx, "Certificates", "证书"), words::number(all.len()), t!(cx, "{own} with their key here", "其中 {own} 个的密钥在此处")))
             (ui::figure(t!(cx, "Due for renewal", "待续期"), due, t!(cx, "past their date of renewal", "已过续期起始日")))
-            (ui::figure(t!(cx, "Revoked", "已吊销"), revoked, t!(cx, "keys, agencies and certificates", "密钥、机构和证书")))
+            (ui::figure(t!(cx, "Revoked", "已吊销"), revoked, t!(cx, "keys and agencies", "密钥和机构")))
         }
     }
 }
@@ -115,8 +115,8 @@ fn revoked(cx: &Context, list: &Revocations) -> Markup {
     };
     let rows = [
         row(t!(cx, "Keys", "密钥"), &list.node_ids),
-        row(t!(cx, "Agencies", "机构"), &list.agencies),
-        row(t!(cx, "Serial numbers", "序列号"), &list.serials),
+        row(t!(cx, "Agencies", "机构"), &list.accounts),
+        row(t!(cx, "Key hashes", "密钥哈希"), &list.key_hashes),
     ];
     let aside = html! { (t!(cx, "List {n}", "第 {n} 版", n = list.sequence)) };
     ui::card_with(
@@ -129,7 +129,8 @@ fn revoked(cx: &Context, list: &Revocations) -> Markup {
 
 pub(crate) fn state(cx: &Context, certificate: &Certificate) -> State {
     let left = certificate.not_after.as_second() - cx.now.as_second();
-    let is_revoked = revocations(cx).any(|list| list.serials.contains(&certificate.serial));
+    let mut entries = revocations(cx).flat_map(|it| it.node_ids.iter().chain(&it.accounts).chain(&it.key_hashes));
+    let is_revoked = entries.any(|entry| certificate.revocable_as.iter().any(|it| it.eq_ignore_ascii_case(entry)));
     let is_due = certificate.renewal_due <= cx.now;
     let (tone, text) = match left {
         _ if is_revoked => (Tone::Bad, t!(cx, "Revoked", "已吊销")),

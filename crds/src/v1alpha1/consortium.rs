@@ -73,8 +73,7 @@ pub struct ConsortiumSpec {
     /// generates for `registrar.managed` is trusted without being listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<Trust>,
-    /// The list of revoked nodes, agencies and certificates, signed by the consortium's root CA. Entries cannot be
-    /// removed.
+    /// The list of revoked agencies and keys, signed by the consortium's root CA. Entries cannot be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
     /// The default container image of the nodes in this namespace. An Agency or a Node can override it. Ignored by
@@ -217,7 +216,7 @@ pub struct TrustWaiver {
     pub until: Time,
 }
 
-/// The list of nodes, agencies and certificates that the consortium's root CA has revoked.
+/// The list of agencies and keys that the consortium's root CA has revoked.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Revocations {
@@ -228,14 +227,16 @@ pub struct Revocations {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024), inner(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$")))]
     pub node_ids: Vec<String>,
-    /// Revoked agencies, by the hash of their CA key (`status.keyHash` of the Agency), 64 hex digits each.
+    /// Revoked agencies, by governance account (`status.governanceAccount` of the Agency), `0x` and 40 hex digits each.
+    /// An entry covers all nodes and clients of the agency, under every CA key that it has ever had.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$")))]
+    pub accounts: Vec<String>,
+    /// The hashes of revoked CA keys (`status.keyHash` of the Agency) or client keys, 64 hex digits each. An entry covers
+    /// one key and the certificates issued under it. To expel an agency, use `accounts`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$")))]
-    pub agencies: Vec<String>,
-    /// Revoked certificate serial numbers, in hex.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 1024), inner(length(min = 1, max = 40), regex(pattern = "^[0-9a-f]+$")))]
-    pub serials: Vec<String>,
+    pub key_hashes: Vec<String>,
     /// Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
     /// For emergencies only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -245,6 +246,25 @@ pub struct Revocations {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$"))]
     pub signature: Option<String>,
+}
+
+/// The revocation list that is in force in a namespace. A later list must keep all its entries.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct AcceptedRevocations {
+    /// The version of the list.
+    pub sequence: i64,
+    /// Whether the list has `force`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub force: bool,
+    /// The entries that apply to everyone. They never wait again, even if a revoked node is later voted in as a sealer.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1536), inner(length(max = 128)))]
+    pub enforced: Vec<String>,
+    /// The entries that do not disconnect sealers yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1536), inner(length(max = 128)))]
+    pub waiting: Vec<String>,
 }
 
 /// The state of the backups of a namespace's keys and records.
@@ -293,6 +313,9 @@ pub struct ConsortiumStatus {
     /// the root CA's key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
+    /// The revocation list that is in force in this namespace.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_revocations: Option<AcceptedRevocations>,
     /// The agencies whose signed public data arrived by gossip but that have no Agency manifest in this namespace.
     /// Their data is not used.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

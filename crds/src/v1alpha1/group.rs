@@ -592,6 +592,9 @@ pub struct GroupStatus {
     /// `spec.local.allowNoArchive` resets it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub had_archive_node: bool,
+    /// The number of recoveries from a lost quorum that the chain has recorded. Absent if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recoveries: Option<i32>,
     /// The number of sealers that can fail without stopping the group.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<i32>,

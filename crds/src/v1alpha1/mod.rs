@@ -41,8 +41,8 @@ pub use bridge::{
 pub use common::{Attestation, DeletionPolicy, FactSource};
 pub use console::{Console, ConsoleGrant, ConsoleIngress, ConsoleProvider, ConsoleRoute};
 pub use consortium::{
-    Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus, ManagedRegistrar,
-    REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
+    AcceptedRevocations, Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus,
+    ManagedRegistrar, REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
 };
 pub use encryption::{KeyProvider, NodeEncryption, VaultAuth, VaultKey, VaultKubernetesAuth};
 pub use genesis_account::GenesisAccount;

@@ -148,6 +148,7 @@ pub struct NodeSpec {
     #[schemars(extend("maxProperties" = 64))]
     pub settings: BTreeMap<String, String>,
     /// Whether the node's key and data are retained or deleted when this manifest is deleted. Defaults to `Retain`.
+    /// On Kubernetes, setting `Delete` needs the right to delete Secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletion_policy: Option<DeletionPolicy>,
     /// Allows the deletion of this manifest while the node takes part in a group, which may stop that group. Ignored by

@@ -82,8 +82,9 @@ pub struct Retention {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 36_500))]
     pub days: Option<i32>,
-    /// The number of non-pruning members that must have a block before this node prunes it. One node of the same agency
-    /// with an external database is always enough. With 0, a block may be lost from all members. Defaults to 2.
+    /// The number of non-pruning members that must have a block before this node prunes it. All members of another
+    /// agency count as one. One node of the same agency with an external database is always enough. With 0, a block may
+    /// be lost from all members. Defaults to 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 256))]
     #[schemars(extend("default" = 2))]

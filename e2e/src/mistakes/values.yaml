@@ -171,11 +171,11 @@ values:
     registrar.managed.keys: {wrong: [2, 1]}
     registrar.managed.validity: {usual: 43800h, small: 0h, large: 99999999d}
     registrar.secretName: {wrong: nothing, others: agency-a-key}
-    revocations.agencies: {wrong: [*fingerprint]}
-    revocations.force: {usual: true}
+    revocations.accounts: {wrong: [*account]}
+    revocations.force: {wrong: true}
+    revocations.keyHashes: {wrong: [*fingerprint]}
     revocations.nodeIds: {wrong: [&stranger cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc]}
     revocations.sequence: {usual: 2, large: 9007199254740991}
-    revocations.serials: {wrong: [0badc0de]}
     revocations.signature: {wrong: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     "template.egress.allow[].namespace": {usual: monitoring}

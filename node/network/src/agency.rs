@@ -3,12 +3,12 @@
 
 use althing_crypto::{CertifiedKey, verify_signed};
 use althing_types::NodeId;
+use althing_types::config::Blacklist;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
-use crate::lists::{Blacklist, Serial};
 use crate::trust::TrustSet;
-use crate::verify::{MAX_CERTIFICATE_BYTES, common_name, key_hash, parse};
+use crate::verify::{Issuer, MAX_CERTIFICATE_BYTES, common_name, parse, refused_issuer};
 
 /// The reason why a certificate is not accepted as an agency's. Most variants carry its common name.
 #[derive(Debug, thiserror::Error)]
@@ -53,15 +53,17 @@ pub(crate) fn verify_agency(
         .roots
         .iter()
         .filter(|it| (it.not_before..=it.not_after).contains(&now));
+    // Waiting entries do not apply, because the bundle has the addresses of the agency's remaining sealers.
+    let applies = |entry: &str| !blacklist.waiting.contains(entry);
+    let issuer = Issuer::of(&certificate);
+    let is_blacklisted = issuer.is_unattributed(blacklist) || refused_issuer(&issuer, blacklist, applies).is_some();
     let fault = if !roots.any(|root| verify_signed(&der, &root.key).is_ok()) {
         AgencyRefusal::Untrusted(name)
     } else if !certificate.is_ca() {
         AgencyRefusal::NotAuthority(name)
     } else if !(validity.not_before.timestamp()..=validity.not_after.timestamp()).contains(&now) {
         AgencyRefusal::OutsideValidity(name)
-    } else if blacklist.agencies.contains(&key_hash(&certificate))
-        || blacklist.serials.contains(&Serial::new(certificate.raw_serial()))
-    {
+    } else if is_blacklisted {
         AgencyRefusal::Blacklisted(name)
     } else {
         match CertifiedKey::read(certificate.public_key().raw) {

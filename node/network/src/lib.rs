@@ -71,6 +71,7 @@ mod routes;
 mod table;
 
 pub use agency::AgencyRefusal;
+pub use althing_types::config::Blacklist;
 pub use api::{
     BroadcastOutcome, Inbound, Lane, MAX_GROUPS, MAX_SOFTWARE_BYTES, NetworkEvent, PeerIdentity, PeerInfo, SendOutcome,
     ServedGroup,
@@ -80,7 +81,7 @@ pub use edition::TlsEdition;
 pub use handle::{Network, NetworkHandle, ReloadOutcome, StartError};
 pub use hello::PEER_PROTOCOLS;
 pub use inbox::Inbox;
-pub use lists::{Blacklist, Lists, Serial, SerialError};
+pub use lists::{Lists, Serial};
 pub use refusal::{Direction, Refusal, RefusalReason, RefusalRecord};
 pub use routes::Listener;
 pub use rustls::pki_types::CertificateDer;

@@ -20,7 +20,7 @@ pub enum RefusalReason {
     WrongUsage,
     /// The peer's certificate is self-signed and is not a trusted root.
     SelfSigned,
-    /// The peer's nodeID, its agency or a serial number in its certificate chain is on the blacklist.
+    /// The peer's nodeID, its agency or a key in its certificate chain is on the blacklist.
     Blacklisted,
     /// A whitelist is configured, and the peer's nodeID is not on it.
     NotWhitelisted,

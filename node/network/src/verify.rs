@@ -8,17 +8,18 @@ use std::collections::BTreeSet;
 
 use althing_crypto::certificate::SM2_WITH_SM3;
 use althing_crypto::{CertifiedKey, Curve, is_signature_in_der, verify_signed};
-use althing_types::{AgencyKeyHash, NodeId};
+use althing_types::config::Blacklist;
+use althing_types::{Address, AgencyKeyHash, GOVERNANCE_URI, NodeId};
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::pki_types::{CertificateDer, TrustAnchor, UnixTime};
 use time::OffsetDateTime;
 use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
 use x509_parser::der_parser::oid::Oid;
 use x509_parser::oid_registry::OID_SIG_ECDSA_WITH_SHA256;
-use x509_parser::prelude::{FromDer as _, X509Certificate, X509Name};
+use x509_parser::prelude::{FromDer as _, GeneralName, X509Certificate, X509Name};
 
 use crate::api::PeerIdentity;
-use crate::lists::{Blacklist, Lists, Serial};
+use crate::lists::{Lists, Serial};
 use crate::refusal::{Direction, Refusal, RefusalReason};
 use crate::trust::TrustSet;
 
@@ -40,7 +41,7 @@ const MAX_NAME_CHARS: usize = 64;
 ///    and is signed with an algorithm of the roots' edition (RFC 5280 section 6, checked by webpki).
 /// 3. The leaf suits a node: it has `digitalSignature`, any extended key usage allows both client and server, and its
 ///    key is on the edition's curve.
-/// 4. Nothing on the path is on the blacklist.
+/// 4. Nothing on the path is on the blacklist, except for entries that wait until this sealer is voted out.
 /// 5. The node is on the whitelist, if there is one.
 ///
 /// Names in certificates are not compared with host names, because the key is the identity. The lists come last because
@@ -137,7 +138,13 @@ pub fn verify_client(
     let path = check_path(leaf_der, &leaf, rest, roots, (unix_time, unix_time), Direction::Inbound)?;
     let serial = Serial::new(leaf.raw_serial());
     let node_id = key_of(&leaf).map(|key| NodeId::new(key.point));
-    check_blacklist(node_id.as_ref(), &serial, &path, blacklist)?;
+    // No quorum depends on a client, so waiting entries apply too.
+    check_blacklist(node_id.as_ref(), &path, blacklist, false)?;
+    let hash = key_hash(&leaf);
+    if blacklist.key_hashes.contains(&hash) {
+        let detail = format!("the client's key {hash} is on the blacklist");
+        return Err(Refusal::new(RefusalReason::Blacklisted, detail));
+    }
     Ok(ClientIdentity {
         role: single_organisational_unit(leaf.subject()),
         agency: path.agency,
@@ -200,14 +207,53 @@ pub(crate) fn parse<'d>(der: &'d CertificateDer<'_>) -> Result<X509Certificate<'
     }
 }
 
+/// The attributes of a CA certificate that a blacklist can name.
+pub(crate) struct Issuer {
+    key: AgencyKeyHash,
+    /// The governance accounts that the certificate names. The registrar can sign any account, so they are only used to
+    /// refuse, never to grant.
+    accounts: Vec<Address>,
+}
+
+impl Issuer {
+    pub(crate) fn of(certificate: &X509Certificate<'_>) -> Self {
+        let extension = certificate.subject_alternative_name().ok().flatten();
+        let names = extension.iter().flat_map(|it| &it.value.general_names);
+        let accounts = names.filter_map(|name| match name {
+            GeneralName::URI(uri) => uri.strip_prefix(GOVERNANCE_URI)?.parse::<Address>().ok(),
+            _ => None,
+        });
+        Self {
+            key: key_hash(certificate),
+            accounts: accounts.collect(),
+        }
+    }
+
+    /// Returns whether this agency certificate may belong to a blacklisted account without naming it. An outside
+    /// certificate authority can omit the account, and nobody keeps a list of an agency's earlier keys.
+    pub(crate) fn is_unattributed(&self, blacklist: &Blacklist) -> bool {
+        !blacklist.accounts.is_empty() && self.accounts.is_empty() && !blacklist.known_keys.contains(&self.key)
+    }
+}
+
+/// Describes the blacklist's entry that covers `issuer`, if there is one for whose text `applies` returns true.
+pub(crate) fn refused_issuer(issuer: &Issuer, blacklist: &Blacklist, applies: impl Fn(&str) -> bool) -> Option<String> {
+    if blacklist.key_hashes.contains(&issuer.key) && applies(&issuer.key.to_string()) {
+        return Some(format!("the key {}", issuer.key));
+    }
+    let listed = issuer.accounts.iter().filter(|it| blacklist.accounts.contains(*it));
+    let account = listed.map(|it| format!("{it:#x}")).find(|it| applies(it.as_str()))?;
+    Some(format!("the account {account}"))
+}
+
 /// The details of a verified certificate's issuers that are needed to identify its agency and to apply the blacklist.
 struct IssuerPath {
     /// The common name of the certificate directly below the root, or of the root if it issued the leaf itself.
     agency: String,
     /// The key of the certificate that `agency` names.
     agency_key: AgencyKeyHash,
-    /// The key and serial number of each intermediate certificate, from the leaf's issuer towards the root.
-    above: Vec<(AgencyKeyHash, Serial)>,
+    /// The intermediate certificates, from the leaf's issuer towards the root.
+    above: Vec<Issuer>,
     /// The DER-encoded public key of the leaf certificate's issuer.
     issuer_key: Vec<u8>,
     /// The SHA-256 hash of the certificate that issued the leaf, or `None` if a root issued it directly.
@@ -299,7 +345,7 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Iss
             return Err(Refusal::new(RefusalReason::WrongUsage, detail));
         }
         let key = key_hash(&parsed);
-        above.push((key, Serial::new(parsed.raw_serial())));
+        above.push(Issuer::of(&parsed));
         issuer_key.get_or_insert_with(|| parsed.public_key().raw.to_vec());
         issuer.get_or_insert_with(|| sha256(&der));
         agency = Some((common_name(parsed.subject())?, key));
@@ -320,7 +366,7 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Iss
     })
 }
 
-/// Returns the hash that identifies the key of a CA certificate.
+/// Returns the hash that identifies the key of a certificate.
 pub(crate) fn key_hash(certificate: &X509Certificate<'_>) -> AgencyKeyHash {
     AgencyKeyHash(sha256(&certificate.public_key().subject_public_key.data))
 }
@@ -528,29 +574,42 @@ pub(crate) fn common_name(name: &X509Name<'_>) -> Result<String, Refusal> {
     Ok(text.to_owned())
 }
 
+/// Fails if the blacklist covers a key or its issuers. `is_spared` is true for the peer connection of a sealer, which is
+/// refused only for an entry that names it, its issuer or its account, and that no longer waits.
 fn check_blacklist(
     node_id: Option<&NodeId>,
-    serial: &Serial,
     path: &IssuerPath,
     blacklist: &Blacklist,
+    is_spared: bool,
 ) -> Result<(), Refusal> {
     let blacklisted = |detail: String| Err(Refusal::new(RefusalReason::Blacklisted, detail));
-    if let Some(node_id) = node_id.filter(|node_id| blacklist.node_ids.contains(*node_id)) {
+    let applies = |entry: &str| !(is_spared && blacklist.waiting.contains(entry));
+    if let Some(node_id) = node_id.filter(|id| blacklist.node_ids.contains(*id) && applies(&id.to_string())) {
         return blacklisted(format!("nodeID {node_id} is on the blacklist"));
     }
-    let mut keys = path.above.iter().map(|(key, _)| key).chain([&path.agency_key]);
-    if let Some(key) = keys.find(|key| blacklist.agencies.contains(*key)) {
-        return blacklisted(format!("the key {key} of agency {:?} is on the blacklist", path.agency));
+    // A root that issues certificates itself is their agency.
+    let agency = Issuer {
+        key: path.agency_key,
+        accounts: vec![],
+    };
+    let mut issuers = path.above.iter().chain([&agency]);
+    if let Some(entry) = issuers.find_map(|issuer| refused_issuer(issuer, blacklist, applies)) {
+        return blacklisted(format!("{entry} of agency {:?} is on the blacklist", path.agency));
     }
-    let mut serials = path.above.iter().map(|(_, serial)| serial).chain([serial]);
-    if let Some(serial) = serials.find(|serial| blacklist.serials.contains(*serial)) {
-        return blacklisted(format!("certificate serial {serial} is on the blacklist"));
+    // Only the certificate that the root has signed counts, because an agency can write any account below that.
+    if !is_spared && path.above.last().is_some_and(|it| it.is_unattributed(blacklist)) {
+        return blacklisted(format!(
+            "the certificate of agency {:?} names no governance account and has an unknown key, so it may belong to an agency on the \
+             blacklist; if it does not, add or update its Agency manifest",
+            path.agency
+        ));
     }
     Ok(())
 }
 
 fn check_lists(identity: &PeerIdentity, path: &IssuerPath, lists: &Lists) -> Result<(), Refusal> {
-    check_blacklist(Some(&identity.node_id), &identity.serial, path, &lists.blacklist)?;
+    let is_spared = lists.blacklist.sealers.contains(&identity.node_id);
+    check_blacklist(Some(&identity.node_id), path, &lists.blacklist, is_spared)?;
     if !lists.whitelist.is_empty() && !lists.whitelist.contains(&identity.node_id) {
         let detail = format!(
             "nodeID {} is not among the {} nodeIDs of the whitelist",

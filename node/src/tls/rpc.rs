@@ -272,7 +272,7 @@ impl LoadedTls {
             None => (builder.with_no_client_auth(), None),
             Some(file) => {
                 let file = files.pem(file)?;
-                let blacklist = files.blacklist(node)?;
+                let blacklist = node.blacklist.clone();
                 let policy =
                     Arc::new(shown.policy(&file, blacklist, node.agency_keys.clone(), port.checks_issuer(node))?);
                 let verifier =

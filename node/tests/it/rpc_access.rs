@@ -244,7 +244,7 @@ fn blacklisted_client_is_disconnected_and_refused() {
     folder.replace(
         "config.ini",
         "[certificate_blacklist]\n",
-        &format!("[certificate_blacklist]\nagency.0={}\n", revoked.key_hash()),
+        &format!("[certificate_blacklist]\nkey_hash.0={}\n", revoked.key_hash()),
     );
     let line = running.until_said("certificates, lists and peers were reloaded");
     assert!(line.contains("agency-b"), "{line}");

@@ -30,6 +30,10 @@ impl FromStr for AgencyKeyHash {
     }
 }
 
+/// The prefix of the URI that states an agency's governance account in its certificate and signing request. The `0x…`
+/// address follows it.
+pub const GOVERNANCE_URI: &str = "urn:althing:governance:";
+
 /// An entry of a node's configuration that assigns a CA key to an agency. It is written as `ACCOUNT:HASH`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AgencyKey {

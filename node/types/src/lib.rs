@@ -60,7 +60,7 @@ pub mod text;
 pub mod tokens;
 pub mod transaction;
 
-pub use agency::{AgencyKey, AgencyKeyHash};
+pub use agency::{AgencyKey, AgencyKeyHash, GOVERNANCE_URI};
 pub use alloy_consensus::Header;
 pub use alloy_primitives::{Address, B256, Bloom, Bytes, Log, U256};
 pub use available_range::{AvailableRange, Oldest, Part};

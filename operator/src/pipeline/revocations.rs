@@ -1,20 +1,22 @@
-//! Determines which revocations the nodes enforce now (spec/governance.md 4).
+//! Determines how the nodes enforce the registrar's revocation list (spec/governance.md 4, ADR 0018).
 //!
-//! These are the entries of the registrar's list that cover no current sealer. Unless the list has `force`, a sealer
-//! must be voted out first, because a revocation could otherwise cost a group its quorum without a vote.
+//! Every entry goes into the nodes' blacklists at once. An entry that covers a sealer, or may cover one whose agency is
+//! unknown here, is marked as *waiting* unless the list has `force`. Sealers keep their peer connections despite a
+//! waiting entry, because a revocation could otherwise cost a group its quorum without a vote. An entry that has applied
+//! to everyone is recorded in the Consortium's status, and never waits again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use althing_types::{AgencyKeyHash, NodeId};
+use althing_crds::v1alpha1::AcceptedRevocations;
+use althing_types::config::Blacklist;
+use althing_types::{Address, AgencyKeyHash, NodeId};
 
-use crate::controller::consortium::{ChainFacts, RevocationList};
-use crate::controller::node::NodeForm;
-use crate::controller::{Context, Outcome};
+use crate::controller::Context;
+use crate::controller::consortium::ValidatedConsortium;
 use crate::genesis::GenesisDocument;
 use crate::name::{AgencyName, ConsortiumName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
-use crate::plan::Identity;
 use crate::status::{ObjectRef, abridge_list};
 
 /// The enforced revocations of each consortium.
@@ -23,23 +25,63 @@ pub(crate) type RevocationsByConsortium = BTreeMap<ConsortiumName, EnforcedRevoc
 /// The revocations that one consortium's nodes enforce.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EnforcedRevocations {
-    /// The revoked nodeIDs, agencies and serial numbers that nodes must refuse now.
-    pub(crate) list: RevocationList,
-    /// Descriptions of revoked nodes that are still sealers, with the reason for the delay.
+    /// The blacklist that [`Self::blacklist_for`] adapts to the nodes of each agency.
+    blacklist: Blacklist,
+    agencies: BTreeMap<AgencyName, KnownAgency>,
+    /// The record of the list for the Consortium's status, or `None` if there is no list.
+    pub(crate) accepted: Option<AcceptedRevocations>,
+    /// Descriptions of the sealers that entries wait for, with the reason for the delay.
     pub(crate) waiting: Vec<String>,
 }
 
-/// A current sealer, with the attributes by which an entry of a revocation list can match it.
+impl EnforcedRevocations {
+    /// Returns the blacklist for the nodes of an agency. It omits the waiting entries that cover this agency itself,
+    /// because the operator needs the agency's own client certificate to watch its sealers and to cast its votes.
+    pub(crate) fn blacklist_for(&self, agency: &AgencyName) -> Blacklist {
+        let mut list = self.blacklist.clone();
+        if let Some(own) = self.agencies.get(agency) {
+            if list.waiting.remove(&own.account_entry()) {
+                list.accounts.remove(&own.account);
+            }
+            if list.waiting.remove(&own.key.to_string()) {
+                list.key_hashes.remove(&own.key);
+            }
+        }
+        for known in self.agencies.values() {
+            if list.accounts.contains(&known.account) || list.key_hashes.contains(&known.key) {
+                list.key_hashes.extend(known.client_authority);
+            }
+            if !list.accounts.is_empty() && !list.accounts.contains(&known.account) {
+                list.known_keys.insert(known.key);
+            }
+        }
+        list
+    }
+}
+
+/// A declared agency, with the attributes by which an entry of a revocation list can match it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct KnownAgency {
+    account: Address,
+    /// The agency's current CA key.
+    key: AgencyKeyHash,
+    /// The key of the separate authority that certifies a local agency's clients in the SM edition.
+    client_authority: Option<AgencyKeyHash>,
+}
+
+impl KnownAgency {
+    fn account_entry(&self) -> String {
+        format!("{:#x}", self.account)
+    }
+}
+
+/// A current sealer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Sealer {
     /// The sealer's name in messages: its Node's name, or else its abbreviated nodeID.
     name: String,
-    /// The name and the CA key of the sealer's agency, if known.
-    agency: Option<(AgencyName, AgencyKeyHash)>,
-    /// The serial number of the sealer's certificate, if known.
-    serial: Option<String>,
-    /// The serial number of its agency's certificate, if known. Revoking that one also disconnects the sealer.
-    agency_serial: Option<String>,
+    /// The agency that the sealer's Node names, if there is such a Node.
+    agency: Option<AgencyName>,
     /// The groups in which the node is a sealer.
     groups: Vec<GroupName>,
 }
@@ -51,98 +93,133 @@ pub(crate) fn by_consortium(ctx: &Context<'_>, outcomes: &Outcomes) -> Revocatio
         .iter()
         .filter_map(|(name, chain)| Some((name, chain.as_ref().ok()?)));
     chains
-        .map(|(name, chain)| {
-            let mut enforced = enforced(chain, &sealers(ctx, outcomes, name));
-            add_client_authorities(ctx, &mut enforced.list);
-            (name.clone(), enforced)
-        })
+        .map(|(name, chain)| (name.clone(), enforced(ctx, outcomes, &chain.consortium)))
         .collect()
 }
 
-/// Extends the revocation of a local agency to the separate authority that certifies its clients in the SM edition.
-fn add_client_authorities(ctx: &Context<'_>, list: &mut RevocationList) {
-    if list.agencies.is_empty() {
-        return;
-    }
-    let key_hash = |identity| {
-        Some(
-            inspect::first(ctx.identity(&identity)?.certificate.as_deref()?)
-                .ok()?
-                .key_hash,
-        )
+fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsortium) -> EnforcedRevocations {
+    let Some(sequence) = consortium.revocation_sequence else {
+        return EnforcedRevocations::default();
     };
-    for name in ctx.manifests.agencies.keys() {
-        if key_hash(Identity::AgencyCa(name.clone())).is_some_and(|key| list.agencies.contains(&key)) {
-            list.agencies
-                .extend(ctx.manifests.client_authority(name).and_then(key_hash));
+    let listed = &consortium.revocations;
+    let entries = listed.entries();
+    let agencies = known_agencies(ctx, outcomes, &consortium.name);
+    let sealers = sealers(ctx, outcomes, &consortium.name);
+    // The entries that may wait.
+    let mut open = BTreeSet::new();
+    if !consortium.revokes_by_force {
+        let facts = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
+        let before = facts.and_then(|it| it.accepted_revocations.as_ref());
+        open.clone_from(&entries);
+        for entry in before.iter().flat_map(|it| &it.enforced) {
+            open.remove(entry);
         }
+    }
+    let mut blacklist = Blacklist {
+        node_ids: listed.node_ids.clone(),
+        key_hashes: listed.key_hashes.clone(),
+        accounts: listed.accounts.clone(),
+        ..Blacklist::default()
+    };
+    let mut waiting = vec![];
+    let mut unknown = None;
+    for (id, sealer) in &sealers {
+        // The entries that would cover this sealer, each with its description.
+        let mut covering = vec![(id.to_string(), format!("nodeID {}…", id.short()))];
+        let agency = sealer.agency.as_ref().and_then(|name| agencies.get_key_value(name));
+        if let Some((name, agency)) = agency {
+            covering.push((agency.account_entry(), format!("agency {name}")));
+            covering.push((agency.key.to_string(), format!("the CA key of agency {name}")));
+        }
+        covering.retain(|(entry, _)| entries.contains(entry));
+        if covering.iter().any(|(entry, _)| !open.contains(entry)) {
+            // The sealer is already disconnected, so nothing waits for it.
+            continue;
+        }
+        blacklist.sealers.insert(*id);
+        if agency.is_none() {
+            unknown = unknown.or(Some(sealer));
+        }
+        if !covering.is_empty() {
+            let (covering, reasons): (Vec<String>, Vec<String>) = covering.into_iter().unzip();
+            blacklist.waiting.extend(covering);
+            waiting.push(still_seals(sealer, &reasons));
+        }
+    }
+    if let Some(sealer) = unknown {
+        let accounts = listed.accounts.iter().map(|account| format!("{account:#x}"));
+        let keys = listed.key_hashes.iter().map(ToString::to_string);
+        for entry in accounts.chain(keys).filter(|entry| open.contains(entry)) {
+            waiting.push(unresolved(sealer, &entry));
+            blacklist.waiting.insert(entry);
+        }
+    }
+    if blacklist.waiting.is_empty() && blacklist.accounts.is_empty() {
+        // Without an effect, the list would only change the nodes' files with every vote on a sealer.
+        blacklist.sealers.clear();
+    }
+    // A namespace that is being set up knows no sealers yet, which is no proof that an entry covers none.
+    let undecided = if sealers.is_empty() { &open } else { &blacklist.waiting };
+    let accepted = AcceptedRevocations {
+        sequence,
+        force: consortium.revokes_by_force,
+        enforced: entries.difference(undecided).cloned().collect(),
+        waiting: undecided.iter().cloned().collect(),
+    };
+    EnforcedRevocations {
+        blacklist,
+        agencies,
+        accepted: Some(accepted),
+        waiting: abridge_list(waiting.iter()),
     }
 }
 
-fn enforced(chain: &ChainFacts, sealers: &BTreeMap<NodeId, Sealer>) -> EnforcedRevocations {
-    let consortium = &chain.consortium;
-    let mut enforced = EnforcedRevocations {
-        list: consortium.revocations.clone(),
-        waiting: vec![],
+/// Returns the declared agencies of a consortium. For one that is not ready, the data comes from its last status.
+fn known_agencies(
+    ctx: &Context<'_>,
+    outcomes: &Outcomes,
+    consortium: &ConsortiumName,
+) -> BTreeMap<AgencyName, KnownAgency> {
+    let key_hash = |pem: &str| inspect::first(pem).ok().map(|facts| facts.key_hash);
+    let known = |name: &AgencyName| {
+        let (account, key) = if let Some(Ok(facts)) = outcomes.agencies.get(name) {
+            (facts.governance_account, facts.certificate.facts.key_hash)
+        } else {
+            let last = ctx.facts(&ObjectRef::Agency(name.clone()))?;
+            (last.governance_account?, key_hash(last.certificate.as_deref()?)?)
+        };
+        let authority = ctx.manifests.client_authority(name);
+        Some(KnownAgency {
+            account,
+            key,
+            client_authority: authority.and_then(|it| key_hash(ctx.identity(&it)?.certificate.as_deref()?)),
+        })
     };
-    if consortium.revokes_by_force {
-        return enforced;
-    }
-    let listed = &consortium.revocations;
-    // If no manifest gives a sealer's agency or certificate any more, a revocation might match that sealer.
-    let unknown = |lacks: fn(&Sealer) -> bool| sealers.values().find(|sealer| lacks(sealer));
-    if let Some(sealer) = unknown(|sealer| sealer.agency.is_none()).filter(|_| !listed.agencies.is_empty()) {
-        enforced.waiting.extend(
-            listed
-                .agencies
-                .iter()
-                .map(|agency| unresolved(sealer, "agency", &agency.to_string())),
-        );
-        enforced.list.agencies.clear();
-    }
-    let lacks_serial = |sealer: &Sealer| sealer.serial.is_none() || sealer.agency_serial.is_none();
-    if let Some(sealer) = unknown(lacks_serial).filter(|_| !listed.serials.is_empty()) {
-        enforced
-            .waiting
-            .extend(listed.serials.iter().map(|serial| unresolved(sealer, "serial", serial)));
-        enforced.list.serials.clear();
-    }
-    for (id, sealer) in sealers {
-        let mut revoked = vec![];
-        if enforced.list.node_ids.remove(id) {
-            revoked.push(format!("nodeID {}…", id.short()));
-        }
-        // Looks at `listed`, not at the shrinking `enforced.list`, so that every sealer of a revoked agency is reported.
-        if let Some((agency, key)) = sealer.agency.as_ref().filter(|(_, key)| listed.agencies.contains(key)) {
-            enforced.list.agencies.remove(key);
-            revoked.push(format!("agency {agency}"));
-        }
-        let serials = sealer.serial.iter().chain(&sealer.agency_serial);
-        for serial in serials.filter(|it| listed.serials.contains(*it)) {
-            enforced.list.serials.remove(serial);
-            revoked.push(format!("serial {serial}"));
-        }
-        if !revoked.is_empty() {
-            enforced.waiting.push(format!(
-                "{} is revoked ({}) and still seals in {}: it is cut off when a vote has removed it there (spec.agreed.members of the Group, role Observer or Free), or at once with spec.revocations.force",
-                sealer.name,
-                revoked.join(", "),
-                group_list(sealer)
-            ));
-        }
-    }
-    enforced.waiting = abridge_list(enforced.waiting.iter());
-    enforced
+    let declared = ctx.manifests.agencies.iter();
+    declared
+        .filter(|(_, agency)| agency.spec.consortium == consortium.as_str())
+        .filter_map(|(name, _)| Some((name.clone(), known(name)?)))
+        .collect()
 }
 
 fn group_list(sealer: &Sealer) -> String {
     abridge_list(sealer.groups.iter()).join(", ")
 }
 
-fn unresolved(sealer: &Sealer, kind: &str, revoked: &str) -> String {
+fn still_seals(sealer: &Sealer, reasons: &[String]) -> String {
     format!(
-        "{kind} {revoked} is revoked, and it may be that of {}, which seals in {} and whose {kind} is not in any manifest here: the \
-         revocation takes effect when the manifests of that node and its agency are added, or at once with spec.revocations.force",
+        "{} is revoked ({}) and still seals in {}: it is cut off when a vote has removed it there (spec.agreed.members of the Group, role \
+         Observer or Free), or at once with spec.revocations.force",
+        sealer.name,
+        reasons.join(", "),
+        group_list(sealer)
+    )
+}
+
+fn unresolved(sealer: &Sealer, entry: &str) -> String {
+    format!(
+        "{entry} is revoked, and it may cover {}, which seals in {} and whose agency is not in any manifest here: sealers stay connected \
+         until the manifests of that node and its agency are added, or spec.revocations.force is set",
         sealer.name,
         group_list(sealer)
     )
@@ -187,22 +264,9 @@ fn last_sealers(ctx: &Context<'_>, group: &GroupName) -> Vec<NodeId> {
 fn sealer(outcomes: &Outcomes, id: NodeId) -> Sealer {
     let known = outcomes.node_ids.iter().find(|(_, known)| **known == id);
     let node = known.and_then(|(name, _)| outcomes.validated_nodes.get(name));
-    let agency = node.and_then(|node| outcomes.agencies.get(&node.agency)?.as_ref().ok());
-    let own = || {
-        let facts: Option<&Outcome<_>> = known.and_then(|(name, _)| outcomes.nodes.get(name));
-        let own = facts.and_then(|facts| facts.as_ref().ok()?.own.as_ref());
-        own.map(|own| own.certificate.facts.serial.clone())
-    };
-    let serial = match node.map(|node| &node.form) {
-        Some(NodeForm::External { certificate, .. }) => certificate.as_ref().map(|it| it.facts.serial.clone()),
-        Some(NodeForm::Own(_)) => own(),
-        Some(NodeForm::Unreadable(_)) | None => None,
-    };
     Sealer {
         name: known.map_or_else(|| format!("{}…", id.short()), |(name, _)| format!("Node {name}")),
-        agency: agency.map(|agency| (agency.name.clone(), agency.certificate.facts.key_hash)),
-        serial,
-        agency_serial: agency.map(|agency| agency.certificate.facts.serial.clone()),
+        agency: node.map(|node| node.agency.clone()),
         groups: vec![],
     }
 }

@@ -177,13 +177,14 @@ impl Outcomes {
             notes.extend(peer_limit_fault(sealers, &own.spec.config, &facts.node_id));
         }
         let peers = self.peers(ctx, name, agency);
-        let enforced = revocations.get(&agency.consortium).cloned().unwrap_or_default();
+        let enforced = revocations.get(&agency.consortium);
+        let blacklist = enforced.map(|it| it.blacklist_for(&agency.name)).unwrap_or_default();
         let own = &self.with_sealers_admitted(ctx, own, &groups, &mut notes);
         let keys = agency_keys.get(agency.consortium.as_str()).cloned().unwrap_or_default();
         let files = node_files(
             facts,
             own,
-            (chain, &enforced.list),
+            (chain, &blacklist),
             keys,
             &groups,
             &peers,

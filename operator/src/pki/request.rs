@@ -17,7 +17,7 @@ use super::inspect::{identity_of, sha256_hex};
 use super::key::PrivateKey;
 use super::profile::{Profile, Role};
 use super::signer::DerSignature;
-use super::x509::{Contents, GOVERNANCE_URI, name, to_pem};
+use super::x509::{Contents, name, to_pem};
 use crate::plan::{PublicKey, RequestOrder};
 
 /// The maximum size of a certificate signing request in PEM, in bytes.
@@ -171,7 +171,7 @@ fn governance_account(request: &X509CertificationRequest<'_>) -> Result<Address,
 /// `None` for any other name.
 pub(super) fn account_of(name: &GeneralName<'_>) -> Option<Address> {
     match name {
-        GeneralName::URI(uri) => uri.strip_prefix(GOVERNANCE_URI)?.parse().ok(),
+        GeneralName::URI(uri) => uri.strip_prefix(althing_types::GOVERNANCE_URI)?.parse().ok(),
         _ => None,
     }
 }

@@ -28,9 +28,6 @@ use x509_cert::time::Time;
 
 use super::profile::{Profile, Role};
 
-/// The prefix of the URI that states an agency's governance account in its certificate and signing request. The `0x…`
-/// address follows it.
-pub(super) const GOVERNANCE_URI: &str = "urn:althing:governance:";
 /// The length of an X.509 key identifier, in bytes (RFC 7093, method 1).
 const KEY_IDENTIFIER_BYTES: usize = 20;
 
@@ -115,7 +112,7 @@ impl Contents<'_> {
             }
         });
         let account = self.profile.governance_account.iter().map(|account| {
-            let uri = format!("{GOVERNANCE_URI}{account:#x}");
+            let uri = format!("{}{account:#x}", althing_types::GOVERNANCE_URI);
             Ok(GeneralName::UniformResourceIdentifier(Ia5String::new(&uri)?))
         });
         names.chain(account).collect()

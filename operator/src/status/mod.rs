@@ -377,6 +377,9 @@ pub struct StatusFacts {
     /// A Consortium's revocation list, signed by the registrar (the consortium's root CA).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
+    /// The revocation list that is in force for a Consortium, and which of its entries still wait for a vote.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub accepted_revocations: Option<althing_crds::v1alpha1::AcceptedRevocations>,
     /// The expiry time of the certificate of a Consortium, Agency or Node. With several certificates, it is the
     /// earliest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -451,6 +454,9 @@ pub struct StatusFacts {
     /// Whether a Group has ever had an archive node.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub had_archive_node: bool,
+    /// The number of recoveries from a lost quorum that a Group's chain has recorded, or `None` if there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recoveries: Option<u32>,
     /// The number of a Group's sealers that can fail without stopping it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub faults_tolerated: Option<u32>,

@@ -91,11 +91,6 @@ impl Home {
         }
     }
 
-    fn set_revocations(&mut self, list: Value) {
-        let consortium = self.documents.iter_mut().find(|it| it["kind"] == "Consortium").unwrap();
-        consortium["spec"]["revocations"] = list;
-    }
-
     fn move_to(&mut self, address: &str) {
         self.put("Node", "b-0", json!({"agency": "b", "p2p": {"advertise": address}}));
     }
@@ -348,24 +343,16 @@ fn offer_renewal(a: &mut Home, b: &mut Home, alter: fn(&mut CertificateOrder)) -
 
 #[test]
 fn registrar_cannot_disconnect_an_agency_with_a_renewal() {
-    let is_refused = |reason: &str, revoked: &[String], alter| {
+    let is_refused = |reason: &str, alter| {
         let (mut a, mut b) = acquainted();
-        a.set_revocations(json!({"sequence": 1, "serials": revoked}));
-        b.set_revocations(json!(a.status("Consortium/trade").facts.revocations));
         let offered = offer_renewal(&mut a, &mut b, alter);
         let status = b.status("Agency/b");
         status.notes().is_some_and(|it| it.contains(reason)) && status.facts.certificate != Some(offered)
     };
-    assert!(is_refused("expires earlier", &[], |order| order.not_after =
+    assert!(is_refused("expires earlier", |order| order.not_after =
         now() + SignedDuration::from_secs(60)));
-    assert!(is_refused("differs", &[], |order| order.profile.organization = "other".to_owned()));
-    assert!(is_refused("differs", &[], |order| order.dns_names =
-        vec!["extra.example".to_owned()]));
-    assert!(is_refused(
-        "is revoked",
-        &[alloy_primitives::hex::encode(OFFERED_SERIAL)],
-        |_| {}
-    ));
+    assert!(is_refused("differs", |order| order.profile.organization = "other".to_owned()));
+    assert!(is_refused("differs", |order| order.dns_names = vec!["extra.example".to_owned()]));
 
     let (mut a, mut b) = acquainted();
     let harmless = offer_renewal(&mut a, &mut b, |_| {});

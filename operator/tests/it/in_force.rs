@@ -436,7 +436,7 @@ fn siblings_keep_the_inside_address_when_one_is_advertised() {
 fn consortium_stalls_alone_when_a_revoked_key_is_malformed() {
     let (all, mut edge) = running_in_cluster();
     assert_stays_in_force(&all, &mut edge, "Consortium/trade", |namespace| {
-        let list = serde_json::json!({"sequence": 1, "agencies": ["nobody\n[rpc]"]});
+        let list = serde_json::json!({"sequence": 1, "keyHashes": ["nobody\n[rpc]"]});
         namespace.consortiums.get_mut("trade").unwrap().spec.revocations = serde_json::from_value(list).unwrap();
     });
 }

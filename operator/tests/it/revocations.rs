@@ -6,6 +6,7 @@ use althing_operator::pki::inspect;
 use althing_operator::plan::{FileContent, FileRef, Identity, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, Reason};
 use althing_types::NodeId;
+use althing_types::config::{Blacklist, parse_node_config};
 use serde_json::{Value, json};
 
 use crate::support::{MemoryEdge, changed, node, now, running_in_cluster};
@@ -32,7 +33,7 @@ impl Fixture {
     fn revoke(&mut self, list: Value) -> NamespacePlan {
         self.all = changed(&self.all, "trade", |namespace| {
             let consortium = namespace.consortiums.values_mut().next().unwrap();
-            consortium.spec.revocations = Some(serde_json::from_value(list).unwrap());
+            consortium.spec.revocations = serde_json::from_value(list).unwrap();
         });
         self.converge()
     }
@@ -52,7 +53,7 @@ impl Fixture {
     }
 
     /// The blacklist of a node's `config.ini`.
-    fn blacklist(&self, name: &str) -> String {
+    fn blacklist(&self, name: &str) -> Blacklist {
         let at = FileRef {
             node: node(name),
             path: "config.ini".to_owned(),
@@ -60,8 +61,29 @@ impl Fixture {
         let FileContent::Text(text) = &self.edge.files[&at].content else {
             panic!("config.ini is a text");
         };
-        let (_, rest) = text.split_once("[certificate_blacklist]").unwrap();
-        rest.split("\n[").next().unwrap().trim().to_owned()
+        parse_node_config("config.ini", text).unwrap().blacklist
+    }
+
+    /// Whether node-0 refuses this entry even for a sealer.
+    fn enforces(&self, entry: &str) -> bool {
+        let list = self.blacklist("node-0");
+        let is_listed = list.node_ids.iter().any(|it| it.to_string() == entry)
+            || list.key_hashes.iter().any(|it| it.to_string() == entry)
+            || list.accounts.iter().any(|it| format!("{it:#x}") == entry);
+        assert!(is_listed, "{entry} does not apply to clients: {list:?}");
+        !list.waiting.contains(entry)
+    }
+
+    /// Whether node-0 exempts this sealer from this entry.
+    fn spares(&self, sealer: &str, entry: &str) -> bool {
+        !self.enforces(entry) && self.blacklist("node-0").sealers.contains(&self.id(sealer))
+    }
+
+    /// The governance account of an agency, as an entry of the list.
+    fn account(&self, agency: &str) -> String {
+        let found = &self.edge.observed.identities[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
+        let facts = inspect::first(found.certificate.as_ref().unwrap()).unwrap();
+        format!("{:#x}", facts.governance_account.unwrap())
     }
 }
 
@@ -81,7 +103,7 @@ fn revoked_non_sealer_is_blocked_at_once_without_restart() {
     let restarts = |fixture: &Fixture| fixture.edge.observed.processes.values().cloned().collect::<Vec<_>>();
     let before = restarts(&fixture);
     let plan = fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
-    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
+    assert!(fixture.enforces(&id.to_string()));
     let (truth, reason, text) = reported(&plan);
     assert_eq!((truth, reason), (ConditionStatus::True, Reason::InSync));
     assert!(text.ends_with("is trusted; all revocations are enforced"), "{text}");
@@ -95,7 +117,7 @@ fn revoked_sealer_stays_connected_until_voted_out() {
     fixture.seal_group_1(&all);
     let id = fixture.id("node-2");
     let plan = fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
-    assert_eq!(fixture.blacklist("node-0"), "");
+    assert!(fixture.spares("node-2", &id.to_string()));
     let (truth, reason, why) = reported(&plan);
     assert_eq!((truth, reason), (ConditionStatus::False, Reason::RevocationWaits));
     for part in [
@@ -110,35 +132,68 @@ fn revoked_sealer_stays_connected_until_voted_out() {
     // The statuses list the new sealers before the files do.
     fixture.converge();
     let plan = fixture.converge();
-    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
+    assert!(fixture.enforces(&id.to_string()));
     assert_eq!(reported(&plan).0, ConditionStatus::True);
 }
 
 #[test]
-fn revoked_agency_certificate_does_not_disconnect_its_sealers() {
+fn status_calls_an_agency_revoked_only_for_its_account() {
     let mut fixture = Fixture::new();
-    let statuses = fixture.converge().statuses;
-    let agency = statuses
-        .iter()
-        .find(|it| it.object.to_string() == "Agency/agency-a")
-        .unwrap();
-    let serial = inspect::first(agency.facts.certificate.as_ref().unwrap())
-        .unwrap()
-        .serial;
-    let plan = fixture.revoke(json!({"sequence": 1, "serials": [serial]}));
-    assert_eq!(fixture.blacklist("node-3"), "");
-    assert_eq!(reported(&plan).1, Reason::RevocationWaits);
+    let keys = [fixture.edge.key_hash("agency-d").to_string(), "01".repeat(32)];
+    let (_, _, text) = reported(&fixture.revoke(json!({"sequence": 1, "keyHashes": keys})));
+    assert!(
+        !text.contains("Agency agency-d is revoked") && text.contains("0101 is not the current key"),
+        "{text}"
+    );
+    let accounts = [fixture.account("agency-d"), format!("0x{}", "02".repeat(20))];
+    let list = json!({"sequence": 2, "keyHashes": keys, "accounts": accounts});
+    let (_, _, text) = reported(&fixture.revoke(list));
+    assert!(
+        text.contains("Agency agency-d is revoked") && text.contains("0202 is not that of any Agency"),
+        "{text}"
+    );
 }
 
 #[test]
-fn status_tells_a_revoked_agency_from_a_mistyped_hash() {
+fn enforced_entry_never_waits_again() {
     let mut fixture = Fixture::new();
-    let keys = [fixture.edge.key_hash("agency-d").to_string(), "01".repeat(32)];
-    let (_, _, text) = reported(&fixture.revoke(json!({"sequence": 1, "agencies": keys})));
-    assert!(
-        text.contains("Agency agency-d is revoked") && text.contains("0101 is not the current key"),
-        "{text}"
-    );
+    fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
+    let id = fixture.id("node-2").to_string();
+    let account = fixture.account("agency-d");
+    fixture.converge();
+    fixture.revoke(json!({"sequence": 1, "nodeIds": [id], "accounts": [account]}));
+    fixture.converge();
+    // The revoked node is voted in again, and another sealer becomes unknown.
+    fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
+    fixture.all = changed(&fixture.all, "trade", |it| drop(it.nodes.remove("node-3")));
+    fixture.converge();
+    assert!(fixture.enforces(&id) && fixture.enforces(&account));
+    // A new entry applies at once to everyone but the sealers.
+    let key = "01".repeat(32);
+    fixture.revoke(json!({"sequence": 2, "nodeIds": [id], "accounts": [account], "keyHashes": [key]}));
+    assert!(fixture.enforces(&id) && fixture.enforces(&account) && !fixture.enforces(&key));
+}
+
+#[test]
+fn list_in_force_stays_when_the_manifest_goes_back() {
+    let first = "01".repeat(32);
+    let second = "02".repeat(32);
+    let mut fixture = Fixture::new();
+    fixture.revoke(json!({"sequence": 2, "keyHashes": [first, second]}));
+    let before = fixture.blacklist("node-0");
+    for list in [
+        Value::Null,
+        json!({"sequence": 1, "keyHashes": [first, second]}),
+        json!({"sequence": 2, "keyHashes": [first, second, "03".repeat(32)]}),
+        json!({"sequence": 2, "keyHashes": [first, second], "force": true}),
+        json!({"sequence": 3, "keyHashes": [first]}),
+    ] {
+        let plan = fixture.revoke(list.clone());
+        assert_eq!(fixture.blacklist("node-0"), before, "{list}");
+        let mut statuses = plan.statuses.iter();
+        let status = statuses.find(|it| it.object.to_string() == "Consortium/trade").unwrap();
+        assert!(status.is(ConditionType::Stalled), "{list}");
+    }
 }
 
 #[test]
@@ -148,11 +203,11 @@ fn node_stays_blocked_when_no_chain_is_reported() {
     let id = fixture.id("node-2");
     fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
     fixture.converge();
-    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
+    assert!(fixture.enforces(&id.to_string()));
     fixture.edge.observed.reports.clear();
     fixture.edge.observed.chains.clear();
     fixture.converge();
-    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
+    assert!(fixture.enforces(&id.to_string()));
 }
 
 #[test]
@@ -171,7 +226,9 @@ fn sealers_stay_protected_when_group_manifest_is_wrong_or_gone() {
         fixture.all = changed(&fixture.all, "trade", spoil);
         let plan = fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
         assert_eq!(reported(&plan).1, Reason::RevocationWaits);
-        assert_eq!(fixture.blacklist("node-0"), "");
+        // A node whose group has no manifest keeps its files as they were.
+        let is_listed = fixture.blacklist("node-0").node_ids.contains(&id);
+        assert!(!is_listed || fixture.spares("node-2", &id.to_string()));
     }
 }
 
@@ -181,27 +238,31 @@ fn force_cuts_a_sealer_off_at_once() {
     fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
     let id = fixture.id("node-2");
     fixture.revoke(json!({"sequence": 1, "nodeIds": [id], "force": true}));
-    assert!(fixture.blacklist("node-0").contains(&id.to_string()));
+    assert!(fixture.enforces(&id.to_string()));
 }
 
 #[test]
-fn a_revoked_agency_covers_its_nodes_once_none_of_them_seals() {
+fn a_revoked_agency_covers_all_but_its_sealers_at_once() {
     let mut fixture = Fixture::new();
-    let [b, d] = ["agency-b", "agency-d"].map(|it| fixture.edge.key_hash(it).to_string());
-    let plan = fixture.revoke(json!({"sequence": 1, "agencies": [b, d]}));
+    let [b, d] = ["agency-b", "agency-d"].map(|it| fixture.account(it));
+    let plan = fixture.revoke(json!({"sequence": 1, "accounts": [b, d]}));
     let (truth, _, why) = reported(&plan);
     assert_eq!(truth, ConditionStatus::False);
     assert!(why.contains("Node node-3 is revoked (agency agency-b)"), "{why}");
     assert!(!why.contains("agency-d"), "it seals nowhere: {why}");
     let list = fixture.blacklist("node-0");
-    assert!(list.contains(&d) && !list.contains(&b), "{list}");
+    assert!(fixture.enforces(&d) && fixture.spares("node-3", &b), "{list:?}");
+    let is_known = |agency: &str| list.known_keys.contains(&fixture.edge.key_hash(agency));
+    assert!(is_known("agency-a") && !is_known("agency-b") && !is_known("agency-d"));
+    // The operator still needs agency B's clients on B's own sealer.
+    assert_eq!(fixture.blacklist("node-3").accounts.len(), 1);
     // In the SM edition, the agency's clients have an authority of their own.
     let agency = AgencyName::new("agency-d").unwrap();
     if let Some(authority) = fixture.edge.observed.identities.get(&Identity::ClientAuthority(agency)) {
         let key = inspect::first(authority.certificate.as_ref().unwrap())
             .unwrap()
             .key_hash;
-        assert!(list.contains(&key.to_string()), "{list}");
+        assert!(list.key_hashes.contains(&key), "{list:?}");
     }
 }
 
@@ -210,13 +271,13 @@ fn revoked_agency_is_not_blocked_by_deleting_its_manifests() {
     let mut fixture = Fixture::new();
     fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
     let key = fixture.edge.key_hash("agency-c").to_string();
-    fixture.revoke(json!({"sequence": 1, "agencies": [key]}));
-    assert_eq!(fixture.blacklist("node-0"), "");
+    fixture.revoke(json!({"sequence": 1, "keyHashes": [key]}));
+    assert!(!fixture.enforces(&key));
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         drop(namespace.agencies.remove("agency-c"))
     });
     let plan = fixture.converge();
-    assert_eq!(fixture.blacklist("node-0"), "", "its sealer takes part still");
+    assert!(!fixture.enforces(&key), "its sealer takes part still");
     let (truth, _, why) = reported(&plan);
     assert_eq!(truth, ConditionStatus::False);
     assert!(

@@ -53,12 +53,12 @@ fn messages_are_abridged_when_they_quote_a_large_field() {
 #[test]
 fn status_counts_revocations_when_many_are_waiting() {
     let (all, mut edge) = running_in_cluster();
-    let serials: Vec<_> = (0x1000..0x1400).map(|serial| format!("{serial:x}")).collect();
+    let hashes: Vec<_> = (0..256).map(|hash| format!("{hash:064x}")).collect();
     let all = changed(&all, "trade", |it| {
         it.nodes.remove("node-0");
-        let list = serde_json::from_value(json!({"sequence": 1, "serials": serials}));
+        let list = serde_json::from_value(json!({"sequence": 1, "keyHashes": hashes}));
         it.consortiums.get_mut("trade").unwrap().spec.revocations = Some(list.unwrap());
     });
     let plan = edge.plan(&all, "trade", now());
-    assert!(messages(&plan).any(|text| text.contains("and 1016 more")));
+    assert!(messages(&plan).any(|text| text.contains("and 248 more")));
 }

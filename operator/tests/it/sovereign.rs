@@ -197,7 +197,7 @@ fn revocation_list_is_signed_and_refused_when_altered() {
     let mut hub = MemoryEdge::default();
     let id = "ab".repeat(64);
     let list = format!(
-        "  revocations:\n    sequence: 3\n    nodeIds: [\"{id}\"]\n    agencies: [\"{id:.64}\"]\n    serials: [\"1f\"]\n"
+        "  revocations:\n    sequence: 3\n    nodeIds: [\"{id}\"]\n    keyHashes: [\"{id:.64}\"]\n    accounts: [\"0x{id:.40}\"]\n"
     );
     let (steps, plan) = hub.converge(&registrar("", &list), "hub", now());
     assert!(
@@ -223,8 +223,8 @@ fn revocation_list_is_signed_and_refused_when_altered() {
     let changes: [fn(&mut Revocations); 6] = [
         |list| list.sequence += 1,
         |list| list.node_ids.clear(),
-        |list| list.agencies.push("cd".repeat(32)),
-        |list| list.serials[0] = "2f".to_owned(),
+        |list| list.key_hashes.push("cd".repeat(32)),
+        |list| list.accounts[0] = format!("0x{}", "cd".repeat(20)),
         |list| list.force = true,
         |list| list.signature = Some("0".repeat(128)),
     ];

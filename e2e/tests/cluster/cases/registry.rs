@@ -166,8 +166,8 @@ impl Scene {
             .await?
             .request_height()
             .await?;
-        let key = b.text("agency/agency-b", "keyHash").await?;
-        let list = json!({"sequence": 1, "agencies": [key]});
+        let account = b.text("agency/agency-b", "governanceAccount").await?;
+        let list = json!({"sequence": 1, "accounts": [account]});
         let registry = &self.registry;
         registry
             .amend("consortium.yaml", |spec| spec["revocations"] = list)

@@ -98,11 +98,12 @@ impl Scene {
             .await
     }
 
-    /// Checks that the node's `config.ini` contains `out` and does not contain `not`.
-    async fn lists(&self, node: &str, out: &str, not: &str) -> anyhow::Result<()> {
+    /// Checks that the node's `config.ini` refuses `out`, and has `sealer` as an entry that waits.
+    async fn lists(&self, node: &str, out: &str, sealer: &str) -> anyhow::Result<()> {
         let files = self.case.get(&format!("configmap/{node}-config")).await?;
         let files = files.context("the files of a node")?["data"]["config.ini"].to_string();
-        ensure!(files.contains(out) && !files.contains(not), "{files}");
+        let waits = files.contains(&format!("waiting.0={sealer}")) && !files.contains("waiting.1");
+        ensure!(files.contains(out) && waits, "{files}");
         Ok(())
     }
 

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use super::{FlowLimits, PeerAddress};
 use crate::backup::BackupConfig;
 use crate::genesis::Cryptography;
-use crate::{AgencyKey, AgencyKeyHash, GroupId, NodeId};
+use crate::{Address, AgencyKey, AgencyKeyHash, GroupId, NodeId};
 
 /// The configuration of a node. Paths are relative to the folder of `config.ini` unless they are absolute.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
@@ -97,7 +97,8 @@ pub struct RpcConfig {
     pub tls: Option<RpcTls>,
     /// The certificate and key files for the port of FISCO's SDKs (`channel_cert` and related keys).
     pub channel_tls: ChannelTls,
-    /// The web origins from which browsers may call (`cors_origin.N`). An empty list allows all.
+    /// The web origins from which browsers may call (`cors_origin.N`). An empty list allows all with TLS, and
+    /// otherwise only local pages and browser extensions.
     pub cors_origins: Vec<String>,
     /// The maximum number of open connections, for all clients together.
     pub max_connections: u32,
@@ -227,16 +228,23 @@ impl Default for MetricsConfig {
     }
 }
 
-/// The nodes, agencies and certificates that are refused (`[certificate_blacklist]`). FISCO's own list supports only
-/// nodeIDs.
+/// The keys and agencies that are refused despite a valid certificate (`[certificate_blacklist]`). FISCO's own list
+/// supports only nodeIDs.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Blacklist {
-    /// The refused nodes (`crl.N`).
+    /// The refused keys of nodes and clients (`crl.N`).
     pub node_ids: BTreeSet<NodeId>,
-    /// The refused agencies, by the hash of their CA key (`agency.N`).
-    pub agencies: BTreeSet<AgencyKeyHash>,
-    /// The serial numbers of refused certificates, in lower-case hex without leading zeros (`serial.N`).
-    pub serials: BTreeSet<String>,
+    /// The hashes of refused CA keys and client keys (`key_hash.N`).
+    pub key_hashes: BTreeSet<AgencyKeyHash>,
+    /// The governance accounts of refused agencies (`account.N`). If there are any, an agency certificate that names no
+    /// account is refused too, because it may belong to one of them.
+    pub accounts: BTreeSet<Address>,
+    /// The CA keys whose certificates need not name an account, because their agencies are known (`known_key.N`).
+    pub known_keys: BTreeSet<AgencyKeyHash>,
+    /// The sealers whose peer connections are exempt from `waiting`, and from the need to name an account (`sealer.N`).
+    pub sealers: BTreeSet<NodeId>,
+    /// The entries that do not apply to `sealers` or to gossiped bundles yet, in lower-case hex (`waiting.N`).
+    pub waiting: BTreeSet<String>,
 }
 
 /// The folders of the groups' files: the `[group]` section of `config.ini`.

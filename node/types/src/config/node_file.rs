@@ -16,6 +16,7 @@ use crate::ini_file::{IniFile, IniWriter};
 use crate::{AgencyKey, GroupId};
 
 const NODE_ID: &str = "a nodeID of 128 hex digits";
+const KEY_HASH: &str = "the hash of a public key, 64 hex digits";
 const LEVELS: &[(&str, LogLevel)] = &[
     ("trace", LogLevel::Trace),
     ("debug", LogLevel::Debug),
@@ -188,7 +189,7 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
         channel port, with a secp256k1 key. FISCO's Python and Node.js SDKs and Caliper need it.")?;
     s.optional_text("channel_secp256k1_key", &mut channel.secp256k1_key, "The file with the private key for `channel_secp256k1_cert`.")?;
     s.list("cors_origin", &mut c.cors_origins, origin(), "The web origins from which browsers may call JSON-RPC (CORS). If none is given, \
-        all are allowed.")?;
+        a listener with TLS allows all, and one without TLS allows only pages from localhost and browser extensions.")?;
     s.value("max_connections", &mut c.max_connections, number(1..=100_000), "The maximum number of open connections, for all clients together.")?;
     s.value("max_request_bytes", &mut c.max_request_bytes, number(1024..=64 << 20), "The maximum size of one request or batch, in bytes.")?;
     s.value("max_response_bytes", &mut c.max_response_bytes, number(1024..=512 << 20), "The maximum size of one response, in bytes.")?;
@@ -221,10 +222,14 @@ fn metrics(s: &mut SectionVisitor<'_>, c: &mut MetricsConfig) -> Rows {
 #[rustfmt::skip]
 fn blacklist(s: &mut SectionVisitor<'_>, c: &mut Blacklist) -> Rows {
     s.list("crl", &mut c.node_ids, parsed(NODE_ID), "The nodes that this node refuses.")?;
-    s.list("agency", &mut c.agencies, parsed("the hash of an agency's CA key, 64 hex digits"), "The agencies whose certificates this node \
-        refuses.")?;
-    s.list("serial", &mut c.serials, Syntax::new("a certificate serial of at most 40 hex digits", read_serial), "The certificates that \
-        this node refuses, by serial number.")
+    s.list("key_hash", &mut c.key_hashes, parsed(KEY_HASH), "The CA keys and client keys that this node refuses.")?;
+    s.list("account", &mut c.accounts, parsed("a governance account, 0x and 40 hex digits"), "The agencies that this node refuses. If \
+        there are any, it also refuses agency certificates that name no account.")?;
+    s.list("known_key", &mut c.known_keys, parsed(KEY_HASH), "The CA keys whose certificates need not name an account.")?;
+    s.list("sealer", &mut c.sealers, parsed(NODE_ID), "The nodes that may connect as peers despite a waiting entry, or an agency \
+        certificate that names no account.")?;
+    s.list("waiting", &mut c.waiting, parsed("an entry of crl, key_hash or account, in lower case"), "The entries that do not apply to \
+        those nodes, or to gossiped bundles, yet.")
 }
 
 #[rustfmt::skip]
@@ -320,19 +325,6 @@ fn log_format() -> Syntax<LogFormat> {
         read: Box::new(move |text| (words.read)(text).or_else(|| text.contains('%').then_some(LogFormat::Text))),
         ..words
     }
-}
-
-/// Normalises a certificate serial such as `0A:1b` to lower-case hex without colons or leading zeros. Returns `None`
-/// unless 1 to 40 hex digits remain.
-fn read_serial(text: &str) -> Option<String> {
-    let digits: String = text
-        .chars()
-        .filter(|c| *c != ':')
-        .collect::<String>()
-        .to_ascii_lowercase();
-    let short = digits.trim_start_matches('0');
-    let valid = !short.is_empty() && short.len() <= 40 && short.bytes().all(|b| b.is_ascii_hexdigit());
-    valid.then(|| short.to_owned())
 }
 
 /// The values of the four `tls_*` keys of `[rpc]`, before they are validated and combined into an [`RpcTls`].

@@ -52,7 +52,7 @@ fn node_config() -> impl Strategy<Value = NodeConfig> {
         "[1-9a-f][0-9a-f]{0,39}",
     )
         .prop_map(
-            |((ip, nodes, ports), (texts, origins), tls, rest, black, white, serial)| {
+            |((ip, nodes, ports), (texts, origins), tls, rest, black, white, entry)| {
                 let mut config = NodeConfig {
                     whitelist: white,
                     ..NodeConfig::default()
@@ -84,11 +84,12 @@ fn node_config() -> impl Strategy<Value = NodeConfig> {
                     .iter()
                     .map(|it| AgencyKeyHash(alloy_primitives::keccak256(it).0))
                 {
-                    config.blacklist.agencies.insert(key);
+                    config.blacklist.key_hashes.insert(key);
                     let account = Address::from_word(key.0.into());
+                    config.blacklist.accounts.insert(account);
                     config.agency_keys.insert(AgencyKey { account, key });
                 }
-                config.blacklist.serials.insert(serial);
+                config.blacklist.waiting.insert(entry);
                 config.chain.id = rest.0;
                 config.chain.cryptography = if rest.1 {
                     Cryptography::Sm
@@ -225,7 +226,7 @@ fn old_section_names_and_the_seeds_keys_are_read() {
     let id = "ab".repeat(64);
     let text = format!(
         "[rpc]\nlisten_ip=10.0.0.1\n[p2p]\nsm_ssl=false\nnodes_path=./\nnodes_file=peers.json\n[crl]\ncrl.0={id}\n\
-         agency.0={id:.64}\nserial.0=00:0A:1b\n[cal]\ncal.0={}\n[secure]\nkey=other.key\n",
+         key_hash.0={id:.64}\n[cal]\ncal.0={}\n[secure]\nkey=other.key\n",
         id.to_uppercase()
     );
     let config = parse_node_config("config.ini", &text).unwrap();
@@ -240,7 +241,7 @@ fn old_section_names_and_the_seeds_keys_are_read() {
     assert!(
         config.blacklist.node_ids.contains(&id.parse().unwrap()) && config.whitelist.contains(&id.parse().unwrap())
     );
-    assert_eq!(config.blacklist.serials.into_iter().collect::<Vec<_>>(), ["a1b"]);
+    assert_eq!(config.blacklist.key_hashes.len(), 1);
 }
 
 fn refusal(text: &str) -> String {

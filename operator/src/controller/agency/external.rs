@@ -10,7 +10,10 @@ use althing_crds::v1alpha1::ExternalAgency;
 use althing_types::Address;
 
 use super::ValidatedAgency;
-use super::plan::{AgencyFacts, Orders, agency_profile, check_under_chain, kept_certificate, within_dates};
+use super::plan::{
+    AgencyFacts, Orders, agency_profile, check_not_evading_revocation, check_under_chain, kept_certificate,
+    within_dates,
+};
 use crate::controller::attestation::{self, Baseline, Statement};
 use crate::controller::certificate::{self, Certificate, DesiredCertificate};
 use crate::controller::claims::{Claims, check_account_unchanged};
@@ -245,8 +248,10 @@ fn sign_request(
     }
     let field = "spec.external.certificateSigningRequest";
     edition::check_request(field, request, chain.consortium.cryptography)?;
+    let subject = Identity::AgencyCa(agency.name.clone());
+    check_not_evading_revocation(ctx, &subject, request.public_key, request.governance_account, chain)?;
     let desired = DesiredCertificate {
-        subject: Identity::AgencyCa(agency.name.clone()),
+        subject,
         public_key: request.public_key,
         issuer: issuer.clone(),
         issuer_certificate: Some(&chain.issuing),

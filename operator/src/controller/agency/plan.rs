@@ -274,7 +274,7 @@ fn own_certificate(
             None => certificate_from_elsewhere(ctx, agency, chain, keys, answer, orders),
         };
     };
-    check_not_evading_revocation(ctx, &subject, public_key, chain)?;
+    check_not_evading_revocation(ctx, &subject, public_key, keys.governance_account, chain)?;
     let desired = DesiredCertificate {
         subject,
         public_key,
@@ -289,26 +289,30 @@ fn own_certificate(
     certificate::ensure(ctx, &desired, &mut orders.certificates)
 }
 
-/// Fails if `key` is to replace a revoked key. Rights belong to the governance account, so a new key would regain them
-/// all, and cert-manager replaces keys without being asked.
-fn check_not_evading_revocation(ctx: &Context<'_>, subject: &Identity, key: NodeId, chain: &ChainFacts) -> Outcome<()> {
-    let revoked = &chain.consortium.revocations.agencies;
-    if revoked.is_empty() {
+/// Fails if `key` is a new key of a revoked account. Namespaces that lack the revocation list would accept its
+/// certificate. The present key is still certified, because the agency's sealers may be waiting to be voted out.
+pub(super) fn check_not_evading_revocation(
+    ctx: &Context<'_>,
+    subject: &Identity,
+    key: NodeId,
+    account: Address,
+    chain: &ChainFacts,
+) -> Outcome<()> {
+    if !chain.consortium.revocations.accounts.contains(&account) {
         return Ok(());
     }
     let stored = ctx
         .identity(subject)
         .and_then(|it| inspect::first(it.certificate.as_deref()?).ok());
-    match stored.filter(|it| it.public_key != Some(key) && revoked.contains(&it.key_hash)) {
-        None => Ok(()),
-        Some(old) => Err(Hold::stalled(
-            Reason::KeyMismatch,
-            format!(
-                "the agency is revoked, so its new key gets no certificate. To admit it again, remove {} from spec.revocations.agencies of Consortium {} until the certificate is issued",
-                old.key_hash, chain.consortium.name
-            ),
-        )),
+    if stored.is_some_and(|it| it.public_key == Some(key)) {
+        return Ok(());
     }
+    let text = format!(
+        "the agency's account {account:#x} is in spec.revocations.accounts of Consortium {}, so its new key gets no certificate. To \
+         return, the company must join as a new agency",
+        chain.consortium.name
+    );
+    Err(Hold::stalled(Reason::KeyMismatch, text))
 }
 
 /// Returns the agency's stored certificate, if it is still trusted and valid. This is the fallback while no new one can

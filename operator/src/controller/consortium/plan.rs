@@ -44,8 +44,8 @@ pub struct ChainFacts {
 ///
 /// # Errors
 ///
-/// Fails if no chain certificate is available yet, if a chain id in use was edited, or if `spec.trust` cannot be
-/// applied.
+/// Fails if no chain certificate is available yet, if a chain id in use was edited, if the revocation list goes back, or
+/// if `spec.trust` cannot be applied.
 pub fn plan(
     ctx: &Context<'_>,
     consortium: ValidatedConsortium,
@@ -53,6 +53,7 @@ pub fn plan(
     certificates: &mut Vec<CertificateOrder>,
 ) -> Outcome<ChainFacts> {
     super::chain_id::check(ctx, &consortium)?;
+    super::revocation_order::check(ctx, &consortium)?;
     let mut waiting = vec![];
     let mut own = vec![];
     let mut fault_of_pair = None;

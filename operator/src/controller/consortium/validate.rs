@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{Consortium, ManagedRegistrar, Registrar, Revocations};
 use althing_types::genesis::Cryptography;
-use althing_types::{AgencyKeyHash, NodeId};
+use althing_types::{Address, AgencyKeyHash, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::controller::certificate::Certificate;
@@ -42,6 +42,8 @@ pub struct ValidatedConsortium {
     /// waiver expires.
     pub waivers: BTreeMap<AgencyName, Timestamp>,
     pub revocations: RevocationList,
+    /// The version of the revocation list, or `None` if there is no list.
+    pub revocation_sequence: Option<i64>,
     /// Whether revoked sealers are disconnected at once, without waiting for a vote to remove them from their groups.
     pub revokes_by_force: bool,
 }
@@ -76,21 +78,31 @@ impl ValidatedConsortium {
     }
 }
 
-/// The identities and certificates that are no longer trusted.
+/// The agencies and keys that are no longer trusted.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RevocationList {
     /// The nodeIDs of revoked nodes.
     pub node_ids: BTreeSet<NodeId>,
-    /// The revoked agencies, identified by the hash of their CA key.
-    pub agencies: BTreeSet<AgencyKeyHash>,
-    /// The serial numbers of revoked certificates, in lower-case hex without leading zeros.
-    pub serials: BTreeSet<String>,
+    /// The governance accounts of revoked agencies.
+    pub accounts: BTreeSet<Address>,
+    /// The hashes of revoked CA keys and client keys.
+    pub key_hashes: BTreeSet<AgencyKeyHash>,
 }
 
 impl RevocationList {
-    /// Returns whether the key in an agency's certificate is revoked.
+    /// Returns whether the key or the account in an agency's certificate is revoked.
     pub fn has_agency(&self, certificate: &Certificate) -> bool {
-        self.agencies.contains(&certificate.facts.key_hash)
+        let facts = &certificate.facts;
+        self.key_hashes.contains(&facts.key_hash)
+            || facts.governance_account.is_some_and(|it| self.accounts.contains(&it))
+    }
+
+    /// Returns all entries in lower-case hex. The three kinds differ in length, so they cannot be confused.
+    pub fn entries(&self) -> BTreeSet<String> {
+        let node_ids = self.node_ids.iter().map(ToString::to_string);
+        let accounts = self.accounts.iter().map(|account| format!("{account:#x}"));
+        let key_hashes = self.key_hashes.iter().map(ToString::to_string);
+        node_ids.chain(accounts).chain(key_hashes).collect()
     }
 }
 
@@ -154,6 +166,7 @@ pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<Validated
         issuing,
         waivers: waivers.collect::<Outcome<_>>()?,
         revocations,
+        revocation_sequence: spec.revocations.as_ref().map(|list| list.sequence),
         revokes_by_force: spec.revocations.as_ref().is_some_and(|list| list.force),
     })
 }
@@ -252,10 +265,16 @@ fn managed_keys(managed: &ManagedRegistrar) -> Outcome<ManagedKeys> {
 /// Parses a revocation list and verifies that one of the `trusted` root CA keys has signed it. No signature is needed
 /// in the namespace that runs the root CA, where `is_own` is true.
 fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) -> Outcome<RevocationList> {
-    let agencies = list.agencies.iter().map(|hash| {
-        let accepted = "the status.keyHash of an Agency, 64 hex digits";
+    let accounts = list.accounts.iter().map(|account| {
+        let accepted = "the status.governanceAccount of an Agency, 0x and 40 hex digits";
+        account
+            .parse::<Address>()
+            .map_err(|_| Hold::field("spec.revocations.accounts", format!("{account:?}"), accepted))
+    });
+    let key_hashes = list.key_hashes.iter().map(|hash| {
+        let accepted = "the hash of a key, such as the status.keyHash of an Agency, 64 hex digits";
         hash.parse::<AgencyKeyHash>()
-            .map_err(|_| Hold::field("spec.revocations.agencies", format!("{hash:?}"), accepted))
+            .map_err(|_| Hold::field("spec.revocations.keyHashes", format!("{hash:?}"), accepted))
     });
     let node_ids = list.node_ids.iter().map(|id| {
         id.parse::<NodeId>()
@@ -263,12 +282,8 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
     });
     let revocations = RevocationList {
         node_ids: node_ids.collect::<Outcome<_>>()?,
-        agencies: agencies.collect::<Outcome<_>>()?,
-        serials: list
-            .serials
-            .iter()
-            .map(|serial| serial.trim_start_matches('0').to_ascii_lowercase())
-            .collect(),
+        accounts: accounts.collect::<Outcome<_>>()?,
+        key_hashes: key_hashes.collect::<Outcome<_>>()?,
     };
     if is_own {
         return Ok(revocations);
@@ -294,19 +309,10 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
 /// Encodes a revocation list as the bytes that the registrar (the consortium's root CA) signs: a tag, the sequence
 /// number, the `force` flag, and the sorted entries with length prefixes.
 pub fn revocations_message(given: &Revocations, list: &RevocationList) -> Vec<u8> {
-    let node_ids = list.node_ids.iter().map(ToString::to_string);
-    let groups: [Vec<String>; 3] = [
-        node_ids.collect(),
-        list.agencies.iter().map(ToString::to_string).collect(),
-        list.serials.iter().cloned().collect(),
-    ];
     let mut message = [REVOCATIONS_TAG, &given.sequence.to_be_bytes(), &[u8::from(given.force)]].concat();
-    for group in groups {
-        message.extend((group.len() as u64).to_be_bytes());
-        for entry in group {
-            message.extend((entry.len() as u64).to_be_bytes());
-            message.extend(entry.as_bytes());
-        }
+    for entry in list.entries() {
+        message.extend((entry.len() as u64).to_be_bytes());
+        message.extend(entry.as_bytes());
     }
     message
 }

@@ -24,6 +24,7 @@ impl From<&ConsortiumStatus> for StatusFacts {
             fingerprint: status.fingerprint.clone(),
             trusted: status.trusted.clone(),
             revocations: status.revocations.clone(),
+            accepted_revocations: status.accepted_revocations.clone(),
             unknown_agencies: status.unknown_agencies.clone(),
             completed_restore: status.completed_restore.clone(),
             key_backup: status.key_backup.clone(),
@@ -64,6 +65,7 @@ impl From<&GroupStatus> for StatusFacts {
             sealers: members(&status.sealers),
             observers: members(&status.observers),
             had_archive_node: status.had_archive_node,
+            recoveries: status.recoveries.and_then(|it| u32::try_from(it).ok()),
             voted_out_by: status.voted_out_by.clone(),
             voted_out: status
                 .voted_out

@@ -45,6 +45,7 @@ impl From<&StatusFacts> for ConsortiumStatus {
             certificate: pem(facts.certificate.as_ref()),
             fingerprint: facts.fingerprint.clone(),
             revocations: facts.revocations.clone(),
+            accepted_revocations: facts.accepted_revocations.clone(),
             unknown_agencies: facts.unknown_agencies.clone(),
             completed_restore: facts.completed_restore.clone(),
             key_backup: facts.key_backup.clone(),
@@ -94,6 +95,7 @@ impl From<&StatusFacts> for GroupStatus {
             sealers: members(&facts.sealers),
             observers: members(&facts.observers),
             had_archive_node: facts.had_archive_node,
+            recoveries: facts.recoveries.and_then(|it| i32::try_from(it).ok()),
             voted_out_by: facts.voted_out_by.iter().take(MEMBERS_MAX).cloned().collect(),
             voted_out: facts
                 .voted_out

@@ -19,8 +19,6 @@ pub(crate) enum Refusal {
     ExpiresEarlier,
     #[error("it differs from the present one in its subject, extensions or signature algorithm")]
     OtherContents,
-    #[error("its serial number is revoked")]
-    Revoked,
 }
 
 /// Looks for the newest certificate of each local agency in the stored bundles, and records it or the reason for refusing
@@ -74,9 +72,6 @@ fn check(chain: &ChainFacts, present: &Certificate, offered: &Certificate, root:
     let required_until = present.facts.not_after.min(newest_root.facts.not_after);
     if offered.facts.not_after.min(root.facts.not_after) < required_until {
         return Err(Refusal::ExpiresEarlier);
-    }
-    if chain.consortium.revocations.serials.contains(&offered.facts.serial) {
-        return Err(Refusal::Revoked);
     }
     if !renewal::keeps_contents(&present.pem, &offered.pem, &root.pem) {
         return Err(Refusal::OtherContents);

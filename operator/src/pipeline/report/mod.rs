@@ -180,6 +180,7 @@ impl StatusContext<'_> {
                 facts.certificate = Some(chain.issuing.pem.clone());
                 facts.fingerprint = Some(chain.issuing.facts.fingerprint.clone());
                 facts.revocations = self.signed.revocations.get(name).cloned();
+                facts.accepted_revocations = self.revocations.get(name).and_then(|it| it.accepted.clone());
                 facts.trusted = chain.trusted.iter().map(Certificate::pem_with_issuers).collect();
                 facts.certificate_not_after = end;
             }
@@ -295,14 +296,27 @@ fn trusted(chain: &ChainFacts, outcomes: &Outcomes) -> String {
     if chain.consortium.revocations != RevocationList::default() {
         text.push("all revocations are enforced".to_owned());
     }
-    // A mistyped hash must not look like a successful revocation.
-    let revoked = chain.consortium.revocations.agencies.iter().map(|key| {
-        let mut agencies = outcomes.agencies.values().flatten();
-        match agencies.find(|it| it.certificate.facts.key_hash == *key) {
+    // A mistyped entry must not look like a successful revocation.
+    let list = &chain.consortium.revocations;
+    let agencies = || outcomes.agencies.values().flatten();
+    let accounts = list.accounts.iter().map(|account| {
+        let owner = agencies().find(|it| it.governance_account == *account);
+        match owner {
             Some(agency) => format!("Agency {} is revoked", agency.name),
+            None => format!("the revoked account {account:#x} is not that of any Agency here"),
+        }
+    });
+    let keys = list.key_hashes.iter().map(|key| {
+        let owner = agencies().find(|it| it.certificate.facts.key_hash == *key);
+        match owner {
+            Some(agency) => format!(
+                "the current CA key of Agency {} is refused, but only an entry in spec.revocations.accounts covers its other keys",
+                agency.name
+            ),
             None => format!("the revoked key {key} is not the current key of any Agency here"),
         }
     });
-    text.extend(abridge_list(revoked));
+    text.extend(abridge_list(accounts));
+    text.extend(abridge_list(keys));
     text.join("; ")
 }

@@ -111,7 +111,7 @@ impl Fixture {
 #[test]
 fn a_new_pair_in_the_secret_rolls_over_by_itself() {
     let mut fixture = Fixture::with_provided_pair();
-    let revocations = json!({"sequence": 1, "serials": ["abc"]});
+    let revocations = json!({"sequence": 1, "keyHashes": ["ab".repeat(32)]});
     fixture.spec(|spec| spec.revocations = serde_json::from_value(revocations).unwrap());
     for seed in [1, 2] {
         let before = consortium(&fixture.step()).facts.clone();
@@ -216,7 +216,9 @@ fn a_new_key_of_an_agency_gets_new_certificates() {
 fn a_revoked_agency_gets_no_certificate_for_a_new_key() {
     let mut fixture = Fixture::new();
     let revoked = fixture.edge.key_hash("agency-a");
-    let list = json!({"sequence": 1, "agencies": [revoked.to_string()]});
+    let certificate = fixture.edge.observed.identities[&agency_a()].certificate.as_ref();
+    let account = inspect::first(certificate.unwrap()).unwrap().governance_account;
+    let list = json!({"sequence": 1, "accounts": [format!("{:#x}", account.unwrap())]});
     fixture.spec(|spec| spec.revocations = serde_json::from_value(list).unwrap());
     fixture.step();
     fixture.rekey(&agency_a(), 1);

@@ -264,6 +264,7 @@ pub(crate) struct Params {
     pub(crate) common_name: String,
     pub(crate) unit: Option<String>,
     pub(crate) dns_names: Vec<String>,
+    pub(crate) uris: Vec<String>,
     pub(crate) serial_number: Vec<u8>,
     pub(crate) not_before: OffsetDateTime,
     pub(crate) not_after: OffsetDateTime,
@@ -287,6 +288,7 @@ impl Params {
             common_name: name.to_owned(),
             unit: None,
             dns_names: Vec::new(),
+            uris: Vec::new(),
             serial_number,
             not_before: OffsetDateTime::now_utc() - Duration::hours(1),
             not_after: OffsetDateTime::now_utc() + Duration::days(30),
@@ -324,9 +326,10 @@ impl Params {
                 .collect();
             all.push(extension(EXTENDED_KEY_USAGE, false, &tlv(0x30, &[&kinds])));
         }
-        if !self.dns_names.is_empty() {
-            let names = self.dns_names.iter();
-            let names: Vec<u8> = names.flat_map(|name| tlv(0x82, &[name.as_bytes()])).collect();
+        let dns_names = self.dns_names.iter().flat_map(|name| tlv(0x82, &[name.as_bytes()]));
+        let uris = self.uris.iter().flat_map(|uri| tlv(0x86, &[uri.as_bytes()]));
+        let names: Vec<u8> = dns_names.chain(uris).collect();
+        if !names.is_empty() {
             all.push(extension(ALTERNATIVE_NAME, false, &tlv(0x30, &[&names])));
         }
         tlv(0xa3, &[&tlv(0x30, &[&all.concat()])])

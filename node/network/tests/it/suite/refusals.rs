@@ -1,6 +1,6 @@
 //! Refused peers, counted by reason on the accepting side.
 
-use althing_network::{DialTarget, Direction, Lane, RefusalReason, Serial};
+use althing_network::{DialTarget, Direction, Lane, RefusalReason};
 use althing_sm_tls::HANDSHAKE_IDENTIFIER;
 
 use super::edition;
@@ -259,25 +259,8 @@ async fn a_blacklisted_node_id_is_refused_even_when_it_is_whitelisted() {
 #[tokio::test]
 async fn a_node_of_a_blacklisted_agency_is_refused() {
     let (root, agency, files, mut wanted) = parties();
-    wanted.lists.blacklist.agencies.insert(agency.key.hash());
+    wanted.lists.blacklist.key_hashes.insert(agency.key.hash());
     listed(root, agency, files, wanted, RefusalReason::Blacklisted).await;
-}
-
-#[tokio::test]
-async fn blacklisted_node_or_agency_serial_is_refused() {
-    for blacklisted in ["00:0a:0b", "7f:0c"] {
-        let root = chain("trade");
-        let agency = root.agency_with("agency-a", |params| params.serial_number = pki::serial(&[0x7f, 0x0c]));
-        let files = agency.node_with("node-1", |params| params.serial_number = pki::serial(&[0x0a, 0x0b]));
-        // The node that refuses has its own certificate under the same agency, which its list does not concern.
-        let mut wanted = settings(&agency.node("node-0"), &root, &[]);
-        wanted
-            .lists
-            .blacklist
-            .serials
-            .insert(blacklisted.parse::<Serial>().unwrap());
-        listed(root, agency, files, wanted, RefusalReason::Blacklisted).await;
-    }
 }
 
 #[tokio::test]
@@ -384,7 +367,7 @@ async fn another_protocol_version_is_refused() {
     let files = house.agency.node("node-1");
     let mut raw = Raw(Dial::new(&files).tls(house.node.local_address()).await.unwrap());
     let mut other = hello(files.node_id, Lane::Bulk);
-    other[..4].copy_from_slice(&[0, 1, 0, 13]);
+    other[..4].copy_from_slice(&[0, 200, 0, 201]);
     raw.write(&frame(0, 1, &other)).await;
     house.node.refuses(RefusalReason::ProtocolVersion).await;
 }

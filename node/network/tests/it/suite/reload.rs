@@ -254,7 +254,7 @@ async fn a_live_peer_whose_certificate_ran_out_stays_through_a_reload() {
     assert!(within("refusal", Dial::new(&short).is_turned_away(node.local_address())).await);
     node.refuses(RefusalReason::Expired).await;
     let mut wanted = settings(&own, &root, &[]);
-    wanted.lists.blacklist.agencies.insert(agency.key.hash());
+    wanted.lists.blacklist.key_hashes.insert(agency.key.hash());
     assert_eq!(node.reload(wanted).unwrap().closed, [short.node_id]);
     drop(peer);
 }

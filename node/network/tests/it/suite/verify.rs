@@ -4,6 +4,7 @@ use althing_network::{
     Blacklist, CertificateDer, Direction, Lists, PeerIdentity, Refusal, RefusalReason, TrustSet, verify_client,
     verify_peer,
 };
+use althing_types::{Address, GOVERNANCE_URI};
 use rustls::pki_types::pem::PemObject as _;
 
 use super::edition;
@@ -57,7 +58,7 @@ fn blacklisted_agency_is_refused_despite_intermediates() {
     let files = site.node("node-0");
     for authority in [&agency, &site] {
         let mut lists = Lists::default();
-        lists.blacklist.agencies.insert(authority.key.hash());
+        lists.blacklist.key_hashes.insert(authority.key.hash());
         let refusal = verify_peer(&ders(&files), &trust(&[&root]), &lists, now(), Direction::Outbound).unwrap_err();
         assert_eq!(
             (refusal.reason, refusal.node_id),
@@ -216,23 +217,67 @@ fn a_client_of_another_chain_or_on_the_blacklist_is_refused() {
     assert_eq!(reason(&foreign, &Blacklist::default()), RefusalReason::ForeignChain);
     let own = client(&agency, "admin");
     let agencies = Blacklist {
-        agencies: [agency.key.hash()].into(),
+        key_hashes: [agency.key.hash()].into(),
         ..Blacklist::default()
     };
     let node_ids = Blacklist {
         node_ids: [own.node_id].into(),
         ..Blacklist::default()
     };
-    let serial = verify_client(&ders(&own), &trust, &Blacklist::default(), now())
-        .unwrap()
-        .serial;
-    let serials = Blacklist {
-        serials: [serial].into(),
-        ..Blacklist::default()
-    };
-    for blacklist in [agencies, node_ids, serials] {
+    for blacklist in [agencies, node_ids] {
         assert_eq!(reason(&own, &blacklist), RefusalReason::Blacklisted, "{blacklist:?}");
     }
+}
+
+/// Returns an agency with a new key, whose certificate names `account`.
+fn agency_of(issuer: &Authority, account: Address) -> Authority {
+    issuer.agency_with("agency-a", |params| {
+        params.uris = vec![format!("{GOVERNANCE_URI}{account:#x}")];
+    })
+}
+
+/// Returns whether a node is admitted as a peer, and whether it is admitted as a client.
+fn admitted(files: &NodeFiles, root: &Authority, lists: &Lists) -> (bool, bool) {
+    let roots = trust(&[root]);
+    (
+        verify_peer(&ders(files), &roots, lists, now(), Direction::Inbound).is_ok(),
+        verify_client(&ders(files), &roots, &lists.blacklist, now()).is_ok(),
+    )
+}
+
+#[test]
+fn blacklisted_account_is_refused_under_every_key() {
+    let root = chain("trade");
+    let revoked = Address::repeat_byte(0xab);
+    let other = Address::repeat_byte(2);
+    let known = root.agency("known");
+    let unnamed = root.agency("agency-a");
+    let mut lists = Lists::default();
+    lists.blacklist.accounts.insert(revoked);
+    lists.blacklist.known_keys.insert(known.key.hash());
+    let named = agency_of(&root, revoked);
+    // An agency cannot hide below another account that it has certified itself.
+    for issuer in [agency_of(&named, other), agency_of(&unnamed, other), named, unnamed] {
+        assert_eq!(admitted(&issuer.node("node-0"), &root, &lists), (false, false));
+    }
+    for issuer in [agency_of(&root, other), known] {
+        assert_eq!(admitted(&issuer.node("node-0"), &root, &lists), (true, true));
+    }
+}
+
+#[test]
+fn waiting_entry_spares_only_the_peer_connections_of_sealers() {
+    let root = chain("trade");
+    let account = Address::repeat_byte(0xab);
+    let agency = agency_of(&root, account);
+    let sealer = agency.node("node-0");
+    let mut lists = Lists::default();
+    lists.blacklist.accounts.insert(account);
+    lists.blacklist.sealers.insert(sealer.node_id);
+    assert_eq!(admitted(&sealer, &root, &lists), (false, false));
+    lists.blacklist.waiting.insert(format!("{account:#x}"));
+    assert_eq!(admitted(&sealer, &root, &lists), (true, false));
+    assert_eq!(admitted(&agency.node("node-1"), &root, &lists), (false, false));
 }
 
 #[test]
@@ -253,7 +298,7 @@ fn blacklist_follows_the_key_of_an_agency_and_not_its_name() {
     let root = chain("trade");
     let agency = root.agency("agency-a");
     let blacklist = Blacklist {
-        agencies: [agency.key.hash()].into(),
+        key_hashes: [agency.key.hash()].into(),
         ..Blacklist::default()
     };
     let admits =
