@@ -11,7 +11,7 @@ endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
 SAMPLE ?= deploy/samples/quickstart
 
-.PHONY: help up down test test-full conformance e2e cluster cluster-down bench screenshot chart sim year torture record fuzz dist fmt clippy deny audit docs book
+.PHONY: help up down test test-full conformance e2e cluster cluster-down bench screenshot chart sim year soak torture record fuzz dist test-release fmt clippy deny audit docs book
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
@@ -65,6 +65,12 @@ chart: ## Run the benchmark `peers`, and draw the chart in bench/README.md from 
 
 dist: ## Build release binaries, images, charts, checksums and SBOM, in dist/
 	@scripts/release/dist.sh
+
+test-release: ## Run the tutorials from the files in dist/, in a clean Debian and on a cluster; needs root
+	@scripts/release/test.sh $(CASE)
+
+soak: ## Run the images in dist/ under load and faults, with all features in use; MINUTES=60, SEED=1; needs root
+	@scripts/release/soak.sh $(or $(MINUTES),60) $(or $(SEED),1)
 
 sim: ## Run the simulator with new seeds; MINUTES=10
 	@scripts/setup.sh build

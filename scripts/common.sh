@@ -80,7 +80,7 @@ require_full_run() {
     exit 1
   fi
   for variable in CARGO_BUILD_TARGET PROPTEST_CASES INSTA_{FORCE_PASS,UPDATE} ALTHING_{TORTURE,CHURN,SAMPLE}_ROUNDS \
-    ALTHING_{BIN,NODE_BINARY,E2E_KUBECONFIG,E2E_PEER,E2E_BOUNDS,MISTAKES,MISTAKES_WORLDS,POINTS,TEST_EDITION}; do
+    ALTHING_{BIN,IMAGES,NODE_BINARY,E2E_KUBECONFIG,E2E_PEER,E2E_BOUNDS,MISTAKES,MISTAKES_WORLDS,POINTS,TEST_EDITION}; do
     [ -n "${!variable+set}" ] || continue
     say "make $1 runs whole cases on this checkout's programs and its own cluster, and $variable changes that: unset it." >&2
     exit 1

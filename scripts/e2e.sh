@@ -4,6 +4,7 @@
 #   scripts/e2e.sh                on processes, ways to install, on a cluster
 #   scripts/e2e.sh NAME           those with NAME in theirs
 #   scripts/e2e.sh KIND [NAME]    those of one kind: local, install, cluster; or with a third-party program: helm3, flux
+#   scripts/e2e.sh release [NAME] those of a release, for scripts/release/test.sh
 #   scripts/e2e.sh fast KIND      those of that kind in e2e/fast-tier.txt
 #   scripts/e2e.sh part PART      those of one part in scripts/test-parts.txt, such as local-web
 #
@@ -27,7 +28,7 @@ case ${1:-} in
     ;;
 esac
 case ${1:-} in
-  local | install | cluster | helm3 | flux)
+  local | install | cluster | helm3 | flux | release)
     kinds=("$1")
     shift
     ;;
@@ -121,7 +122,7 @@ found=
 scripts/setup.sh build
 for kind in "${kinds[@]}"; do
   target=$kind
-  case $kind in helm3 | flux) target=install && export ALTHING_E2E_PEER=$kind ;; esac
+  case $kind in helm3 | flux | release) target=install && export ALTHING_E2E_PEER=$kind ;; esac
   step 'compile the cases' cases "$target" --no-run
   if [ -n "$fast$part" ]; then
     skipped=$(skip_other_cases "$kind")
@@ -139,7 +140,7 @@ for kind in "${kinds[@]}"; do
     [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java postgres vault seaweedfs browser npm bridge cert-manager
     # The tutorials use Foundry and solc, which come from npm.
     [ -n "$fast" ] || [ "$kind" != install ] || scripts/setup.sh npm
-    step 'images' scripts/release/images.sh
+    [ -n "${ALTHING_IMAGES:-}" ] || step 'images' scripts/release/images.sh
   fi
   case $kind in
     helm3) scripts/setup.sh helm3 ;;
@@ -148,7 +149,7 @@ for kind in "${kinds[@]}"; do
   case $kind in
     # As many as e2e/tests/local/room.rs admits.
     local) RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) + 1))} step 'cases on processes' cases local -- --nocapture "$@" ;;
-    install | helm3 | flux)
+    install | helm3 | flux | release)
       trap 'told=$?; ended; stop_cluster install; exit $told' EXIT
       step 'installation methods' cases install -- "$@"
       ;;

@@ -12,7 +12,7 @@
 #   scripts/setup.sh packages  the Debian packages of all of these, for a run that goes on beside others
 #   scripts/setup.sh           all of these (make test); several parts may be named
 #
-# Only make test-full, make conformance, make bench and make dist need:
+# Only make test-full, make conformance, make bench and the targets for releases need:
 #
 #   scripts/setup.sh sm-peers  OpenSSL 4, Tongsuo and Go's gmsm, what the SM edition's TLS and certificates are held against
 #   scripts/setup.sh mongodb   the MongoDB that tests start as a store
@@ -22,6 +22,8 @@
 #   scripts/setup.sh fake-gcs  the emulator of Google Cloud Storage
 #   scripts/setup.sh helm4     the Helm that packages charts
 #   scripts/setup.sh images    what packs images
+#   scripts/setup.sh debian-root  a minimal Debian root file system, in which a release is tested; needs root
+#   scripts/setup.sh actionlint   the linter of GitHub's workflows
 #   scripts/setup.sh helm3     the Helm before the current one
 #   scripts/setup.sh gitops    the controller of the GitOps cases
 #   scripts/setup.sh cert-manager  cert-manager's controllers, for a case of disaster recovery
@@ -247,6 +249,26 @@ current_geth() {
   [ -x "$folder/geth" ] || GOBIN=$folder go install "github.com/ethereum/go-ethereum/cmd/geth@v$version"
 }
 
+# It has only Debian's essential packages and curl: no compiler and no Python.
+debian_root() {
+  local folder=$cache/debian-root
+  if [ -d "$folder" ]; then
+    say 'already there'
+    return
+  fi
+  debian_packages debootstrap debian-archive-keyring
+  rm -rf "$folder.new"
+  PATH=$PATH:/usr/sbin debootstrap --variant=minbase --include=curl bookworm "$folder.new" >/dev/null
+  mv "$folder.new" "$folder"
+}
+
+actionlint() {
+  local version=1.7.7
+  [ -x "$cache/bin/actionlint-$version/actionlint" ] ||
+    GOBIN=$cache/bin/actionlint-$version go install "github.com/rhysd/actionlint/cmd/actionlint@v$version"
+  ln -sf "actionlint-$version/actionlint" "$cache/bin/actionlint"
+}
+
 mdbook() {
   local version
   ! conda_tool mdbook || return 0
@@ -396,6 +418,8 @@ for part in "$@"; do
     helm4) step 'Helm 4' helm4 ;;
     helm3) step 'Helm 3' helm3 ;;
     images) step 'Debian packages of images' debian_packages buildah binutils curl ;;
+    debian-root) step 'a Debian root file system' debian_root ;;
+    actionlint) step 'actionlint' actionlint ;;
     gitops) gitops ;;
     cert-manager) step "cert-manager's controllers (the first time takes some minutes)" cert_manager ;;
     scale) scale ;;

@@ -100,6 +100,8 @@ run_part() {
     checks)
       check_sources try_step
       try_step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
+      step 'install the linter of workflows' scripts/setup.sh actionlint
+      try_step 'workflows' "$cache/bin/actionlint"
       try_step 'the book' make --no-print-directory book
       step 'install the browser' scripts/setup.sh browser
       try_step "the book's search, diagrams and layout" node e2e/clients/browser/book.mjs target/book

@@ -1,7 +1,7 @@
 # A tag vX.Y.Z on a commit of main publishes what `make dist` makes on a machine of each architecture, once all tests have passed.
 #
 # The files of a release and the images in the registry are attested; docs/guides/install.md says how they are verified. Images go to
-# IMAGE_REGISTRY/althing/{node,operator} and charts to IMAGE_REGISTRY/charts, where IMAGE_REGISTRY is a variable of the repository with what
+# IMAGE_REGISTRY/althing/{node,operator,bridge,console} and charts to IMAGE_REGISTRY/charts, where IMAGE_REGISTRY is a variable of the repository with what
 # the chart takes as `image.registry`, such as registry.example.com. The variable REGISTRY_USER and the secret REGISTRY_PASSWORD log in there.
 # Keep these three in the environment `release`, let it be used only by tags that a second person approves, protect the tags v* by a
 # ruleset, and turn immutable releases on.
@@ -53,8 +53,8 @@ jobs:
           if-no-files-found: error
       - id: name
         run: echo "${{ matrix.arch }}=${{ steps.upload.outputs.artifact-id }}" >>"$GITHUB_OUTPUT"
-  # The tests ran development builds; these are the static programs in their empty images.
-  try-images:
+  # The tests ran development builds; this job tests the files that are published.
+  test-release:
     needs: build
     strategy:
       matrix:
@@ -71,9 +71,9 @@ jobs:
         with:
           artifact-ids: ${{ needs.build.outputs[matrix.arch] }}
           path: dist
-      - run: sudo --preserve-env=HOME,PATH scripts/release/try_images.sh dist/*.tar
+      - run: sudo --preserve-env=CI,HOME,PATH make test-release
   publish:
-    needs: [build, try-images]
+    needs: [build, test-release]
     runs-on: ubuntu-24.04
     environment: release
     permissions:
@@ -113,7 +113,7 @@ jobs:
           REGISTRY_PASSWORD: ${{ secrets.REGISTRY_PASSWORD }}
           REGISTRY_USER: ${{ vars.REGISTRY_USER }}
         run: |
-          version=${VERSION#v}
+          version=${GITHUB_REF_NAME#v}
           docker login --username "$REGISTRY_USER" --password-stdin "${REGISTRY%%/*}" <<<"$REGISTRY_PASSWORD"
           for image in node operator bridge console; do
             buildah manifest create "$image"

@@ -18,6 +18,7 @@ pub mod cluster;
 mod consortium;
 pub mod hostile;
 mod java;
+pub mod load;
 mod manifests;
 mod member;
 pub mod mistakes;

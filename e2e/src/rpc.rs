@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{Address, B256};
+use reqwest::header::{AUTHORIZATION, HeaderMap};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -75,16 +76,18 @@ impl Rpc {
 
     /// The same client, which shows an admin token.
     pub(crate) fn with_token(self, token: &str) -> anyhow::Result<Self> {
-        let headers = [(reqwest::header::AUTHORIZATION, format!("Bearer {token}").parse()?)];
-        let http = builder().default_headers(headers.into_iter().collect()).build()?;
+        let http = builder().default_headers(authorization(Some(token))?).build()?;
         Ok(Self { http, ..self })
     }
 
-    /// The same client, which keeps a tunnel to a pod open for as long as it is used.
-    pub(crate) fn through(self, tunnel: JoinSet<()>) -> anyhow::Result<Self> {
+    /// The same client, which keeps a tunnel to a pod open for as long as it is used, and may show a token.
+    pub(crate) fn through(self, tunnel: JoinSet<()>, token: Option<&str>) -> anyhow::Result<Self> {
         Ok(Self {
             // A pod that is deleted during a request never answers it, and the caller must get to ask its successor.
-            http: builder().timeout(ANSWER).build()?,
+            http: builder()
+                .timeout(ANSWER)
+                .default_headers(authorization(token)?)
+                .build()?,
             _tunnel: Arc::new(tunnel),
             ..self
         })
@@ -200,6 +203,14 @@ fn builder() -> reqwest::ClientBuilder {
         .user_agent("althing-e2e")
         .timeout(crate::patience(ANSWER))
         .no_proxy()
+}
+
+fn authorization(token: Option<&str>) -> anyhow::Result<HeaderMap> {
+    let mut headers = HeaderMap::new();
+    if let Some(token) = token {
+        headers.insert(AUTHORIZATION, format!("Bearer {token}").parse()?);
+    }
+    Ok(headers)
 }
 
 /// Reads a hex quantity.

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Everything that a release publishes for this machine's architecture, in dist/:
 #
-#   althing-VERSION-linux-ARCH.tar.gz   the programs, man pages, completions, samples, documents, a bridge's contracts, licences: runs on a machine without a tool chain
+#   althing-VERSION-linux-ARCH.tar.gz   the programs, their install script, man pages, completions, samples, documents, the bridge's
+#                                       contracts and licences; it runs on a machine without a toolchain
 #   althing-{node,operator,bridge,console}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
 #   althing-VERSION.tgz, althing-crds-VERSION.tgz    charts
 #   *.cdx.json                          what each program is made of (CycloneDX)
@@ -12,14 +13,6 @@ set -euo pipefail
 source "$(dirname "$0")/../common.sh"
 source "$(dirname "$0")/release.sh"
 cd "$root"
-
-case $(uname -m) in
-  x86_64) arch=amd64 ;;
-  aarch64) arch=arm64 ;;
-  *) arch=$(uname -m) ;;
-esac
-dist=$root/dist
-name=althing-$version-linux-$arch
 
 compile() {
   local program
@@ -44,7 +37,7 @@ archive() {
     strip --strip-all -o "$folder/${program#*=}" "$release_programs/${program#*=}"
   done
   rm "$folder/althing-operator" # it runs from its image
-  cp cli/kubernetes/kubectl_complete-althing "$folder"
+  cp cli/kubernetes/kubectl_complete-althing scripts/release/install.sh "$folder"
   mkdir "$folder/completions"
   for program in althing kubectl-althing; do
     "$folder/$program" man "$folder/man/man1"
@@ -57,6 +50,8 @@ archive() {
   # Safe's licence, the LGPL, consists of additions to this one.
   cp /usr/share/common-licenses/GPL-3 "$folder/bridge-contracts/$(basename "$bridge_contracts")/LICENSE-gpl"
   scripts/release/licences.py "${released[@]%%=*}" althing-signer >"$folder/THIRD-PARTY-LICENCES"
+  (cd "$folder" && find . -type f -printf '%P\0' | sort -z | xargs -0 sha256sum) >"$folder.sums"
+  mv "$folder.sums" "$folder/SHA256SUMS"
   tar --create --gzip --owner=0 --group=0 --numeric-owner --sort=name --file "$dist/$name.tar.gz" --directory "$dist" "$name"
   rm -r "$folder"
 }
@@ -100,36 +95,6 @@ materials() {
   git ls-files -z --others --exclude-standard -- '*.cdx.json' | xargs -0 --no-run-if-empty rm
 }
 
-# As a person begins who has the archive and no tool chain: in an empty folder, without this machine's environment. A consortium
-# of its own, on ports of its own.
-tried() {
-  local folder code=0
-  folder=$(mktemp -d)
-  tar --extract --gzip --file "$dist/$name.tar.gz" --directory "$folder"
-  # Not `( … ) || code=$?`: in a condition `set -e` does not hold, and only the last command would count.
-  set +e
-  (
-    set -e
-    cd "$folder/$name"
-    for program in ./althing ./althing-node ./althing-bridge ./althing-signer ./kubectl-althing "$release_programs/althing-operator"; do env -i "$program" --version; done
-    althing=(env -i "HOME=$folder" PATH=/usr/bin:/bin ALTHING_PORT_OFFSET=2000 ./althing)
-    "${althing[@]}" up -f deploy/samples/quickstart 2>&1 | tail -n 3
-    hash=$(curl --fail --silent --show-error --header 'Content-Type: application/json' \
-      --data @deploy/samples/quickstart/requests/send.json http://127.0.0.1:10545/group/1 | grep -oE '0x[0-9a-f]{64}')
-    for _ in {1..50}; do
-      "${althing[@]}" console --node importer-0 getTransactionReceipt "$hash" >receipt 2>&1 && grep -q blockNumber receipt && break
-      sleep 0.1
-    done
-    grep blockNumber receipt
-    grep -E '"status": *"0x0"' receipt
-  )
-  code=$?
-  set -e
-  env -i "HOME=$folder" "$folder/$name/althing" down || code=$?
-  rm -r "$folder"
-  return "$code"
-}
-
 sums() {
   (cd "$dist" && sha256sum -- * >SHA256SUMS)
   ls -l --block-size=K "$dist" | awk 'NR > 1 { printf "    %8s  %s\n", $5, $9 }'
@@ -145,8 +110,8 @@ rm -rf "$dist"
 mkdir -p "$dist"
 step 'programs (RocksDB is compiled: the first time takes 30 to 60 minutes on two cores)' compile
 step 'archive' archive
-step 'smoke test of the archive: the sample and its first transaction' tried
 step 'images' images
 step 'charts' charts
 step 'software bill of materials' materials
 step 'checksums' sums
+say 'make test-release and make soak test these files.'

@@ -5,6 +5,8 @@
 #   scripts/release/images.sh                           from the build of this checkout, into $ALTHING_CACHE/images: for clusters of this machine
 #   scripts/release/images.sh PROGRAMS ARCHIVES FILE…   from the programs of one folder into another, with these licence files: for releases (dist.sh)
 #
+# ONLY_IMAGES names the images to pack instead of the usual ones.
+#
 # An image has one program and the shared libraries that it names; a program of a release is static and names none.
 set -euo pipefail
 source "$(dirname "$0")/../common.sh"
@@ -58,8 +60,10 @@ build_image() {
   [ "$image" != console ] || program=$from/kubectl-althing
   [ "$image" != signer-softhsm ] || program=$from/althing-signer
   local name=localhost/althing/$image:$version
+  # The invented next release is packed like the node, under another tag.
+  [ "$image" != node-next ] || image=node name=localhost/althing/node:next
   local inputs=("$program" "deploy/container/$image.Containerfile" scripts/release/images.sh Cargo.toml "${licences[@]}")
-  if [ -f "$archive" ] && stamp_is_fresh "image-$image" "${inputs[@]}"; then
+  if [ -f "$archive" ] && stamp_is_fresh "$archive.stamp" "${inputs[@]}"; then
     say "$name: unchanged"
     return
   fi
@@ -73,7 +77,7 @@ build_image() {
   [ ${#licences[@]} -eq 0 ] || install -D --mode=0444 --target-directory="$context/files/licenses" "${licences[@]}"
   pack "$context" "$archive"
   rm -rf "$context"
-  write_stamp "image-$image" "${inputs[@]}"
+  write_stamp "$archive.stamp" "${inputs[@]}"
   say "$archive: $(du -m "$archive" | cut -f 1) MB"
 }
 
@@ -81,14 +85,15 @@ if ! has buildah; then
   say 'missing: buildah, which packs images without a daemon; on Debian: apt-get install --no-install-recommends buildah' >&2
   exit 1
 fi
-from=${1:-$programs} archives=${2:-$cache/images} licences=("${@:3}")
+from=${1:-$programs} archives=$(realpath -m "${2:-$cache/images}") licences=("${@:3}")
 mkdir -p "$archives"
 # One run at a time: the second finds everything done.
 exec 9>"$archives/lock"
 flock 9
 [ $# -gt 0 ] || step 'build' cargo build --workspace --bins
-for image in node operator bridge console; do
-  step "image of the $image" build_image "$image"
-done
+images='node operator bridge console'
 # A release has no image of the signer, because each user builds one with the library of their HSM.
-[ $# -gt 0 ] || step 'image of the signer with SoftHSM' build_image signer-softhsm
+[ $# -gt 0 ] || images+=' signer-softhsm'
+for image in ${ONLY_IMAGES:-$images}; do
+  step "image: $image" build_image "$image"
+done

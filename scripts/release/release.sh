@@ -1,11 +1,19 @@
-# Sourced by dist.sh: builds the programs of a release.
+# Sourced by the scripts that build and test a release.
 #
-# They are static: a machine that runs them needs no library, and its glibc may be older. RocksDB is compiled for that, which
+# Its programs are static: a machine that runs them needs no library, and its glibc may be older. RocksDB is compiled for that, which
 # takes 10 to 25 minutes the first time.
 # shellcheck shell=bash
 
 host=$(rustc --version --verbose | sed -n 's/^host: //p')
 release_programs=${CARGO_TARGET_DIR:-$root/target}/$host/release
+
+case $(uname -m) in
+  x86_64) arch=amd64 ;;
+  aarch64) arch=arm64 ;;
+  *) arch=$(uname -m) ;;
+esac
+dist=$root/dist
+name=althing-$version-linux-$arch
 
 # Package and program.
 released=(althing-node=althing-node althing-local=althing althing-bridge=althing-bridge althing-kubectl=kubectl-althing althing-kubernetes=althing-operator)
@@ -30,4 +38,21 @@ build_signer() {
 build_programs() {
   local program
   for program in "$@"; do build_release --package "${program%%=*}" --bin "${program#*=}"; done
+}
+
+# use_release FOLDER verifies the files in dist/, and unpacks and installs the archive in FOLDER. It sets the variables that make
+# the end-to-end cases use these programs and images instead of the checkout's.
+use_release() {
+  if [ "$(id -u)" -ne 0 ]; then
+    say 'this test starts a Kubernetes cluster, which needs root: run it with `sudo --preserve-env=HOME,PATH`.' >&2
+    exit 1
+  fi
+  if [ ! -f "$dist/SHA256SUMS" ]; then
+    say 'dist/ has no complete release: run `make dist` first.' >&2
+    exit 1
+  fi
+  (cd "$dist" && sha256sum --check --strict --quiet SHA256SUMS)
+  tar --extract --gzip --file "$dist/$name.tar.gz" --directory "$1"
+  "$1/$name/install.sh" "$1/installed" >/dev/null
+  export ALTHING_BIN=$1/installed/bin ALTHING_IMAGES=$dist
 }

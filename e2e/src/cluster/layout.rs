@@ -97,9 +97,10 @@ impl Layout {
         Ok(path)
     }
 
-    /// Where the images of the project are, when they have been built: each a docker-archive.
+    /// Where the images of the project are, when they have been built: each a docker-archive. `ALTHING_IMAGES` names
+    /// another folder, such as that of a release.
     pub fn images(&self) -> PathBuf {
-        self.cache.join("images")
+        std::env::var_os("ALTHING_IMAGES").map_or_else(|| self.cache.join("images"), PathBuf::from)
     }
 
     /// Where the logs of a cluster that did not come up are kept.

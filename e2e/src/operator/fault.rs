@@ -19,7 +19,7 @@ const PATIENCE: Duration = Duration::from_secs(120);
 /// The table that cuts a pod off.
 const TABLE: &str = "althing_cut";
 
-/// The process of a node or of its signer, as this machine sees it.
+/// The process of a node, or of another of Althing's programs in a pod, as this machine sees it.
 #[derive(Clone, Copy, Debug)]
 pub struct NodeProcess(u32);
 
@@ -46,7 +46,7 @@ impl NodeProcess {
     }
 
     /// Finds a program by the control group of the pod with this uid.
-    fn in_pod(pod: &str, program: &str) -> anyhow::Result<Self> {
+    pub fn in_pod(pod: &str, program: &str) -> anyhow::Result<Self> {
         let slice = pod.replace('-', "_");
         let found = fs::read_dir("/proc")?.flatten().find_map(|entry| {
             let id: u32 = entry.file_name().to_str()?.parse().ok()?;
@@ -57,6 +57,11 @@ impl NodeProcess {
         found
             .map(Self)
             .with_context(|| format!("no process of {program} in the pod {pod}"))
+    }
+
+    /// Returns its process id on this machine.
+    pub const fn id(self) -> u32 {
+        self.0
     }
 
     /// Ends it at once; its kubelet starts it again.

@@ -40,6 +40,8 @@ pub struct Ledger {
     members: Vec<String>,
     /// The agency whose certificate for applications the client shows.
     agency: Option<String>,
+    /// The bearer token that the client shows to each node, if any.
+    tokens: BTreeMap<String, String>,
 }
 
 impl Ledger {
@@ -51,6 +53,7 @@ impl Ledger {
             group,
             members: members.iter().map(|member| (*member).to_owned()).collect(),
             agency: None,
+            tokens: BTreeMap::new(),
         }
     }
 
@@ -66,6 +69,12 @@ impl Ledger {
     pub fn for_application_of(mut self, agency: &str) -> Self {
         self.agency = Some(agency.to_owned());
         self
+    }
+
+    /// The same for a client that shows a bearer token to each node, given by the node's name.
+    #[must_use]
+    pub fn with_tokens(self, tokens: BTreeMap<String, String>) -> Self {
+        Self { tokens, ..self }
     }
 
     /// The group's id.
@@ -84,18 +93,45 @@ impl Ledger {
 
     /// A client of the group on one node, as its pod is now.
     pub async fn rpc(&self, node: &str) -> anyhow::Result<Rpc> {
-        let pods: kube::Api<Pod> = kube::Api::namespaced(self.case.client(), &self.namespace);
-        let name = format!("{node}-0");
         // Together, because a watchdog counts the API server's time as a pause of the group.
-        let (pod, trust) = tokio::join!(pods.get(&name), self.trust(node));
-        let address = pod?
-            .status
-            .and_then(|status| status.pod_ip)
-            .with_context(|| format!("{node} has no address yet"))?;
-        let address: IpAddr = address.parse()?;
+        let (address, trust) = tokio::join!(self.address(node), self.trust(node));
+        let address = address?;
+        self.client(node, trust?, move || std::future::ready(Ok(address))).await
+    }
+
+    /// A client of the group on one node, which looks up the node's pod for each new connection.
+    pub async fn following_rpc(&self, node: &str) -> anyhow::Result<Rpc> {
+        let ledger = self.clone();
+        let name = node.to_owned();
+        let address = move || {
+            let ledger = ledger.clone();
+            let name = name.clone();
+            async move { ledger.address(&name).await }
+        };
+        self.client(node, self.trust(node).await?, address).await
+    }
+
+    async fn address(&self, node: &str) -> anyhow::Result<SocketAddr> {
+        let pods: kube::Api<Pod> = kube::Api::namespaced(self.case.client(), &self.namespace);
+        let pod = pods.get(&format!("{node}-0")).await?;
+        let address = pod.status.and_then(|status| status.pod_ip);
+        let address: IpAddr = address.with_context(|| format!("{node} has no address yet"))?.parse()?;
+        Ok(SocketAddr::new(address, PORT))
+    }
+
+    async fn client<F>(
+        &self,
+        node: &str,
+        trust: ClientConfig,
+        address: impl Fn() -> F + Send + 'static,
+    ) -> anyhow::Result<Rpc>
+    where
+        F: Future<Output = anyhow::Result<SocketAddr>> + Send + 'static,
+    {
         let host = format!("{node}.{}.svc", self.namespace);
-        let (local, open) = tunnel(trust?, host, SocketAddr::new(address, PORT)).await?;
-        Rpc::new(format!("http://{local}/group/{}", self.group))?.through(open)
+        let (local, open) = tunnel(trust, host, address).await?;
+        let token = self.tokens.get(node).map(String::as_str);
+        Rpc::new(format!("http://{local}/group/{}", self.group))?.through(open, token)
     }
 
     /// The Secret of a node's listener, if that has a certificate of its own: in the SM edition, or with an HSM.
@@ -265,7 +301,14 @@ async fn commit_on(rpc: &Rpc, account: &Account) -> anyhow::Result<B256> {
 
 /// A port of this machine behind which the node is reached under TLS, for clients that need not speak it. It lives as long as
 /// its task.
-async fn tunnel(tls: ClientConfig, host: String, node: SocketAddr) -> anyhow::Result<(SocketAddr, JoinSet<()>)> {
+async fn tunnel<F>(
+    tls: ClientConfig,
+    host: String,
+    address: impl Fn() -> F + Send + 'static,
+) -> anyhow::Result<(SocketAddr, JoinSet<()>)>
+where
+    F: Future<Output = anyhow::Result<SocketAddr>> + Send + 'static,
+{
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let local = listener.local_addr()?;
     let connector = TlsConnector::from(Arc::new(tls));
@@ -275,9 +318,12 @@ async fn tunnel(tls: ClientConfig, host: String, node: SocketAddr) -> anyhow::Re
         while let Ok((mut client, _)) = listener.accept().await {
             let connector = connector.clone();
             let name = name.clone();
+            let node = address();
             tokio::spawn(async move {
-                let stream = tokio::time::timeout(CONNECT_PATIENCE, TcpStream::connect(node));
-                let connected = async { connector.connect(name, stream.await??).await };
+                let connected = async {
+                    let stream = tokio::time::timeout(CONNECT_PATIENCE, TcpStream::connect(node.await?));
+                    anyhow::Ok(connector.connect(name, stream.await??).await?)
+                };
                 // A node that is away is a connection that ends, as without the tunnel.
                 if let Ok(mut node) = connected.await {
                     let _ = tokio::io::copy_bidirectional(&mut client, &mut node).await;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use althing_e2e::{Consortium, Edition, Manifests, PATIENCE, Page, Shell, run, until};
 use althing_servers::{HsmFault, SoftHsm};
 
-use crate::load::{Load, is_all_there};
 use crate::room;
+use althing_e2e::load::{Load, is_all_there};
 
 const COMMANDS: Duration = Duration::from_secs(180);
 

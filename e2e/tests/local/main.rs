@@ -33,7 +33,6 @@ mod key_files;
 mod lifecycle;
 mod listen;
 mod lists;
-mod load;
 mod membership;
 mod moving_state;
 mod object_stores;

@@ -6,10 +6,10 @@ use alloy_sol_types::SolCall;
 use althing_e2e::{Consortium, Manifests, Member, PATIENCE, Rpc, poll, until};
 use serde_json::{Value, json};
 
-use crate::load::{Load, is_all_there};
 use crate::membership::{addObserverCall, addSealerCall, id, listed, send};
 use crate::room;
 use crate::socket::Socket;
+use althing_e2e::load::{Load, is_all_there};
 
 const WORKERS: u64 = 4;
 const AURA: &str = "type: Aura, stepDuration: 300ms";

@@ -4,14 +4,14 @@ use althing_e2e::{Consortium, Manifests, Member, PATIENCE, Rpc, StorePlan, binar
 use althing_servers::{Engine, Server};
 use serde_json::{Value, json};
 
-use crate::load::{Load, is_all_there};
 use crate::room;
+use althing_e2e::load::{Load, is_all_there};
 
 const VOTE: &str = "  agreed: {systemConfig: [{key: protocol_version, value: \"2\", change: 1}]}\n  genesis:";
 /// Creates 2,000 bytes of code. The next release's protocol version allows 1,000.
 const LARGE_CONTRACT: &str = "0x6107d05ff3";
-const MIGRATING: &str = "is being migrated to format 7";
-const MIGRATED: &str = "the ledger is migrated to format 7";
+const MIGRATING: &str = "is being migrated to format 2";
+const MIGRATED: &str = "the ledger is migrated to format 2";
 
 /// Waits until transactions that were sent from now on are acknowledged.
 async fn goes_on(load: &Load) -> anyhow::Result<()> {
@@ -121,7 +121,7 @@ async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result
     // The old program refuses the migrated ledger, which the new one opens afterwards.
     consortium.member(0)?.stop().await?;
     let mut old = nodes[0].start_as_it_is()?;
-    logs(&nodes[0], "has format 7, this program reads format 6 to 6").await?;
+    logs(&nodes[0], "has format 2, this program reads format 1 to 1").await?;
     old.kill().await?;
     consortium.up_with(&next).await?;
 

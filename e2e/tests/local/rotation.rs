@@ -6,8 +6,8 @@ use althing_e2e::{Consortium, Intervals, Manifests, Member, Pace, Session, repor
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use crate::load::{self, Load};
 use crate::room;
+use althing_e2e::load::{self, Load};
 
 /// How long a node may take from a changed file to what it shows.
 const TAKEN_UP: Duration = Duration::from_secs(30);

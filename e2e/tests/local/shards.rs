@@ -5,8 +5,8 @@ use std::time::Duration;
 use althing_e2e::{Consortium, Manifests, StorePlan, run, until};
 use althing_servers::Server;
 
-use crate::load::{Load, is_all_there};
 use crate::room;
+use althing_e2e::load::{Load, is_all_there};
 
 /// An election in MongoDB, or the move of a range.
 const PAUSE: Duration = Duration::from_secs(60);

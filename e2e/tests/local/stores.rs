@@ -7,8 +7,8 @@ use althing_servers::{Engine, PASSWORD, Server};
 use althing_types::store::{StoreState, URI_FILE};
 use tokio::process::Child;
 
-use crate::load::{Load, is_all_there};
 use crate::room;
+use althing_e2e::load::{Load, is_all_there};
 
 const BLOCK: Duration = Duration::from_secs(30);
 const ABSTAINS: &str = "votes were lost: this node abstains up to this height";

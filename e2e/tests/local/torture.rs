@@ -4,8 +4,8 @@ use std::time::{Duration, SystemTime};
 
 use althing_e2e::{Consortium, Manifests, Rpc, until};
 
-use crate::load::{Load, is_all_there};
 use crate::room;
+use althing_e2e::load::{Load, is_all_there};
 
 const ROUNDS_DEFAULT: u64 = 50;
 const NODES: usize = 4;

@@ -51,19 +51,24 @@ impl Reader {
     }
 }
 
-/// Returns `git` with a Consortium that backs up to the S3 server at `endpoint`, and with nodes other than node-0 that have
-/// no backups. It also stores the credentials, and leaves the private key in the reader's file `recipient.key`.
+/// Returns a Consortium's `spec.backup` for the S3 server at `endpoint`. It also stores the credentials, and leaves the
+/// private key in the reader's file `recipient.key`.
+pub(super) async fn backup_spec(case: &Case, reader: &Reader, endpoint: &str) -> anyhow::Result<Value> {
+    store_credentials(case).await?;
+    reader.types("age-keygen -o recipient.key").await?;
+    let recipient = reader.types("age-keygen -y recipient.key").await?;
+    let bucket = json!({"bucket": S3::BUCKET, "prefix": "consortium", "endpoint": endpoint});
+    Ok(json!({"target": {"s3": bucket, "credentialsSecretName": "bucket"}, "recipients": [recipient.trim()]}))
+}
+
+/// Returns `git` with a Consortium that has the [`backup_spec`], and with nodes other than node-0 that have no backups.
 pub(super) async fn with_key_backups(
     case: &Case,
     reader: &Reader,
     git: &str,
     endpoint: &str,
 ) -> anyhow::Result<String> {
-    store_credentials(case).await?;
-    reader.types("age-keygen -o recipient.key").await?;
-    let recipient = reader.types("age-keygen -y recipient.key").await?;
-    let bucket = json!({"bucket": S3::BUCKET, "prefix": "consortium", "endpoint": endpoint});
-    let backup = json!({"target": {"s3": bucket, "credentialsSecretName": "bucket"}, "recipients": [recipient.trim()]});
+    let backup = backup_spec(case, reader, endpoint).await?;
     let mut git = git.replacen("chainId:", &format!("backup: {backup}\n  chainId:"), 1);
     for node in 1..4 {
         let spec = format!("{{name: node-{node}}}\nspec: {{");

@@ -51,7 +51,7 @@ impl<'a> ForeignChain<'a> {
     }
 
     /// Runs `kubectl althing bridge` with the holder's key.
-    async fn plugin(&self, words: &str) -> anyhow::Result<String> {
+    pub(super) async fn plugin(&self, words: &str) -> anyhow::Result<String> {
         let mut command = Command::new(binary("kubectl-althing")?);
         command.env("KUBECONFIG", self.case.target().kubeconfig());
         command
@@ -60,6 +60,14 @@ impl<'a> ForeignChain<'a> {
             .args(["-n", self.case.namespace(), "--key"])
             .arg(self.folder.path().join("user.key"));
         run(&mut command, CONVERGENCE).await
+    }
+
+    /// Returns the output of `kubectl althing bridge status -o json`.
+    pub(super) async fn status(&self) -> anyhow::Result<serde_json::Value> {
+        let mut command = Command::new(binary("kubectl-althing")?);
+        command.env("KUBECONFIG", self.case.target().kubeconfig());
+        command.args(["bridge", "status", "-o", "json", "-n", self.case.namespace()]);
+        Ok(serde_json::from_str(&run(&mut command, CONVERGENCE).await?)?)
     }
 
     /// Declares the Bridge, for which both `signers` must sign, and deploys its contracts.
@@ -82,7 +90,7 @@ impl<'a> ForeignChain<'a> {
             )
             .await?;
         }
-        let contracts = self.plugin("deploy -o json").await?;
+        let contracts = self.plugin(&format!("deploy --as {} -o json", signers[0])).await?;
         bridge.change(&serde_json::from_str(&contracts)?).await?;
         Ok(bridge)
     }

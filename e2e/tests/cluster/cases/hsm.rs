@@ -36,9 +36,21 @@ async fn start(case: &Case, with_hsm: &[&str]) -> anyhow::Result<Operator> {
         ..Options::default()
     };
     let operator = Operator::start_with(case, options).await?;
+    let objects: Vec<_> = sample_objects(case, with_hsm)?.iter().map(Value::to_string).collect();
+    case.apply(&objects.join("\n---\n")).await?;
+    whole(case, CONVERGED).await?;
+    Ok(operator)
+}
+
+/// Returns the objects of the sample and of SoftHSM's tokens. Only those named in `with_hsm` keep their `spec.hsm`.
+pub(super) fn sample_objects(case: &Case, with_hsm: &[&str]) -> anyhow::Result<Vec<Value>> {
     let tokens = std::fs::read_to_string(repository().join("deploy/samples/hsm/softhsm/tokens.yaml"))?;
-    let mut objects = vec![in_namespace(&tokens, case.namespace())?];
-    for text in sample("hsm", case.namespace())?.split("\n---\n") {
+    let texts = [
+        in_namespace(&tokens, case.namespace())?,
+        sample("hsm", case.namespace())?,
+    ];
+    let mut objects = vec![];
+    for text in texts.iter().flat_map(|text| text.split("\n---\n")) {
         let mut object: Value = serde_json::from_str(text)?;
         let has_hsm = with_hsm.iter().any(|name| object["metadata"]["name"] == *name);
         if object["kind"] == "Node" {
@@ -46,11 +58,9 @@ async fn start(case: &Case, with_hsm: &[&str]) -> anyhow::Result<Operator> {
         } else if let Some(spec) = object.get_mut("spec").and_then(Value::as_object_mut) {
             spec.retain(|field, _| has_hsm || field != "hsm");
         }
-        objects.push(object.to_string());
+        objects.push(object);
     }
-    case.apply(&objects.join("\n---\n")).await?;
-    whole(case, CONVERGED).await?;
-    Ok(operator)
+    Ok(objects)
 }
 
 /// Returns `spec.hsm` for one of the sample's tokens.

@@ -217,9 +217,12 @@ pub(crate) fn all() -> Vec<NamedCase> {
         alone!(stores::two_sealers_on_stores_go_on_when_a_machine_dies),
         alone!(machine::pods_go_on_while_the_api_server_is_killed_and_comes_back),
     ];
-    // As long as it is told to last, and on four machines of its own: `make year`.
+    // `make year` and `make soak` each select one of these, and say how long it lasts.
     if std::env::var_os(year::MINUTES).is_some() {
-        cases.push(case!(year::a_random_year_loses_no_transaction_and_stops_no_group));
+        cases.extend([
+            case!(year::mistakes::a_random_year_loses_no_transaction_and_stops_no_group),
+            case!(year::soak::release_survives_load_and_faults_with_all_features),
+        ]);
     }
     cases
 }

@@ -17,11 +17,11 @@ const SUCCEEDED: Duration = Duration::from_secs(300);
 const PAUSE: Duration = Duration::from_secs(60);
 
 /// A server that pods can reach, and its address.
-struct Store(Server, String);
+pub(super) struct Store(Server, String);
 
 impl Store {
     /// None on a cluster that is elsewhere.
-    fn start(case: &Case) -> anyhow::Result<Option<Self>> {
+    pub(super) fn start(case: &Case) -> anyhow::Result<Option<Self>> {
         let Some(cluster) = case.target().cluster() else {
             return Ok(None);
         };
@@ -34,7 +34,7 @@ impl Store {
     }
 
     /// Makes the node's database and its Secret, labelled for `user`.
-    async fn offer(&self, case: &Case, node: &str, user: &str) -> anyhow::Result<()> {
+    pub(super) async fn offer(&self, case: &Case, node: &str, user: &str) -> anyhow::Result<()> {
         let uri = self.0.uri(&node.replace('-', "_"))?.replace("127.0.0.1", &self.1);
         let metadata =
             json!({"name": format!("{node}-store"), "labels": {"althing.dev/secret-of": format!("node.{user}")}});
@@ -43,7 +43,7 @@ impl Store {
     }
 }
 
-fn storage(node: &str) -> serde_json::Value {
+pub(super) fn storage(node: &str) -> serde_json::Value {
     json!({"engine": "PostgreSQL", "connection": {"secretName": format!("{node}-store")}})
 }
 

@@ -3,6 +3,7 @@
 mod git;
 mod helm;
 mod platform;
+mod release;
 mod sample;
 mod tutorials;
 
@@ -30,7 +31,7 @@ macro_rules! case {
     };
 }
 
-/// The program of others whose cases run instead of the ordinary ones: `scripts/e2e.sh` sets it.
+/// Selects other cases than the ordinary ones: those of a third-party program, or of a release. `scripts/e2e.sh` sets it.
 const PEER: &str = "ALTHING_E2E_PEER";
 
 /// The cases, in the order in which they run: the rounds by kubectl first, whose objects the others are held to.
@@ -62,6 +63,11 @@ pub(crate) fn all() -> Vec<NamedCase> {
                 Form::Namespaced
             ),
         ],
-        Ok(other) => panic!("{PEER}={other}: accepted are helm3 and flux"),
+        Ok("release") => vec![
+            case!(release::archive_runs_the_first_tutorial_in_a_clean_debian),
+            case!(release::install_script_refuses_a_damaged_archive),
+            case!(release::packaged_charts_and_images_run_the_kubernetes_tutorial),
+        ],
+        Ok(other) => panic!("{PEER}={other}: accepted are helm3, flux and release"),
     }
 }

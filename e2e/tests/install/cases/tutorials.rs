@@ -14,9 +14,9 @@ use regex::Regex;
 use crate::site::Site;
 
 /// The time limit for all tutorials together. It is below the harness's limit, so that the case can still stop the nodes.
-const PATIENCE: Duration = Duration::from_secs(720);
+pub(super) const PATIENCE: Duration = Duration::from_secs(720);
 /// The section that installs programs, which the test provides instead.
-const PREPARATION: &str = "## Before you begin";
+pub(super) const PREPARATION: &str = "## Before you begin";
 /// The namespace that the tutorial for Kubernetes creates.
 const NAMESPACE: &str = "grain";
 /// The line that separates the outputs of two steps.
@@ -46,9 +46,9 @@ const VARYING: [(&str, &str); 3] = [
 ];
 
 /// One block of commands, with the excerpts of its output that the page shows.
-struct Step {
+pub(super) struct Step {
     page: String,
-    commands: String,
+    pub(super) commands: String,
     excerpts: Vec<String>,
 }
 
@@ -62,9 +62,7 @@ pub(crate) async fn tutorials_work_in_the_order_of_the_book(site: &Site) -> anyh
     let offset = shell.run_commands("echo $ALTHING_PORT_OFFSET", PATIENCE).await?;
     let steps = steps(offset.trim().parse()?)?;
 
-    let commands: Vec<_> = steps.iter().map(|step| step.commands.as_str()).collect();
-    let script = commands.join(&format!("echo '{SEPARATOR}'\n"));
-    let output = shell.run_commands(&format!("{PROLOGUE}{script}"), PATIENCE).await;
+    let output = shell.run_commands(&script(&steps), PATIENCE).await;
 
     let stopped = shell.run_commands(STOP_NODES, PATIENCE).await;
     let output = match output {
@@ -112,25 +110,38 @@ fn steps(offset: u16) -> anyhow::Result<Vec<Step>> {
     let mut steps = vec![surroundings("the start")];
     for found in link.captures_iter(&contents) {
         let name = &found[1];
-        let page = Page::read(name)?;
-        // The preparation is the first section of a tutorial, so its blocks are the first ones.
-        let skipped = page.section(PREPARATION)?.all_blocks().len();
-        for (language, block) in page.all_blocks().into_iter().skip(skipped) {
-            let block = with_free_ports(block, offset);
-            match language {
-                "sh" => steps.push(Step {
-                    page: name.to_owned(),
-                    commands: with_wait_for_receipt(block),
-                    excerpts: vec![],
-                }),
-                "text" => steps.last_mut().context("a step")?.excerpts.push(block),
-                _ => {}
-            }
-        }
+        steps.extend(steps_of(name, offset)?);
         steps.push(surroundings(name));
     }
     ensure!(steps.len() > 1, "docs/SUMMARY.md lists no tutorial");
     Ok(steps)
+}
+
+/// Returns the steps of the tutorial `name` that follow its preparation, with their ports moved by `offset`.
+pub(super) fn steps_of(name: &str, offset: u16) -> anyhow::Result<Vec<Step>> {
+    let page = Page::read(name)?;
+    let mut steps = vec![];
+    // The preparation is the first section of a tutorial, so its blocks are the first ones.
+    let skipped = page.section(PREPARATION)?.all_blocks().len();
+    for (language, block) in page.all_blocks().into_iter().skip(skipped) {
+        let block = with_free_ports(block, offset);
+        match language {
+            "sh" => steps.push(Step {
+                page: name.to_owned(),
+                commands: with_wait_for_receipt(block),
+                excerpts: vec![],
+            }),
+            "text" => steps.last_mut().context("a step")?.excerpts.push(block),
+            _ => {}
+        }
+    }
+    Ok(steps)
+}
+
+/// Returns a bash script that runs the steps, and whose output [`check`] can read.
+pub(super) fn script(steps: &[Step]) -> String {
+    let commands: Vec<_> = steps.iter().map(|step| step.commands.as_str()).collect();
+    PROLOGUE.to_owned() + &commands.join(&format!("echo '{SEPARATOR}'\n"))
 }
 
 /// Moves the ports in a block into the shell's own range, which has room for 20 nodes from `offset` on. A second
@@ -160,7 +171,7 @@ fn with_wait_for_receipt(commands: String) -> String {
 }
 
 /// Checks that each step printed what its page shows, and that each tutorial cleaned up. The error lists all differences.
-fn check(steps: &[Step], output: &str) -> anyhow::Result<()> {
+pub(super) fn check(steps: &[Step], output: &str) -> anyhow::Result<()> {
     let outputs: Vec<_> = output.split(SEPARATOR).map(str::trim).collect();
     ensure!(outputs.len() == steps.len(), "the shell ended early:\n{output}");
     let at_start = outputs[0];

@@ -6,15 +6,20 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use alloy_primitives::B256;
-use althing_e2e::{Account, PATIENCE, Receipt, Rpc, poll};
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 
+use crate::{Account, PATIENCE, Receipt, Rpc, poll};
+
 /// The transactions for which a receipt was returned.
-pub(crate) type Acknowledged = BTreeMap<B256, Receipt>;
+pub type Acknowledged = BTreeMap<B256, Receipt>;
+
+/// Signs an account's transaction with the given nonce, and returns it as hex with its hash.
+pub type Sign = fn(&Account, u64) -> (String, B256);
 
 /// A running load.
-pub(crate) struct Load {
+#[derive(Debug)]
+pub struct Load {
     stop: Arc<AtomicBool>,
     acknowledged: Arc<Mutex<Acknowledged>>,
     count: Arc<AtomicU64>,
@@ -22,8 +27,14 @@ pub(crate) struct Load {
 }
 
 impl Load {
-    /// One worker for each account; each sends a transaction to one node and asks the next for the receipt.
-    pub(crate) fn start(accounts: Vec<Account>, nodes: &[Rpc]) -> Self {
+    /// Starts a load of empty transfers.
+    pub fn start(accounts: Vec<Account>, nodes: &[Rpc]) -> Self {
+        Self::start_with(accounts, nodes, Account::nothing)
+    }
+
+    /// Starts one worker for each account. A worker sends a transaction to one node and asks the next node for the
+    /// receipt. The accounts must not have sent anything before.
+    pub fn start_with(accounts: Vec<Account>, nodes: &[Rpc], sign: Sign) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let acknowledged = Arc::new(Mutex::new(Acknowledged::new()));
         let count = Arc::new(AtomicU64::new(0));
@@ -37,7 +48,7 @@ impl Load {
                     if stop.load(Ordering::Relaxed) {
                         return;
                     }
-                    let Some(receipt) = include(&account, nonce, &nodes, index, &stop).await else {
+                    let Some(receipt) = include(&account, nonce, sign, &nodes, index, &stop).await else {
                         return;
                     };
                     acknowledged.lock().await.insert(receipt.transaction_hash, receipt);
@@ -55,12 +66,12 @@ impl Load {
     }
 
     /// Transactions acknowledged so far.
-    pub(crate) fn count(&self) -> u64 {
+    pub fn count(&self) -> u64 {
         self.count.load(Ordering::Relaxed)
     }
 
     /// Stops, and gives everything that was acknowledged.
-    pub(crate) async fn stop(self) -> Acknowledged {
+    pub async fn stop(self) -> Acknowledged {
         self.stop.store(true, Ordering::Relaxed);
         for worker in self.workers {
             worker.await.expect("a worker of the load panicked");
@@ -71,8 +82,15 @@ impl Load {
 
 /// Sends one transaction to node after node until somebody returns its receipt. A returned hash promises nothing, so the
 /// same bytes are sent again until then.
-async fn include(account: &Account, nonce: u64, nodes: &[Rpc], first: usize, stop: &AtomicBool) -> Option<Receipt> {
-    let (raw, hash) = account.nothing(nonce);
+async fn include(
+    account: &Account,
+    nonce: u64,
+    sign: Sign,
+    nodes: &[Rpc],
+    first: usize,
+    stop: &AtomicBool,
+) -> Option<Receipt> {
+    let (raw, hash) = sign(account, nonce);
     let started = std::time::Instant::now();
     let mut turn = first + usize::try_from(nonce).unwrap_or(0);
     while started.elapsed() < PATIENCE {
@@ -96,9 +114,9 @@ async fn include(account: &Account, nonce: u64, nodes: &[Rpc], first: usize, sto
 }
 
 /// Checks on one node that everything acknowledged is where it was said to be.
-pub(crate) async fn is_all_there(acknowledged: &Acknowledged, node: &Rpc) {
+pub async fn is_all_there(acknowledged: &Acknowledged, node: &Rpc) {
     for (hash, expected) in acknowledged {
-        let found = node.receipt(*hash).await.unwrap();
+        let found = node.receipt(*hash).await.expect("the node answers");
         assert_eq!(
             found.as_ref(),
             Some(expected),

@@ -1,0 +1,99 @@
+//! The checks at the end of the soak test.
+
+use std::collections::BTreeMap;
+
+use alloy_primitives::U64;
+use althing_e2e::load::Acknowledged;
+use althing_e2e::operator::Ledger;
+use althing_e2e::{Account, Receipt, Rpc, RpcError};
+use anyhow::{Context, ensure};
+use serde_json::json;
+
+use super::super::super::bridge::ForeignChain;
+use super::super::super::scene::CONVERGED;
+use super::setup::{NODES, PRUNING_NODES, RETAINED_BLOCKS};
+
+/// The JSON-RPC error with which a node answers for a block that it has pruned.
+const PRUNED: i64 = 4444;
+
+/// Checks that all nodes have the same newest block, and that each has every acknowledged transaction.
+///
+/// A node must return the receipt that the client got, unless it has pruned the block. For pruned blocks, the equal
+/// hash of the newest block shows that the node has the same history, and the nonces show that its state includes them.
+pub(super) async fn nothing_is_lost(
+    ledger: &Ledger,
+    acknowledged: &Acknowledged,
+    senders: &[Account],
+) -> anyhow::Result<()> {
+    let height = ledger.advance(CONVERGED).await?;
+    let mut blocks: BTreeMap<u64, Vec<&Receipt>> = BTreeMap::new();
+    for receipt in acknowledged.values() {
+        ensure!(receipt.status == "0x1", "a transaction of the load failed: {receipt:?}");
+        let number = receipt.block_number.parse::<U64>()?.to();
+        blocks.entry(number).or_default().push(receipt);
+    }
+    ensure!(!blocks.is_empty(), "nothing was acknowledged");
+    let newest = ledger.rpc(NODES[0]).await?.block_hash(height).await?;
+    let newest = newest.context("the newest block")?;
+    for node in NODES {
+        let rpc = ledger.rpc(node).await?;
+        let hash = rpc.block_hash(height).await?;
+        ensure!(
+            hash == Some(newest),
+            "a fork: {node} has {hash:?} at {height}, not {newest}"
+        );
+        let pruned = compare_receipts(&rpc, &blocks, height).await.context(node)?;
+        let mut executed = 0;
+        for sender in senders {
+            let parameters = json!([sender.address(), "latest"]);
+            executed += rpc.quantity("eth_getTransactionCount", parameters).await?;
+        }
+        let count = u64::try_from(acknowledged.len())?;
+        ensure!(
+            executed >= count,
+            "{node} has executed {executed} of {count} transactions"
+        );
+        if PRUNING_NODES.contains(&node) {
+            ensure!(pruned > 0 || height < 3 * RETAINED_BLOCKS, "{node} has pruned nothing");
+        } else {
+            ensure!(pruned == 0, "{node} has no retention, but lacks {pruned} transactions");
+        }
+        eprintln!("    {node}: block {height} is {newest}; {count} acknowledged transactions, {pruned} of them pruned");
+    }
+    Ok(())
+}
+
+/// Compares a node's receipts with the acknowledged ones. Returns how many of those are in blocks that it has pruned.
+async fn compare_receipts(rpc: &Rpc, blocks: &BTreeMap<u64, Vec<&Receipt>>, height: u64) -> anyhow::Result<usize> {
+    let mut pruned = 0;
+    for (number, expected) in blocks {
+        let found = rpc.call::<Vec<Receipt>>("eth_getBlockReceipts", json!([U64::from(*number)]));
+        match found.await {
+            Err(RpcError::Refused { code: PRUNED, .. }) if number + RETAINED_BLOCKS <= height => {
+                pruned += expected.len()
+            }
+            found => {
+                let found = found.with_context(|| format!("the receipts of block {number}"))?;
+                let missing = expected.iter().find(|receipt| !found.contains(receipt));
+                ensure!(missing.is_none(), "block {number} lacks {missing:?}");
+            }
+        }
+    }
+    Ok(pruned)
+}
+
+/// Checks that the bridge is open and has delivered every transfer: the locked tokens equal the wrapped ones.
+pub(super) async fn bridge_is_balanced(foreign: &ForeignChain<'_>) -> anyhow::Result<()> {
+    let status = foreign.status().await?;
+    let chains = &status["chains"];
+    ensure!(status["refusal"].is_null(), "the bridge is closed: {status}");
+    ensure!(
+        chains["foreign"]["held"].is_string() && chains["foreign"]["held"] == chains["home"]["held"],
+        "{status}"
+    );
+    eprintln!(
+        "    the bridge has delivered {} deposits and {} withdrawals",
+        chains["foreign"]["sent"], chains["home"]["sent"]
+    );
+    Ok(())
+}

@@ -1,0 +1,332 @@
+//! `make soak`: the images of a release, with the features of [`setup`] in use together, under load and random faults.
+//!
+//! After the random events, the nodes are upgraded to the invented next release of `e2e/next`, still under load.
+//! `scripts/release/soak.sh` provides the images and the programs.
+
+mod checks;
+mod setup;
+mod usage;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use alloy_primitives::{B256, Bytes, TxKind, hex};
+use althing_e2e::cluster::Case;
+use althing_e2e::load::Load;
+use althing_e2e::operator::{Ledger, NodeProcess, is_up, pods, uid};
+use althing_e2e::{Account, SeededRng};
+use althing_servers::S3;
+use anyhow::{Context, ensure};
+use serde_json::json;
+
+use super::super::backups::Reader;
+use super::super::bridge::ForeignChain;
+use super::super::consortium::{self, delete_kept, whole};
+use super::super::outages::MACHINES;
+use super::super::stores::Store;
+use super::super::votes::agreed;
+use super::machines::MachineFault;
+use super::{Run, Scenario};
+use setup::{NODES, OPERATOR_NAMESPACE};
+use usage::Usage;
+
+/// The longest time from the end of a fault until the consortium is healthy. A kubelet waits up to five minutes before it
+/// restarts a container that has ended several times.
+const RECOVERY: Duration = Duration::from_secs(420);
+/// The longest time for a rolling upgrade, with its canary period.
+const UPGRADE: Duration = Duration::from_secs(900);
+/// The number of accounts that each send one transaction after the other.
+const SENDERS: usize = 32;
+/// Creates a contract with one storage slot, so that the state grows with every transaction.
+const CREATION: [u8; 5] = hex!("6001600155");
+/// The time between two transfers over the bridge.
+const TRANSFER_INTERVAL: Duration = Duration::from_secs(20);
+const NEXT_IMAGE: &str = "localhost/althing/node:next";
+const GROUP: &str = "ledgergroup/group-1";
+/// The share of the run in which `bank-0`, its signers and the operator may be killed. They run undisturbed afterwards,
+/// so that a leak has time to show.
+const EARLY: f64 = 0.15;
+
+#[derive(Clone, Copy, Debug)]
+enum Event {
+    Machine(MachineFault),
+    ProcessKilled(&'static str),
+    PodDeleted(&'static str),
+    DiskWiped(&'static str),
+    /// The importer's observer leaves the group and joins it again.
+    ObserverRejoins,
+    /// The importer's two nodes exchange their roles.
+    SealerReplaced,
+    SignersKilled,
+    OperatorKilled,
+}
+
+pub(crate) async fn release_survives_load_and_faults_with_all_features(case: Case) -> anyhow::Result<()> {
+    let run = Run::from_environment(&case)?;
+    case.on_machines(MACHINES, async |case| {
+        let result = Box::pin(soak(&case, run)).await;
+        if result.is_err() {
+            let doctor = Reader::of(&case)?
+                .types("kubectl althing doctor -n trade || true")
+                .await;
+            eprintln!("{}\n{}", case.within(OPERATOR_NAMESPACE).evidence().await, doctor?);
+        }
+        result
+    })
+    .await
+}
+
+async fn soak(case: &Case, run: Run) -> anyhow::Result<()> {
+    let host = case
+        .target()
+        .cluster()
+        .context("a cluster")?
+        .network()
+        .gateway()
+        .to_string();
+    let s3 = S3::start(&host)?;
+    let store = Store::start(case)?.context("a database server")?;
+    let foreign = ForeignChain::start(case, &host).await?;
+    let reader = Reader::of(case)?;
+    setup::install_operator(case).await?;
+    setup::apply_manifests(case, &reader, &store, &format!("http://{host}:{}", s3.port())).await?;
+    whole(case, RECOVERY).await?;
+    foreign.deploy(["bank", "carrier"]).await?;
+    foreign.transfer().await?;
+    let ledger = setup::ledger(case, &reader).await?;
+    let anonymous = Ledger::new(case, 1, &NODES).rpc(NODES[0]).await?.height().await;
+    ensure!(anonymous.is_err(), "a client without a token can read the group");
+
+    let mut senders = vec![];
+    for number in 0..SENDERS {
+        senders.push(ledger.account(&format!("sender {number}")).await?);
+    }
+    let mut clients = vec![];
+    for node in NODES {
+        clients.push(ledger.following_rpc(node).await?);
+    }
+    let load = Load::start_with(senders.clone(), &clients, create_contract);
+    let mut scenario = Soak {
+        case,
+        ledger: &ledger,
+        roles: BTreeMap::from([("importer-1", ("Observer", 1))]),
+        importer: ["importer-0", "importer-1"],
+    };
+    let mut usage = Usage::default();
+    let namespaces = [case.clone(), case.within(OPERATOR_NAMESPACE)];
+    let disturb = async {
+        let endured = tokio::select! {
+            endured = run.endure(&mut scenario) => endured,
+            () = usage.record(&namespaces) => unreachable!("it records for ever"),
+        };
+        usage.print();
+        endured?;
+        scenario.upgrade().await.context("the upgrade")
+    };
+    tokio::select! {
+        disturbed = Box::pin(disturb) => disturbed?,
+        () = use_bridge(&foreign) => unreachable!("it sends transfers for ever"),
+    }
+
+    let acknowledged = load.stop().await;
+    checks::nothing_is_lost(&ledger, &acknowledged, &senders).await?;
+    case.eventually("the bridge to deliver all transfers", RECOVERY, || {
+        checks::bridge_is_balanced(&foreign)
+    })
+    .await?;
+    let backups = "kubectl althing backup now -n trade && kubectl althing backup verify -n trade";
+    eprintln!("{}", reader.types(backups).await?);
+    usage.levels_off()
+}
+
+fn create_contract(account: &Account, nonce: u64) -> (String, B256) {
+    account.sign(nonce, TxKind::Create, Bytes::from_static(&CREATION), 100_000)
+}
+
+/// Deposits and withdraws for as long as the future is polled. A command may fail during a fault; the final check shows
+/// whether every transfer that was sent has arrived.
+async fn use_bridge(foreign: &ForeignChain<'_>) {
+    for command in ["deposit 2", "withdraw 1"].iter().cycle() {
+        if let Err(error) = foreign.plugin(command).await {
+            let reason = format!("{error:#}");
+            eprintln!(
+                "    bridge {command}: {}",
+                reason.trim().lines().last().unwrap_or_default()
+            );
+        }
+        tokio::time::sleep(TRANSFER_INTERVAL).await;
+    }
+}
+
+struct Soak<'a> {
+    case: &'a Case,
+    ledger: &'a Ledger,
+    /// The role that `spec.agreed.members` declares for a node, with the number of that change.
+    roles: BTreeMap<&'static str, (&'static str, u64)>,
+    /// The importer's sealer and its observer.
+    importer: [&'static str; 2],
+}
+
+impl Scenario for Soak<'_> {
+    type Event = Event;
+
+    fn events(&self, progress: f64) -> Vec<Event> {
+        let faults = [MachineFault::PowerCut, MachineFault::LinksCut, MachineFault::Drain];
+        let mut events = faults.map(Event::Machine).to_vec();
+        events.extend([Event::ObserverRejoins, Event::SealerReplaced]);
+        // This weights them like the faults of single nodes.
+        events = events.repeat(2);
+        let is_early = progress < EARLY;
+        if is_early {
+            events.extend([Event::SignersKilled, Event::OperatorKilled].repeat(3));
+        }
+        for node in NODES.into_iter().filter(|node| is_early || *node != "bank-0") {
+            events.extend([
+                Event::ProcessKilled(node),
+                Event::PodDeleted(node),
+                Event::DiskWiped(node),
+            ]);
+        }
+        events
+    }
+
+    async fn happens(&mut self, event: Event, _number: u64, random: &mut SeededRng) -> anyhow::Result<()> {
+        let case = self.case;
+        let [sealer, observer] = self.importer;
+        match event {
+            Event::Machine(fault) => fault.strike(case, random).await?,
+            Event::ProcessKilled(node) => NodeProcess::of(case, node).await?.kill()?,
+            Event::PodDeleted(node) => self.replace_pod(node).await?,
+            Event::DiskWiped(node) => self.wipe_disk(node).await?,
+            Event::ObserverRejoins => {
+                self.vote(observer, "Free").await?;
+                self.vote(observer, "Observer").await?;
+            }
+            Event::SealerReplaced => {
+                self.vote(observer, "Sealer").await?;
+                self.vote(sealer, "Observer").await?;
+                self.importer = [observer, sealer];
+            }
+            Event::SignersKilled => {
+                for pod in ["bank-signer-0", "bank-signer-1"] {
+                    NodeProcess::of_signer(case, pod).await?.kill()?;
+                }
+            }
+            Event::OperatorKilled => {
+                let system = case.within(OPERATOR_NAMESPACE);
+                system.kubectl(&["delete", "pods", "--all", "--grace-period=1"]).await?;
+                system
+                    .kubectl(&["rollout", "status", "deployment/althing-operator"])
+                    .await?;
+            }
+        }
+        self.recovers().await
+    }
+}
+
+impl Soak<'_> {
+    /// Waits until every node has a new block, every pod is ready, and the operator reports no problem.
+    async fn recovers(&self) -> anyhow::Result<()> {
+        self.ledger.advance(RECOVERY).await?;
+        let are_up = || async {
+            let pods = pods(self.case).await?;
+            let down = NODES.iter().find(|node| !pods.get(**node).is_some_and(is_up));
+            ensure!(down.is_none(), "{down:?} is not");
+            Ok(())
+        };
+        self.case.eventually("all pods to be ready", RECOVERY, are_up).await?;
+        whole(self.case, RECOVERY).await
+    }
+
+    /// Deletes a node's pod, and waits until it has another.
+    async fn replace_pod(&self, node: &str) -> anyhow::Result<()> {
+        let pod = format!("pod/{node}-0");
+        let before = consortium::uid(self.case, &pod).await?;
+        self.case.kubectl(&["delete", &pod, "--wait=false"]).await?;
+        let is_replaced = || async {
+            let now = consortium::uid(self.case, &pod).await?;
+            ensure!(now.is_some() && now != before, "it has none yet");
+            Ok(())
+        };
+        self.case
+            .eventually(&format!("a new pod of {node}"), RECOVERY, is_replaced)
+            .await
+    }
+
+    /// Deletes a node's volume. A node with a database has none, and loses its local copy with its pod.
+    async fn wipe_disk(&self, node: &str) -> anyhow::Result<()> {
+        let claim = format!("persistentvolumeclaim/{node}-data");
+        if self.case.get(&claim).await?.is_some() {
+            delete_kept(self.case, &claim).await?;
+        }
+        self.replace_pod(node).await
+    }
+
+    /// Declares a node's role, and waits until the committee's vote has given it that role.
+    async fn vote(&mut self, node: &'static str, role: &'static str) -> anyhow::Result<()> {
+        let change = self.roles.get(node).map_or(1, |(_, change)| change + 1);
+        self.roles.insert(node, (role, change));
+        let entries = self.roles.iter();
+        let members: Vec<_> = entries
+            .map(|(node, (role, change))| json!({"node": node, "role": role, "change": change}))
+            .collect();
+        self.case
+            .patch(GROUP, &json!({"spec": {"agreed": {"members": members}}}))
+            .await?;
+        agreed(self.case).await.map(drop)
+    }
+
+    /// Follows docs/guides/upgrade.md: rolls out the next release, votes for its protocol version, and restarts the
+    /// nodes so that they migrate their ledgers.
+    async fn upgrade(&self) -> anyhow::Result<()> {
+        let case = self.case;
+        case.patch("consortium/trade", &json!({"spec": {"image": NEXT_IMAGE}}))
+            .await?;
+        self.image_is_rolled_out().await?;
+        eprintln!("    all nodes run {NEXT_IMAGE}");
+
+        let version = json!([{"key": "protocol_version", "value": "2", "change": 1}]);
+        case.patch(GROUP, &json!({"spec": {"agreed": {"systemConfig": version}}}))
+            .await?;
+        agreed(case).await?;
+        self.recovers().await?;
+        for node in NODES {
+            let before = pods(case).await?.get(node).map(uid);
+            case.kubectl(&["rollout", "restart", &format!("statefulset/{node}")])
+                .await?;
+            let has_migrated = || async {
+                ensure!(pods(case).await?.get(node).map(uid) != before, "it has its former pod");
+                let log = case.kubectl(&["logs", &format!("{node}-0")]).await?;
+                ensure!(
+                    log.contains("the ledger is migrated to format 2"),
+                    "its log does not say so"
+                );
+                Ok(())
+            };
+            case.eventually(&format!("{node} to migrate its ledger"), UPGRADE, has_migrated)
+                .await?;
+            self.recovers().await?;
+        }
+        eprintln!("    the group has protocol version 2, and all ledgers have format 2");
+        Ok(())
+    }
+
+    async fn image_is_rolled_out(&self) -> anyhow::Result<()> {
+        let have_image = || async {
+            let pods = pods(self.case).await?;
+            for node in NODES {
+                let spec = pods.get(node).and_then(|pod| pod.spec.as_ref()).context(node)?;
+                let images = spec
+                    .containers
+                    .iter()
+                    .filter_map(|container| container.image.as_deref());
+                ensure!(images.eq([NEXT_IMAGE]), "{node} has another image");
+            }
+            Ok(())
+        };
+        self.case
+            .eventually("all nodes to run the new image", UPGRADE, have_image)
+            .await?;
+        self.recovers().await
+    }
+}

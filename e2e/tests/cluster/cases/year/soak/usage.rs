@@ -1,0 +1,163 @@
+//! Samples the memory, file descriptors and disk space that Althing's processes use.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use althing_e2e::cluster::Case;
+use althing_e2e::operator::NodeProcess;
+use anyhow::{Context, ensure};
+
+/// The time between two samples.
+const INTERVAL: Duration = Duration::from_secs(20);
+/// The most columns that a printed table has for samples.
+const COLUMNS: usize = 13;
+/// A process must have run this long before its memory is expected to level off.
+const LONG_LIFE: Duration = Duration::from_secs(40 * 60);
+/// The growth from the third to the last quarter of a process's life that still counts as level: a fraction, plus MiB.
+const LEVEL_GROWTH: (f64, f64) = (0.1, 2.0);
+/// The folder of a node's ledgers in its pod.
+const DATA_FOLDER: &str = "var/lib/althing";
+const MIB: f64 = 1024.0 * 1024.0;
+
+/// The usage of one process at one time.
+#[derive(Clone, Copy)]
+struct Sample {
+    process: u32,
+    memory_mib: f64,
+    descriptors: f64,
+    disk_mib: f64,
+}
+
+/// The samples of a run.
+#[derive(Default)]
+pub(super) struct Usage {
+    /// The time of each round of samples, counted from the start.
+    times: Vec<Duration>,
+    /// The samples of each pod, by the number of their round.
+    pods: BTreeMap<String, BTreeMap<usize, Sample>>,
+}
+
+impl Usage {
+    /// Samples the pods of these namespaces for as long as the future is polled.
+    pub(super) async fn record(&mut self, namespaces: &[Case]) {
+        let begun = Instant::now();
+        loop {
+            let round = self.times.len();
+            self.times.push(begun.elapsed());
+            for namespace in namespaces {
+                // A fault may hide a pod or end its process. That leaves a gap in the table.
+                for pod in namespace.list("pods").await.unwrap_or_default() {
+                    if let Some((name, sample)) = sample_pod(&pod) {
+                        self.pods.entry(name).or_default().insert(round, sample);
+                    }
+                }
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
+    }
+
+    /// Prints a table for each resource, with a row for each pod and a column for each of a few times.
+    pub(super) fn print(&self) {
+        let step = self.times.len().div_ceil(COLUMNS).max(1);
+        let mut rounds: Vec<usize> = (0..self.times.len()).rev().step_by(step).collect();
+        rounds.reverse();
+        let table = |title: &str, value: fn(&Sample) -> f64| {
+            let minutes = rounds
+                .iter()
+                .map(|round| format!("{:6}", self.times[*round].as_secs() / 60));
+            eprintln!("\n    {title:32}{}", minutes.collect::<String>());
+            for (pod, samples) in &self.pods {
+                let cell = |round| {
+                    samples
+                        .get(round)
+                        .map_or_else(|| format!("{:>6}", "-"), |it| format!("{:6.0}", value(it)))
+                };
+                if samples.values().any(|sample| value(sample) > 0.0) {
+                    eprintln!("    {pod:32}{}", rounds.iter().map(cell).collect::<String>());
+                }
+            }
+        };
+        table("heap and stacks (MiB), at minute", |sample| sample.memory_mib);
+        table("file descriptors, at minute", |sample| sample.descriptors);
+        table("disk (MiB), at minute", |sample| sample.disk_mib);
+    }
+
+    /// Fails if the memory or the file descriptors of a long-lived process still grow at the end of its samples, or if a
+    /// run of an hour has no such process.
+    pub(super) fn levels_off(&self) -> anyhow::Result<()> {
+        let mut judged = 0;
+        for (pod, samples) in &self.pods {
+            let last = samples.values().last().context("a sample")?.process;
+            let life: Vec<Sample> = samples.values().copied().filter(|it| it.process == last).collect();
+            if INTERVAL * u32::try_from(life.len())? < LONG_LIFE {
+                continue;
+            }
+            judged += 1;
+            let (third, fourth) = life[life.len() / 2..].split_at(life.len() / 4);
+            let check = |what: &str, value: fn(&Sample) -> f64| {
+                let before = median(third.iter().map(value));
+                let after = median(fourth.iter().map(value));
+                let report =
+                    format!("{pod}: {what} went from {before:.0} in the third quarter to {after:.0} in the last");
+                eprintln!("    {report}");
+                ensure!(after <= before * (1.0 + LEVEL_GROWTH.0) + LEVEL_GROWTH.1, report);
+                Ok(())
+            };
+            check("memory (MiB)", |sample| sample.memory_mib)?;
+            check("file descriptors", |sample| sample.descriptors)?;
+        }
+        if judged == 0 {
+            let elapsed = self.times.last().copied().unwrap_or_default();
+            ensure!(elapsed < LONG_LIFE.mul_f64(1.4), "no process lived for {LONG_LIFE:?}");
+            eprintln!("    the run was too short to show whether memory levels off");
+        }
+        Ok(())
+    }
+}
+
+fn median(values: impl Iterator<Item = f64>) -> f64 {
+    let mut values: Vec<f64> = values.collect();
+    values.sort_by(f64::total_cmp);
+    values[values.len() / 2]
+}
+
+/// Returns the name under which a pod is reported, and the usage of its process. Pods that run only once are left out.
+fn sample_pod(pod: &serde_json::Value) -> Option<(String, Sample)> {
+    if pod["spec"]["restartPolicy"] != "Always" {
+        return None;
+    }
+    let process = NodeProcess::in_pod(pod["metadata"]["uid"].as_str()?, "althing-")
+        .ok()?
+        .id();
+    let folder = Path::new("/proc").join(process.to_string());
+    // The mapped program file is left out, because the kernel can drop those pages at any time.
+    let status = fs::read_to_string(folder.join("status")).ok()?;
+    let anonymous = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
+    let kib: f64 = anonymous.split_whitespace().next()?.parse().ok()?;
+    let sample = Sample {
+        process,
+        memory_mib: kib / 1024.0,
+        descriptors: fs::read_dir(folder.join("fd")).ok()?.count() as f64,
+        disk_mib: size(&folder.join("root").join(DATA_FOLDER)) as f64 / MIB,
+    };
+    let name = pod["metadata"]["name"].as_str()?;
+    let name = if name.starts_with("althing-operator") {
+        "operator"
+    } else {
+        name
+    };
+    Some((name.to_owned(), sample))
+}
+
+/// Returns the bytes in the files below `folder`. Files that vanish meanwhile count as empty.
+fn size(folder: &Path) -> u64 {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    let sizes = entries.map(|entry| match entry.metadata() {
+        Ok(found) if found.is_dir() => size(&entry.path()),
+        Ok(found) => found.len(),
+        Err(_) => 0,
+    });
+    sizes.sum()
+}
