@@ -10,6 +10,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 CONFIG = ROOT / "node/types/src/config"
+# The folders below node/ whose code uses the configuration.
+READERS = ("src", "replica/src", "network/src", "ledger/src/storage", "ledger/src/store")
 
 
 def code(path):
@@ -27,7 +29,7 @@ def unused(definition, users):
 
 
 def main():
-    sources = [path for folder in ("src", "replica/src", "ledger/src/storage", "ledger/src/store") for path in (ROOT / "node" / folder).rglob("*.rs")]
+    sources = [path for folder in READERS for path in (ROOT / "node" / folder).rglob("*.rs")]
     node = "".join(code(path) for path in sources if not path.stem.endswith(("tests", "testing")))
     faults = []
     for name in ("node", "group"):
