@@ -267,7 +267,10 @@ fn log_stays_short_when_a_peer_keeps_announcing_other_ledgers() {
 fn web_page_stops_no_group_even_with_the_token() {
     let folder = Folder::new();
     let running = Running::start(&folder.file("config.ini"), folder.ports);
-    let mut page = Client::with_token(folder.ports.rpc, &running.token()).of_page("https://example.com");
+    let mut foreign = Client::plain(folder.ports.rpc).of_page("https://example.com");
+    let refused = foreign.ask("eth_blockNumber", json!([])).unwrap();
+    assert_eq!(refused["error"]["code"], -32600, "{refused}");
+    let mut page = Client::with_token(folder.ports.rpc, &running.token()).of_page("http://localhost:3000");
     let refused = page.ask("stopGroup", json!([1])).unwrap();
     assert_eq!(refused["error"]["code"], 4100, "{refused}");
     assert_eq!(page.ask("eth_blockNumber", json!([])).unwrap()["result"], "0x0");
