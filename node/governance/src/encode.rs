@@ -13,7 +13,7 @@ use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, LeaseWa
 use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
 
 /// The format version, which is the first byte of an encoded governance state.
-const LAYOUT: u8 = 2;
+const LAYOUT: u8 = 1;
 
 /// The reason why bytes cannot be decoded as a [`Governance`] state.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]

@@ -69,7 +69,7 @@ mod tests {
     fn empty_state() -> Governance {
         // The layout, then a list of the genesis hash and fourteen empty fields.
         let fields = alloy_primitives::hex!("c0c0c08080c0c0c0c0c0c0c08080");
-        Governance::decode(&[&[2, 0xef, 0xa0][..], &[0; 32], &fields].concat()).unwrap()
+        Governance::decode(&[&[1, 0xef, 0xa0][..], &[0; 32], &fields].concat()).unwrap()
     }
 
     #[test]

@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn recorded_update_of_peer_protocol_14_is_read() {
+    fn recorded_update_of_peer_protocol_1_is_read() {
         let recorded = include_bytes!("../../tests/recorded/frames/1/rare/certificates-00");
         let update = CertificateUpdate::decode(Bytes::from_static(recorded)).unwrap();
         assert_eq!(update.trust_hash, [7; 32]);

@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn recorded_frames_of_peer_protocol_14_are_read() {
+    fn recorded_frames_of_peer_protocol_1_are_read() {
         let recorded = include_bytes!("../../tests/recorded/frames/1/handshake");
         let mut stream = BytesMut::from(&recorded[..]);
         let mut next = |module| {

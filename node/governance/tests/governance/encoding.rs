@@ -97,7 +97,7 @@ fn everything_at_its_limit_fits() {
 fn other_bytes_are_refused_and_nothing_panics() {
     let bytes = Fixture::new(4, 4).group.encode();
     assert_eq!(Governance::decode(&[]), Err(DecodeError::Layout { found: None }));
-    for found in [1, 3] {
+    for found in [0, 2] {
         let other = [&[found], &bytes[1..]].concat();
         assert_eq!(
             Governance::decode(&other),

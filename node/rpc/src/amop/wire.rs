@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn recorded_frames_of_peer_protocol_14_are_read() {
+    fn recorded_frames_of_peer_protocol_1_are_read() {
         for kind in HELD..=COMMIT {
             let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/recorded/frames/1/rare");
             let recorded = Bytes::from(std::fs::read(format!("{folder}/amop-{kind:02x}")).unwrap());
