@@ -29,12 +29,13 @@ pub struct Load {
 impl Load {
     /// Starts a load of empty transfers.
     pub fn start(accounts: Vec<Account>, nodes: &[Rpc]) -> Self {
-        Self::start_with(accounts, nodes, Account::nothing)
+        Self::start_with(accounts, nodes, Account::nothing, PATIENCE)
     }
 
     /// Starts one worker for each account. A worker sends a transaction to one node and asks the next node for the
-    /// receipt. The accounts must not have sent anything before.
-    pub fn start_with(accounts: Vec<Account>, nodes: &[Rpc], sign: Sign) -> Self {
+    /// receipt. The accounts must not have sent anything before. [`Load::stop`] panics if a transaction had no receipt
+    /// after `patience`.
+    pub fn start_with(accounts: Vec<Account>, nodes: &[Rpc], sign: Sign, patience: Duration) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let acknowledged = Arc::new(Mutex::new(Acknowledged::new()));
         let count = Arc::new(AtomicU64::new(0));
@@ -48,7 +49,7 @@ impl Load {
                     if stop.load(Ordering::Relaxed) {
                         return;
                     }
-                    let Some(receipt) = include(&account, nonce, sign, &nodes, index, &stop).await else {
+                    let Some(receipt) = include(&account, nonce, sign, &nodes, index, patience, &stop).await else {
                         return;
                     };
                     acknowledged.lock().await.insert(receipt.transaction_hash, receipt);
@@ -88,12 +89,13 @@ async fn include(
     sign: Sign,
     nodes: &[Rpc],
     first: usize,
+    patience: Duration,
     stop: &AtomicBool,
 ) -> Option<Receipt> {
     let (raw, hash) = sign(account, nonce);
     let started = std::time::Instant::now();
     let mut turn = first + usize::try_from(nonce).unwrap_or(0);
-    while started.elapsed() < PATIENCE {
+    while started.elapsed() < patience {
         let to = &nodes[turn % nodes.len()];
         let from = &nodes[(turn + 1) % nodes.len()];
         turn += 1;
@@ -108,7 +110,7 @@ async fn include(
         }
     }
     panic!(
-        "transaction {hash} of {} was not included within {PATIENCE:?} by anybody",
+        "transaction {hash} of {} was not included within {patience:?} by anybody",
         account.address()
     );
 }

@@ -28,6 +28,13 @@ compile() {
     fi
   done
   build_signer
+  # docs/guides/hsm.md promises that the signer runs with this version, which is that of Debian 12.
+  local promised=GLIBC_2.36 needed
+  needed=$(readelf --version-info "$release_programs/althing-signer" | grep -oE 'GLIBC_[0-9.]+' | sort -V | tail -n 1)
+  if ! printf '%s\n' "$needed" "$promised" | sort -VC; then
+    say "althing-signer needs $needed, which is newer than $promised; run make dist in a container of Debian 12" >&2
+    return 1
+  fi
 }
 
 archive() {

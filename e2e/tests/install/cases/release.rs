@@ -25,7 +25,8 @@ mount -t tmpfs tmpfs "$1/tmp"
 chown -R 1000:1000 "$2"
 chroot --userspec=1000:1000 "$1" env -i -C /home HOME=/home PATH=/usr/bin:/bin bash -e -u -o pipefail script
 "#;
-const HAS_NO_TOOLS: &str = "if type -P cc gcc cargo python3 python make git; then exit 1; fi\n";
+const HAS_NO_TOOLS: &str =
+    "for tool in cc gcc cargo python3 python make git; do if type -P $tool; then exit 1; fi; done\n";
 
 /// Returns the path in a variable that `scripts/release/test.sh` sets.
 fn given(variable: &str) -> anyhow::Result<PathBuf> {

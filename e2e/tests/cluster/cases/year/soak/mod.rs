@@ -41,6 +41,7 @@ const SENDERS: usize = 32;
 const CREATION: [u8; 5] = hex!("6001600155");
 /// The time between two transfers over the bridge.
 const TRANSFER_INTERVAL: Duration = Duration::from_secs(20);
+const TRANSFER_COMMANDS: [&str; 2] = ["deposit 2", "withdraw 1"];
 const NEXT_IMAGE: &str = "localhost/althing/node:next";
 const GROUP: &str = "ledgergroup/group-1";
 /// The share of the run in which `bank-0`, its signers and the operator may be killed. They run undisturbed afterwards,
@@ -105,10 +106,11 @@ async fn soak(case: &Case, run: Run) -> anyhow::Result<()> {
     for node in NODES {
         clients.push(ledger.following_rpc(node).await?);
     }
-    let load = Load::start_with(senders.clone(), &clients, create_contract);
+    let load = Load::start_with(senders.clone(), &clients, create_contract, 2 * RECOVERY);
     let mut scenario = Soak {
         case,
         ledger: &ledger,
+        load: &load,
         roles: BTreeMap::from([("importer-1", ("Observer", 1))]),
         importer: ["importer-0", "importer-1"],
     };
@@ -120,16 +122,25 @@ async fn soak(case: &Case, run: Run) -> anyhow::Result<()> {
             () = usage.record(&namespaces) => unreachable!("it records for ever"),
         };
         usage.print();
+        usage.nothing_crashed()?;
         endured?;
         scenario.upgrade().await.context("the upgrade")
     };
+    let mut transfers = Transfers::default();
     tokio::select! {
         disturbed = Box::pin(disturb) => disturbed?,
-        () = use_bridge(&foreign) => unreachable!("it sends transfers for ever"),
+        () = use_bridge(&foreign, &mut transfers) => unreachable!("it sends transfers for ever"),
     }
 
     let acknowledged = load.stop().await;
     checks::nothing_is_lost(&ledger, &acknowledged, &senders).await?;
+    ensure!(
+        transfers.failed < transfers.delivered,
+        "most transfers failed: {transfers:?}"
+    );
+    for command in TRANSFER_COMMANDS {
+        foreign.plugin(command).await.context("the bridge after the upgrade")?;
+    }
     case.eventually("the bridge to deliver all transfers", RECOVERY, || {
         checks::bridge_is_balanced(&foreign)
     })
@@ -143,16 +154,25 @@ fn create_contract(account: &Account, nonce: u64) -> (String, B256) {
     account.sign(nonce, TxKind::Create, Bytes::from_static(&CREATION), 100_000)
 }
 
+/// The outcomes of the commands that used the bridge.
+#[derive(Debug, Default)]
+struct Transfers {
+    delivered: u64,
+    failed: u64,
+}
+
 /// Deposits and withdraws for as long as the future is polled. A command may fail during a fault; the final check shows
 /// whether every transfer that was sent has arrived.
-async fn use_bridge(foreign: &ForeignChain<'_>) {
-    for command in ["deposit 2", "withdraw 1"].iter().cycle() {
-        if let Err(error) = foreign.plugin(command).await {
-            let reason = format!("{error:#}");
-            eprintln!(
-                "    bridge {command}: {}",
-                reason.trim().lines().last().unwrap_or_default()
-            );
+async fn use_bridge(foreign: &ForeignChain<'_>, transfers: &mut Transfers) {
+    for command in TRANSFER_COMMANDS.iter().cycle() {
+        match foreign.plugin(command).await {
+            Ok(_) => transfers.delivered += 1,
+            Err(error) => {
+                transfers.failed += 1;
+                let reason = format!("{error:#}");
+                let reason = reason.trim().lines().last().unwrap_or_default();
+                eprintln!("    bridge {command}: {reason}");
+            }
         }
         tokio::time::sleep(TRANSFER_INTERVAL).await;
     }
@@ -161,6 +181,7 @@ async fn use_bridge(foreign: &ForeignChain<'_>) {
 struct Soak<'a> {
     case: &'a Case,
     ledger: &'a Ledger,
+    load: &'a Load,
     /// The role that `spec.agreed.members` declares for a node, with the number of that change.
     roles: BTreeMap<&'static str, (&'static str, u64)>,
     /// The importer's sealer and its observer.
@@ -225,9 +246,15 @@ impl Scenario for Soak<'_> {
 }
 
 impl Soak<'_> {
-    /// Waits until every node has a new block, every pod is ready, and the operator reports no problem.
+    /// Waits until every node has a new block, the load goes on, every pod is ready, and the operator reports no problem.
     async fn recovers(&self) -> anyhow::Result<()> {
+        let before = self.load.count();
         self.ledger.advance(RECOVERY).await?;
+        let goes_on = || async {
+            ensure!(self.load.count() > before, "it stays at {before} transactions");
+            Ok(())
+        };
+        self.case.eventually("the load to go on", RECOVERY, goes_on).await?;
         let are_up = || async {
             let pods = pods(self.case).await?;
             let down = NODES.iter().find(|node| !pods.get(**node).is_some_and(is_up));

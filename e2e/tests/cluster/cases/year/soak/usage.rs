@@ -1,6 +1,6 @@
 //! Samples the memory, file descriptors and disk space that Althing's processes use.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -16,7 +16,11 @@ const COLUMNS: usize = 13;
 /// A process must have run this long before its memory is expected to level off.
 const LONG_LIFE: Duration = Duration::from_secs(40 * 60);
 /// The growth from the third to the last quarter of a process's life that still counts as level: a fraction, plus MiB.
-const LEVEL_GROWTH: (f64, f64) = (0.1, 2.0);
+const LEVEL_GROWTH: (f64, f64) = (0.05, 2.0);
+/// The pods that the events leave alone after the start of a run, so that their memory can be judged.
+const UNDISTURBED: [&str; 2] = ["bank-0-0", "operator"];
+/// The exit codes of a panic, an abort and a segmentation fault. No event causes these.
+const CRASH_CODES: [i64; 3] = [101, 134, 139];
 /// The folder of a node's ledgers in its pod.
 const DATA_FOLDER: &str = "var/lib/althing";
 const MIB: f64 = 1024.0 * 1024.0;
@@ -37,6 +41,8 @@ pub(super) struct Usage {
     times: Vec<Duration>,
     /// The samples of each pod, by the number of their round.
     pods: BTreeMap<String, BTreeMap<usize, Sample>>,
+    /// A description of each container that crashed or ran out of memory.
+    crashes: BTreeSet<String>,
 }
 
 impl Usage {
@@ -49,6 +55,7 @@ impl Usage {
             for namespace in namespaces {
                 // A fault may hide a pod or end its process. That leaves a gap in the table.
                 for pod in namespace.list("pods").await.unwrap_or_default() {
+                    self.crashes.extend(crashes(&pod));
                     if let Some((name, sample)) = sample_pod(&pod) {
                         self.pods.entry(name).or_default().insert(round, sample);
                     }
@@ -84,17 +91,23 @@ impl Usage {
         table("disk (MiB), at minute", |sample| sample.disk_mib);
     }
 
-    /// Fails if the memory or the file descriptors of a long-lived process still grow at the end of its samples, or if a
-    /// run of an hour has no such process.
+    /// Fails if a container crashed or ran out of memory.
+    pub(super) fn nothing_crashed(&self) -> anyhow::Result<()> {
+        ensure!(self.crashes.is_empty(), "{:#?}", self.crashes);
+        Ok(())
+    }
+
+    /// Fails if the memory or the file descriptors of a long-lived process still grow at the end of its samples, or if
+    /// the process of an undisturbed pod did not live long in a run of an hour.
     pub(super) fn levels_off(&self) -> anyhow::Result<()> {
-        let mut judged = 0;
+        let mut judged = vec![];
         for (pod, samples) in &self.pods {
             let last = samples.values().last().context("a sample")?.process;
             let life: Vec<Sample> = samples.values().copied().filter(|it| it.process == last).collect();
             if INTERVAL * u32::try_from(life.len())? < LONG_LIFE {
                 continue;
             }
-            judged += 1;
+            judged.push(pod.as_str());
             let (third, fourth) = life[life.len() / 2..].split_at(life.len() / 4);
             let check = |what: &str, value: fn(&Sample) -> f64| {
                 let before = median(third.iter().map(value));
@@ -108,13 +121,26 @@ impl Usage {
             check("memory (MiB)", |sample| sample.memory_mib)?;
             check("file descriptors", |sample| sample.descriptors)?;
         }
-        if judged == 0 {
+        if let Some(pod) = UNDISTURBED.iter().find(|pod| !judged.contains(pod)) {
             let elapsed = self.times.last().copied().unwrap_or_default();
-            ensure!(elapsed < LONG_LIFE.mul_f64(1.4), "no process lived for {LONG_LIFE:?}");
+            ensure!(
+                elapsed < LONG_LIFE.mul_f64(1.4),
+                "the process of {pod} did not live for {LONG_LIFE:?}"
+            );
             eprintln!("    the run was too short to show whether memory levels off");
         }
         Ok(())
     }
+}
+
+/// Describes the containers of a pod whose last process crashed or ran out of memory.
+fn crashes(pod: &serde_json::Value) -> impl Iterator<Item = String> {
+    let containers = pod["status"]["containerStatuses"].as_array().into_iter().flatten();
+    containers.filter_map(|container| {
+        let ended = &container["lastState"]["terminated"];
+        let has_crashed = ended["reason"] == "OOMKilled" || CRASH_CODES.contains(&ended["exitCode"].as_i64()?);
+        has_crashed.then(|| format!("{} crashed: {ended}", pod["metadata"]["name"]))
+    })
 }
 
 fn median(values: impl Iterator<Item = f64>) -> f64 {
