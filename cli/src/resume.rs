@@ -116,7 +116,7 @@ fn step_of_local_group(
 #[cfg(test)]
 mod tests {
     use althing_operator::name::AgencyName;
-    use althing_types::{B256, Checkpoint, SealerSet};
+    use althing_types::{B256, SealerSet};
 
     use super::*;
     use crate::status::AgencyState;
@@ -156,15 +156,7 @@ mod tests {
 
     #[test]
     fn group_with_a_checkpoint_is_not_started_empty() {
-        let checkpoint = Checkpoint {
-            height: 9,
-            hash: B256::ZERO,
-            unix_ms: 0,
-            sealers: SealerSet::new(vec![id("a")]),
-            recoveries: vec![],
-        };
-        let sealer = restored(0, &["a"]).with(|it| it.history.trusted_checkpoint = Some(checkpoint));
-        let status = status_of(vec![sealer]);
+        let status = status_of(vec![restored(0, &["a"]).with_checkpoint(9)]);
         for may_be_empty in [false, true] {
             let step = next_step(&status, &status.groups[0], None, may_be_empty);
             assert!(matches!(step, Step::Refuse(why) if why.contains("has had blocks")));

@@ -12,6 +12,7 @@ use althing_bridge::{Deployment, Message, Signature};
 use althing_bridge_types::{Side, Sides};
 use althing_consensus::{BlockSummary, Limits, PROTOCOLS};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
+use althing_kubernetes::key_backup::archive::Archive;
 use althing_operator::name::Namespace;
 use althing_operator::{bundle_gossip, manifest, pki};
 use althing_signer_types::protocol::{Open, Reply, line};
@@ -24,7 +25,7 @@ use libfuzzer_sys::fuzz_target;
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/check/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 26] = [
+const DECODERS: [(&str, Decoder); 27] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -45,6 +46,7 @@ const DECODERS: [(&str, Decoder); 26] = [
     ("bundle_gossip", bundle_gossip),
     ("snapshot", althing_node::fuzzing::snapshot_answer),
     ("backup", althing_node::fuzzing::backup),
+    ("key_backup", key_backup),
     ("invitation", |data| text(data, althing_cli::fuzzing::letter)),
     ("state", althing_cli::fuzzing::state),
     ("genesis_snapshot", execution::genesis_snapshot),
@@ -130,6 +132,8 @@ fn pem(text: &str) {
         let _ = suite.account_key(text);
     }
     let _ = pki::inspect::all(text);
+    let _ = althing_key_files::Key::read(text.as_bytes(), None);
+    let _ = althing_key_files::certificates(text.as_bytes());
 }
 
 fn csr(text: &str) {
@@ -151,6 +155,18 @@ fn bundle(text: &str) {
 fn bundle_gossip(data: &[u8]) {
     althing_node::fuzzing::bundle_message(data);
     text(data, |text| drop(bundle_gossip::manifests_of(text)));
+}
+
+/// The decrypted content of a key backup. Anybody who knows a recipient's public key can write one.
+fn key_backup(data: &[u8]) {
+    let Ok(mut archive) = Archive::parse(data) else { return };
+    let _ = archive.id();
+    let _ = archive.node_keys();
+    let _ = archive.lacks(&archive.items);
+    for item in &mut archive.items {
+        let _ = item.authority();
+        item.add_missing_checkpoints();
+    }
 }
 
 /// The messages between the signer and its callers, the file that refers to a key in an HSM, and PKCS#11 URIs.

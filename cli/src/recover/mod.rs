@@ -68,9 +68,12 @@ pub struct RecoverArgs {
     /// Print the newest quorum-recovery document that the group's chain has recorded, which new nodes need
     #[arg(long, conflicts_with_all = ["sealers", "documents", "agencies", "replaces"])]
     recorded: bool,
-    /// Continue even if the group seems healthy, a member does not respond, later blocks may exist, the named sealers seem unable to vote, or the document drops your sealers or gives another agency a quorum
+    /// Continue even if the group seems healthy, a member does not respond, later blocks may exist, the group would restart at block 0, the named sealers seem unable to vote, or the document drops your sealers or gives another agency a quorum
     #[arg(long)]
     force: bool,
+    /// Whether the group may start at block 0 if no block is known to have existed. Only `sign_restored` sets it.
+    #[arg(skip)]
+    may_be_empty: bool,
 }
 
 impl RecoverArgs {
@@ -165,7 +168,8 @@ pub async fn run(backend: &dyn Backend, options: &RecoverArgs, format: Format) -
     Ok(true)
 }
 
-/// Returns the document that `recover GROUP --restored` prints for these sealers and agencies.
+/// Returns the document that `recover GROUP --restored` prints for these sealers and agencies. `may_be_empty` is the user's
+/// decision that the group starts at block 0 if no block is known to have existed.
 ///
 /// # Errors
 ///
@@ -175,12 +179,14 @@ pub async fn sign_restored(
     group: &GroupName,
     sealers: Vec<String>,
     agencies: Vec<String>,
+    may_be_empty: bool,
 ) -> anyhow::Result<String> {
     let options = RecoverArgs {
         group: group.to_string(),
         sealers,
         agencies,
         restored: true,
+        may_be_empty,
         ..RecoverArgs::default()
     };
     let context = RecoveryContext::fetch(backend, &options).await?;
@@ -220,14 +226,20 @@ async fn prepare(
     for line in sealers::describe(&status, governance, &document) {
         output::note(line);
     }
-    if let Some(known) = objections::later_checkpoint(&status, &document) {
+    if let Some(known) = objections::later_height(&status, &document) {
         output::warning(format!(
             "blocks up to {known} are known to have existed, and this document gives up all after block {}",
             document.height
         ));
     }
     if options.creates_or_signs() {
-        let mut objections = objections::of(&status, &document, governance.fault_model(), options.restored);
+        let mut objections = objections::of(
+            &status,
+            &document,
+            governance.fault_model(),
+            options.restored,
+            options.may_be_empty,
+        );
         if !options.documents.is_empty() {
             let unverified = unverified_sealers(&document.sealers, governance, context.index.names());
             check_verified(&unverified, backend.platform(), document.group).context("the document was not signed")?;

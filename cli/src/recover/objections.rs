@@ -1,18 +1,20 @@
 //! Finds the reasons not to create or sign a quorum-recovery document without `--force`: the group needs no recovery,
 //! later blocks may exist, or the named sealers cannot vote. This module performs no I/O.
 
+use althing_types::recovery::parse_recovery;
 use althing_types::{FaultModel, Recovery};
 
 use crate::status::{GroupState, MemberState, NamespaceStatus, NodeHealth, Unreachable};
 
 /// Lists the reasons why it is unnecessary or unsafe to restart a group from the block and with the sealers that
 /// `document` names. The list is empty if there are none. `is_restored` says that the user has restored the ledgers from
-/// backups.
+/// backups, and `may_be_empty` that they allow a start at block 0 if no block is known to have existed.
 pub(super) fn of(
     status: &NamespaceStatus,
     document: &Recovery,
     fault_model: FaultModel,
     is_restored: bool,
+    may_be_empty: bool,
 ) -> Vec<String> {
     let id = document.group;
     let mut objections = Vec::new();
@@ -50,35 +52,59 @@ pub(super) fn of(
             ));
         }
     }
-    objections.extend(lost_blocks(status, document, is_restored));
+    objections.extend(lost_blocks(status, document, is_restored, may_be_empty));
     objections.extend(lack_of_voters(status, document, fault_model));
     objections
 }
 
-/// Returns the height of the highest local checkpoint that `document` would abandon, or `None` if there is none.
-pub(super) fn later_checkpoint(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
-    status
+/// Returns the highest block that is known to have existed and that `document` would abandon, or `None` if there is none.
+/// The sources are the nodes' checkpoints, their records of backups, and the recovery in the Group's manifest.
+pub(super) fn later_height(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
+    let checkpoints = status
         .trusted_checkpoints(document.group)
-        .filter(|it| it.height > document.height && !it.is_abandoned_by(&document.earlier))
-        .map(|it| it.height)
-        .max()
+        .filter(|it| !it.is_abandoned_by(&document.earlier))
+        .map(|it| it.height);
+    let backups = status
+        .hosts(document.group)
+        .filter_map(|(_, member)| member.backup.as_ref())
+        .filter_map(|backup| backup.missing_height.max(backup.last_good.map(|it| it.height)));
+    let recoveries = status
+        .manifests
+        .iter()
+        .flat_map(|it| it.groups.values())
+        .filter_map(|group| parse_recovery("spec.recovery", group.spec.recovery.as_deref()?).ok())
+        .filter(|it| it.genesis == document.genesis && it.earlier.starts_with(&document.earlier))
+        .map(|it| it.height);
+    let heights = checkpoints.chain(backups).chain(recoveries);
+    heights.filter(|height| *height > document.height).max()
 }
 
 /// Lists the objections that apply if the running nodes have lost blocks or disks.
-fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool) -> Vec<String> {
+fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool, may_be_empty: bool) -> Vec<String> {
     let id = document.group;
-    let known = later_checkpoint(status, document);
+    let known = later_height(status, document);
+    let has_new_disks = is_restored || !document.incarnations.is_empty();
     let mut objections = Vec::new();
-    // A backup is often older than the checkpoint, so only the loss of every block is an objection by itself.
-    if let Some(known) = known.filter(|_| document.height == 0) {
+    // Every record of the group's height can be lost together with its blocks, so the absence of one proves nothing.
+    if document.height == 0 && (known.is_some() || !may_be_empty) {
+        let evidence = known.map(|known| format!(", and it has had at least {known} blocks"));
         objections.push(format!(
-            "a checkpoint shows that group {id} has had at least {known} blocks, and this recovery would restart it empty at block 0. \
-             Start or connect a member that has the blocks, or restore them from a backup (docs/guides/disaster-recovery.md); if no \
-             copy is left anywhere, add --force"
+            "this recovery would restart group {id} empty at block 0, which discards every transaction that it has ever had{}. Start \
+             or connect a member that has the blocks, or restore them from a backup (docs/guides/disaster-recovery.md); if no copy is \
+             left anywhere, add --force",
+            evidence.unwrap_or_default()
+        ));
+    } else if let Some(known) = known.filter(|_| !has_new_disks) {
+        // After a restore this is only a warning, because a backup is usually older than the checkpoint.
+        objections.push(format!(
+            "group {id} has had at least {known} blocks, and this recovery would give up all after block {}. Start or connect a member \
+             that has them. If the ledgers come from backups, create the document with --restored; otherwise, to give up those blocks, \
+             add --force",
+            document.height
         ));
     }
     // While the running nodes have their ledgers, the stopped ones are the lost sealers that the recovery replaces.
-    if known.is_none() && !is_restored && document.incarnations.is_empty() {
+    if known.is_none() && !has_new_disks && document.height > 0 {
         return objections;
     }
     for (node, member) in status.members(id) {
@@ -126,26 +152,25 @@ fn lack_of_voters(status: &NamespaceStatus, document: &Recovery, fault_model: Fa
 
 #[cfg(test)]
 mod tests {
-    use althing_types::{B256, Checkpoint, SealerSet};
+    use althing_types::backup::{BackupStatus, GoodBackup};
 
     use super::*;
-    use crate::testing::status::{TestNode, document, id, node, status_of};
+    use crate::testing::status::{TestNode, document, node, status_of};
 
     /// Returns whether an objection to restarting with the sealer `a` from `height` contains `words`.
     fn objects(status: &NamespaceStatus, height: u64, is_restored: bool, words: &str) -> bool {
-        let found = of(status, &document(height, &["a"]), FaultModel::Byzantine, is_restored);
+        let found = of(
+            status,
+            &document(height, &["a"]),
+            FaultModel::Byzantine,
+            is_restored,
+            false,
+        );
         found.iter().any(|it| it.contains(words))
     }
 
     fn with_checkpoint_at_9(height: u64) -> TestNode {
-        let checkpoint = Checkpoint {
-            height: 9,
-            hash: B256::ZERO,
-            unix_ms: 0,
-            sealers: SealerSet::new(vec![id("a")]),
-            recoveries: vec![],
-        };
-        node("a", Some(height), &["a", "b"]).with(|it| it.history.trusted_checkpoint = Some(checkpoint))
+        node("a", Some(height), &["a", "b"]).with_checkpoint(9)
     }
 
     #[test]
@@ -161,14 +186,33 @@ mod tests {
     }
 
     #[test]
-    fn checkpoint_is_an_objection_only_to_a_restart_at_block_0() {
-        let words = "has had at least 9 blocks";
-        assert!(objects(&status_of(vec![with_checkpoint_at_9(0)]), 0, true, words));
+    fn restart_at_block_0_is_an_objection_even_without_a_record_of_blocks() {
+        let words = "empty at block 0";
+        let without_record = status_of(vec![node("a", Some(0), &["a"])]);
+        for is_restored in [false, true] {
+            assert!(objects(&without_record, 0, is_restored, words));
+        }
+        let with_record = status_of(vec![with_checkpoint_at_9(0)]);
+        for (status, expected) in [(without_record, false), (with_record, true)] {
+            let found = of(&status, &document(0, &["a"]), FaultModel::Byzantine, true, true);
+            assert_eq!(found.iter().any(|it| it.contains(words)), expected);
+        }
+    }
 
-        let restored = status_of(vec![with_checkpoint_at_9(5)]);
-        assert!(!objects(&restored, 5, true, words));
-        assert_eq!(later_checkpoint(&restored, &document(5, &["a"])), Some(9));
-        assert_eq!(later_checkpoint(&restored, &document(9, &["a"])), None);
+    #[test]
+    fn record_of_later_blocks_is_an_objection_unless_ledgers_were_restored() {
+        let words = "has had at least 9 blocks";
+        let mut backed_up = status_of(vec![node("a", Some(5), &["a", "b"])]);
+        backed_up.nodes[0].groups[0].backup = Some(BackupStatus {
+            last_good: Some(GoodBackup { taken_at: 0, height: 9 }),
+            ..BackupStatus::default()
+        });
+        for status in [backed_up, status_of(vec![with_checkpoint_at_9(5)])] {
+            assert!(objects(&status, 5, false, words));
+            assert!(!objects(&status, 5, true, words));
+            assert_eq!(later_height(&status, &document(5, &["a"])), Some(9));
+            assert_eq!(later_height(&status, &document(9, &["a"])), None);
+        }
     }
 
     #[test]

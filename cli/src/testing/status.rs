@@ -12,7 +12,7 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, AgentName, BridgeName, GroupName, Namespace, NodeName};
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
-use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
+use althing_types::{B256, Checkpoint, GroupId, NodeId, Recovery, SealerSet};
 use serde_json::json;
 
 /// An own node with group 1.
@@ -27,6 +27,18 @@ impl TestNode {
     pub(crate) fn with(mut self, change: impl FnOnce(&mut GroupStatus)) -> Self {
         change(self.report.as_mut().unwrap());
         self
+    }
+
+    /// Gives the node a trusted checkpoint at `height`.
+    pub(crate) fn with_checkpoint(self, height: u64) -> Self {
+        let checkpoint = Checkpoint {
+            height,
+            hash: B256::ZERO,
+            unix_ms: 0,
+            sealers: SealerSet::new(vec![id("a")]),
+            recoveries: vec![],
+        };
+        self.with(|report| report.history.trusted_checkpoint = Some(checkpoint))
     }
 
     pub(crate) fn seeing(self, live: &[&str]) -> Self {

@@ -7,7 +7,7 @@ use althing_kubernetes::backup_pod::{BackupPod, key_backup_args};
 use althing_kubernetes::key_backup::archive::Archive;
 use althing_operator::controller::backup::{declared, of_keys};
 use althing_operator::status::ObjectRef;
-use althing_types::key_backup::KeyBackupId;
+use althing_types::key_backup::{DownloadedKeyBackup, KeyBackupId};
 use anyhow::{Context, anyhow, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use k8s_openapi::api::core::v1::Pod;
@@ -30,21 +30,22 @@ pub(super) async fn fetch(
     namespace: &str,
     identity: &Path,
     wanted: Option<&KeyBackupId>,
-) -> anyhow::Result<(KeyBackupId, Archive)> {
+) -> anyhow::Result<(DownloadedKeyBackup, Archive)> {
     let manifest = Box::pin(download_pod(client, namespace, wanted)).await?;
     let finished = Box::pin(pod::run(client, namespace, manifest)).await;
     let finished = finished.context("download the key backup")?;
-    let id: KeyBackupId = serde_json::from_str(&finished.result).context("read the result of the backup pod")?;
-    let name = id.file_name();
+    let downloaded: DownloadedKeyBackup =
+        serde_json::from_str(&finished.result).context("read the result of the backup pod")?;
+    let name = downloaded.id.file_name();
     let read = || Archive::parse(&age::decrypt(&decode(&finished.log)?, identity)?);
     let archive = read().with_context(|| format!("read the key backup {name} (--backup NAME selects another)"))?;
     // Anybody can encrypt to the recipients, and can copy an old backup to a higher number.
     ensure!(
-        archive.id().as_ref() == Some(wanted.unwrap_or(&id)),
+        archive.id().as_ref() == Some(wanted.unwrap_or(&downloaded.id)),
         "the key backup {name} was not written under that name, so it is renamed or forged. Find out who can write to the target, \
          and select an earlier backup with --backup NAME"
     );
-    Ok((id, archive))
+    Ok((downloaded, archive))
 }
 
 /// Waits until the Consortium names its target and the image for backup pods, and returns the pod that prints the backup.

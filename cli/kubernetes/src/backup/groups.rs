@@ -83,15 +83,14 @@ pub(super) async fn recover(
                 continue;
             }
             let installed = manifest.spec.recovery.as_deref();
-            let step = match status.groups.iter().find(|it| it.name.as_ref() == Some(name)) {
-                Some(group) => next_step(
-                    &status,
-                    group,
-                    installed,
-                    start_empty
-                        .iter()
-                        .any(|it| althing_cli::group_arg::matches(it, name, group.id)),
-                ),
+            let group = status.groups.iter().find(|it| it.name.as_ref() == Some(name));
+            let may_be_empty = group.is_some_and(|group| {
+                start_empty
+                    .iter()
+                    .any(|it| althing_cli::group_arg::matches(it, name, group.id))
+            });
+            let step = match group {
+                Some(group) => next_step(&status, group, installed, may_be_empty),
                 None => Step::Wait("it has no status".to_owned()),
             };
             let outcome = match step {
@@ -107,7 +106,7 @@ pub(super) async fn recover(
                         agencies.join(" --as ")
                     );
                     let retried = retries.entry(name.clone()).or_default();
-                    match Box::pin(sign_restored(&*backend, name, sealers, agencies)).await {
+                    match Box::pin(sign_restored(&*backend, name, sealers, agencies, may_be_empty)).await {
                         // GitOps would put the earlier document back.
                         Ok(document) if installed.is_some() => Outcome::stalled(format!(
                             "needs a new recovery. Replace its spec.recovery in Git with:\n{}",

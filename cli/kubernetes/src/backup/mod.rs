@@ -22,8 +22,8 @@ use std::time::Duration;
 use althing_cli::terminal::output::printable_lines;
 use althing_cli::terminal::output::{self, Format};
 use althing_crds::v1alpha1::Consortium;
-use althing_kubernetes::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_rebuilding};
-use althing_kubernetes::names::{MANAGER, RESTORE_COMPLETE, label};
+use althing_kubernetes::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_in_use, is_rebuilding};
+use althing_kubernetes::names::{self, MANAGER, RESTORE_COMPLETE, label};
 use althing_operator::controller::backup::declared;
 use althing_operator::controller::restore::{completes, format_id, how_to_complete};
 use althing_operator::edge::entropy::with_entropy;
@@ -32,7 +32,8 @@ use althing_operator::plan::backup::BACKUP_SECRET;
 use althing_types::key_backup::KeyBackupId;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
+use jiff::Timestamp;
+use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
 use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use serde::Serialize;
@@ -86,12 +87,13 @@ pub(crate) struct RestoreArgs {
     #[arg(short, long, value_name = "FILE")]
     identity: PathBuf,
     /// The origin that the backup must have: the part of the Consortium's former status.keyBackup.name before the hyphen. Needed
-    /// to restore a lost namespace from its target, whose old nodes must be off
+    /// to restore a lost namespace from its target
     #[arg(long, value_name = "ORIGIN")]
     origin: Option<String>,
-    /// Restore the backup of this other namespace, whose nodes must never run again
+    /// Declare that the nodes of this namespace, which wrote the backup, and of every other copy of it are stopped for good, in
+    /// every cluster. Needed unless the restore repairs that very namespace
     #[arg(long, value_name = "NAMESPACE")]
-    moved_from: Option<String>,
+    original_stopped: Option<String>,
     /// Only decrypt the backup and compare it with the namespace
     #[arg(long)]
     dry_run: bool,
@@ -177,13 +179,18 @@ async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow
 async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
     let store = Store::connect(target).await?;
     let namespace = &store.namespace;
+    let mut last_write = None;
     let mut archive = if let Some(file) = &options.file {
         let read = || Archive::parse(&age::decrypt(&fs::read(file)?, &options.identity)?);
         read().with_context(|| format!("read {}", file.display()))?
     } else {
-        let (id, archive) =
+        let (downloaded, archive) =
             download::fetch(&store.client, namespace, &options.identity, options.backup.as_ref()).await?;
-        output::line_to_stderr(&format!("downloaded the key backup {}", id.file_name()));
+        output::line_to_stderr(&format!("downloaded the key backup {}", downloaded.id.file_name()));
+        last_write = downloaded.last_write.and_then(|it| Timestamp::from_second(it).ok());
+        if let Some(time) = last_write {
+            output::line_to_stderr(&format!("the target was last written to at {time}"));
+        }
         archive
     };
     let manifests = if options.file.is_some() {
@@ -193,9 +200,15 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
         let found = Box::pin(snapshot::read(&store.client, &scope)).await?.pop();
         found.map(|it| it.manifests)
     };
-    Box::pin(check_provenance(&store, &archive, manifests.as_ref(), options))
-        .await
-        .context("nothing was restored")?;
+    Box::pin(check_provenance(
+        &store,
+        &archive,
+        manifests.as_ref(),
+        last_write,
+        options,
+    ))
+    .await
+    .context("nothing was restored")?;
     archive.items.iter_mut().for_each(Item::add_missing_checkpoints);
     archive.items.iter_mut().for_each(Item::forget_uid);
     // An issuer's pairs come first: once the other objects exist, the operator uses whichever pair it finds.
@@ -249,11 +262,12 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
     Ok((newer.is_empty() || !options.dry_run) && !report.groups.values().any(|it| it.is_stalled))
 }
 
-/// Collects the [`Provenance`] of `archive`, and checks it.
+/// Collects the [`Provenance`] of `archive`, and checks it. `last_write` is when the backup's target last received an object.
 async fn check_provenance(
     store: &Store,
     archive: &Archive,
     manifests: Option<&NamespaceManifests>,
+    last_write: Option<Timestamp>,
     options: &RestoreArgs,
 ) -> anyhow::Result<()> {
     let source = archive.namespace.as_str();
@@ -261,6 +275,12 @@ async fn check_provenance(
     let source_origin = store.origin_of(source).await?;
     let origin = archive.origin();
     let accounts = manifests.map(|it| archive.proven_accounts(it)).unwrap_or_default();
+    let live = store.all().await?;
+    let running = Box::pin(store.nodes_running_in_source(archive)).await?;
+    let consortiums = manifests.into_iter().flat_map(|it| it.consortiums.values());
+    let applied_at = consortiums
+        .filter_map(|it| it.metadata.creation_timestamp.as_ref().map(|time| time.0))
+        .min();
     let provenance = Provenance {
         is_file: options.file.is_some(),
         origin: origin.as_deref(),
@@ -270,9 +290,17 @@ async fn check_provenance(
         destination: &store.namespace,
         destination_origin: destination_origin.as_deref(),
         expected_origin: options.origin.as_deref(),
-        moved_from: options.moved_from.as_deref(),
+        is_original: archive.was_written_among(&live),
+        running: &running,
+        // A namespace that has keys may have written to the target itself.
+        foreign_write: last_write.filter(|time| !is_in_use(&live) && Some(*time) > applied_at),
+        original_stopped: options.original_stopped.as_deref(),
     };
-    provenance.check()
+    provenance.check_origin()?;
+    if options.dry_run {
+        return Ok(());
+    }
+    provenance.check_single_copy(Timestamp::now())
 }
 
 /// Creates the objects of `archive` that the namespace lacks. Writes nothing if the namespace uses other keys.
@@ -384,19 +412,50 @@ impl Store {
         found.map(|object| item(wanted.kind, &object)).transpose()
     }
 
-    /// Returns the origin of `namespace`, if it has a backup Secret. Another namespace has none if the user may not read it.
+    /// Returns the origin of `namespace`, if it has a backup Secret that the user may read.
     async fn origin_of(&self, namespace: &str) -> anyhow::Result<Option<String>> {
+        let secret = self.secret_in(namespace, BACKUP_SECRET).await?;
+        Ok(secret.and_then(|it| it.origin()))
+    }
+
+    /// Reads a Secret of any namespace. Another namespace has none if the user may not read it.
+    async fn secret_in(&self, namespace: &str, name: &str) -> anyhow::Result<Option<Item>> {
         let resource = ApiResource::erase::<Secret>(&());
         let api = Api::<DynamicObject>::namespaced_with(self.client.clone(), namespace, &resource);
-        match api.get_opt(BACKUP_SECRET).await {
-            Ok(Some(secret)) => Ok(item(Kind::Secret, &secret)?.origin()),
-            Ok(None) => Ok(None),
+        match api.get_opt(name).await {
+            Ok(found) => found.map(|secret| item(Kind::Secret, &secret)).transpose(),
             Err(kube::Error::Api(status)) if status.code == 403 && namespace != self.namespace => Ok(None),
             Err(error) => bail!(
-                "read Secret {BACKUP_SECRET} in namespace {namespace}: {}",
+                "read Secret {name} in namespace {namespace}: {}",
                 describe_api_error(&error)
             ),
         }
+    }
+
+    /// Returns the nodes that have a pod and a key of `archive` in the namespace which wrote it, if that is another namespace
+    /// of this cluster and the user may read its Secrets.
+    async fn nodes_running_in_source(&self, archive: &Archive) -> anyhow::Result<Vec<String>> {
+        let source = archive.namespace.as_str();
+        let mut running = vec![];
+        if source == self.namespace {
+            return Ok(running);
+        }
+        let pods = Api::<Pod>::namespaced(self.client.clone(), source);
+        for (node, key) in archive.node_keys() {
+            let live = self.secret_in(source, &key.metadata.name).await?;
+            if live.is_none_or(|live| key.conflicts_with(&live)) {
+                continue;
+            }
+            let name = names::pod(&node);
+            let pod = pods
+                .get_metadata_opt(&name)
+                .await
+                .map_err(|error| anyhow!("read Pod {name} in namespace {source}: {}", describe_api_error(&error)))?;
+            if pod.is_some() {
+                running.push(node.to_string());
+            }
+        }
+        Ok(running)
     }
 
     /// Records a restore. Its id is always new, even if the last restore is still open: Git may have

@@ -2,11 +2,17 @@
 //!
 //! Anybody can encrypt to a backup's recipients, so whoever can write to the target can offer keys of their own. They cannot
 //! forge a backup of a given origin, so the expected origin must come from the namespace or from the user, never from the target.
+//!
+//! Two running copies of a quorum of sealers fork a group, and no program can tell a dead cluster from an unreachable one.
+//! Keys therefore go to another place only if the user declares the original stopped, and no evidence contradicts that.
 
 use althing_operator::plan::backup::BACKUP_SECRET;
 use anyhow::{bail, ensure};
+use jiff::{SignedDuration, Timestamp};
 
 const GUIDE: &str = "docs/guides/disaster-recovery.md";
+/// For how long another namespace's write to the target counts as evidence that it still runs.
+const QUIET_PERIOD: SignedDuration = SignedDuration::from_mins(15);
 
 /// What a backup says about its source, and what the cluster and the user say.
 #[derive(Clone, Copy, Default)]
@@ -27,18 +33,19 @@ pub(super) struct Provenance<'a> {
     pub destination_origin: Option<&'a str>,
     /// The value of `--origin`.
     pub expected_origin: Option<&'a str>,
-    /// The value of `--moved-from`.
-    pub moved_from: Option<&'a str>,
+    /// Whether the destination is provably the namespace that wrote the backup. An equal name or origin does not prove that.
+    pub is_original: bool,
+    /// The nodes that still run with the backup's keys in another namespace of this cluster.
+    pub running: &'a [String],
+    /// The time of the target's newest object, if another namespace wrote it after the destination's Consortium was applied.
+    pub foreign_write: Option<Timestamp>,
+    /// The value of `--original-stopped`.
+    pub original_stopped: Option<&'a str>,
 }
 
 impl Provenance<'_> {
-    /// Fails if the backup may be forged, or if restoring it may run a second copy of a namespace.
-    pub(super) fn check(&self) -> anyhow::Result<()> {
-        self.check_origin()?;
-        self.check_move()
-    }
-
-    fn check_origin(&self) -> anyhow::Result<()> {
+    /// Fails if the backup may be forged.
+    pub(super) fn check_origin(&self) -> anyhow::Result<()> {
         let found = self.origin.unwrap_or("none");
         let destination = self.destination;
         // A file without an origin was written before the namespace had `spec.backup`.
@@ -62,8 +69,8 @@ impl Provenance<'_> {
                 accounts => accounts.join(", "),
             };
             bail!(
-                "anybody who can write to the target could have forged this backup. Make sure that the old nodes are off, and \
-                 add --origin with the origin that you noted when you set up backups. If you have no note, verify the backup \
+                "anybody who can write to the target could have forged this backup. Add \
+                 --origin with the origin that you noted when you set up backups. If you have no note, verify the backup \
                  first ({GUIDE}#if-you-do-not-know-the-origin). Its unverified origin is {found}. Governance accounts whose \
                  private keys it holds: {accounts}"
             );
@@ -71,22 +78,40 @@ impl Provenance<'_> {
         Ok(())
     }
 
-    fn check_move(&self) -> anyhow::Result<()> {
-        let source = self.source;
-        if source == self.destination {
+    /// Fails if restoring the backup may run a second copy of its sealers.
+    pub(super) fn check_single_copy(&self, now: Timestamp) -> anyhow::Result<()> {
+        if self.is_original {
             return Ok(());
         }
+        let source = self.source;
         ensure!(
-            self.moved_from == Some(source),
-            "the backup is of namespace {source}, not {}. Two copies of a namespace fork its ledgers and overwrite each other's \
-             backups. If the nodes of {source} are off for good, add --moved-from {source}. To test a backup, use `namespace rehearse`",
-            self.destination
+            self.original_stopped == Some(source),
+            "the backup was written in a namespace {source}, and nothing proves that this is the same one. Two running copies fork \
+             the ledgers, and this command cannot see other clusters. If the nodes of the original and of every other copy are \
+             stopped for good, add --original-stopped {source}. To test a backup, use `namespace rehearse` or --dry-run"
         );
         ensure!(
-            self.origin.is_none() || self.origin != self.source_origin,
+            self.running.is_empty(),
+            "namespace {source} of this cluster still runs {} with the same keys, and two copies would fork its ledgers. Stop its \
+             nodes first ({GUIDE}#restore-under-another-name)",
+            self.running.join(", ")
+        );
+        ensure!(
+            source == self.destination || self.origin.is_none() || self.origin != self.source_origin,
             "namespace {source} still exists in this cluster with the same origin, and two copies would fork its ledgers. Stop its \
              nodes and delete its Secret {BACKUP_SECRET} first ({GUIDE}#restore-under-another-name)"
         );
+        if let Some(time) = self
+            .foreign_write
+            .filter(|time| now.duration_since(*time) < QUIET_PERIOD)
+        {
+            bail!(
+                "the backup target received an object at {time}, after the manifests were applied here, so the original namespace \
+                 seems to run. Stop its nodes, or whatever else writes there, and repeat this command when the target has been \
+                 unchanged for {} minutes",
+                QUIET_PERIOD.as_mins()
+            );
+        }
         Ok(())
     }
 }
@@ -124,34 +149,67 @@ mod tests {
                 ..into_empty_namespace()
             };
             assert_eq!(
-                provenance.check().is_ok(),
+                provenance.check_origin().is_ok(),
                 is_accepted,
                 "{is_file} {destination_origin:?} {expected_origin:?}"
             );
         }
     }
 
+    fn refusal(provenance: &Provenance<'_>) -> String {
+        let checked = provenance.check_single_copy(Timestamp::UNIX_EPOCH);
+        checked.err().map(|it| it.to_string()).unwrap_or_default()
+    }
+
     #[test]
-    fn another_namespace_needs_a_declared_move_and_no_original() {
-        for (moved_from, source_origin, is_accepted) in [
-            (None, None, false),
-            (Some("other"), None, false),
-            (Some("trade"), Some("found"), false),
-            (Some("trade"), Some("other"), true),
-            (Some("trade"), None, true),
-        ] {
-            let provenance = Provenance {
-                destination: "copy",
-                expected_origin: Some("found"),
-                moved_from,
-                source_origin,
-                ..into_empty_namespace()
-            };
-            assert_eq!(
-                provenance.check().is_ok(),
-                is_accepted,
-                "{moved_from:?} {source_origin:?}"
-            );
+    fn every_place_but_the_proven_original_needs_the_declaration() {
+        for destination in ["trade", "copy"] {
+            for origin in [Some("found"), None] {
+                for (original_stopped, is_accepted) in [(None, false), (Some("other"), false), (Some("trade"), true)] {
+                    let provenance = Provenance {
+                        origin,
+                        destination,
+                        destination_origin: origin,
+                        original_stopped,
+                        ..into_empty_namespace()
+                    };
+                    assert_eq!(refusal(&provenance).is_empty(), is_accepted);
+                }
+            }
         }
+        let repair = Provenance {
+            is_original: true,
+            ..into_empty_namespace()
+        };
+        assert_eq!(refusal(&repair), "");
+    }
+
+    #[test]
+    fn evidence_of_a_live_original_overrides_the_declaration() {
+        let declared = Provenance {
+            destination: "copy",
+            source_origin: Some("other"),
+            original_stopped: Some("trade"),
+            foreign_write: Some(Timestamp::UNIX_EPOCH - QUIET_PERIOD),
+            ..into_empty_namespace()
+        };
+        assert_eq!(refusal(&declared), "");
+        let with_secret = Provenance {
+            source_origin: Some("found"),
+            ..declared
+        };
+        assert!(refusal(&with_secret).contains("with the same origin"));
+        let with_write = Provenance {
+            foreign_write: Some(Timestamp::UNIX_EPOCH),
+            ..declared
+        };
+        assert!(refusal(&with_write).contains("seems to run"));
+        let running = ["node-0".to_owned()];
+        let with_pod = Provenance {
+            origin: None,
+            running: &running,
+            ..declared
+        };
+        assert!(refusal(&with_pod).contains("still runs node-0"));
     }
 }

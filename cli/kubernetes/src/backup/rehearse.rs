@@ -33,14 +33,14 @@ pub(super) async fn run(target: &Target, options: &RehearseArgs, format: Format)
     let store = Store::connect(target).await?;
     // Read first, so that a key which is created during the download does not count as missing.
     let mut live = store.all_with_given().await?;
-    let (id, archive) = Box::pin(download::fetch(
+    let (downloaded, archive) = Box::pin(download::fetch(
         &store.client,
         &store.namespace,
         &options.identity,
         None,
     ))
     .await?;
-    let name = id.file_name();
+    let name = downloaded.id.file_name();
     archive.ignore_unused(&backend.snapshot().manifests, &mut live);
     let gaps = gaps(&archive, &live);
     ensure!(
@@ -93,7 +93,7 @@ mod tests {
             secret("node", names::KEY_FILE, "AA=="),
             secret("ledgers", KEY_FILE, "AA=="),
         ];
-        let list = json!({"apiVersion": "v1", "kind": "List", "namespace": "trade", "items": saved});
+        let list = json!({"apiVersion": "v1", "kind": "List", "format": 1, "namespace": "trade", "items": saved});
         let archive = serde_json::from_value(list).unwrap();
         assert_eq!(gaps(&archive, &saved), [""; 0]);
         for (name, file) in [

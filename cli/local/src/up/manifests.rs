@@ -12,6 +12,7 @@ use althing_operator::name::{ConsortiumName, Namespace, suggestion};
 use althing_operator::status::ObjectRef;
 use anyhow::{Context, anyhow, bail, ensure};
 
+use super::immutable;
 use crate::state;
 
 /// The namespace of objects whose manifest names none. It is the same default as that of `kubectl`.
@@ -78,7 +79,8 @@ fn parse(path: &Path, files: &[SourceFile]) -> anyhow::Result<Manifests> {
 
 impl Declaration {
     /// Reads manifests as [`read`] does, for the state directory `view`. Fails if there is no Consortium, which suggests
-    /// that the set is incomplete, if it has `spec.backup`, or if the state directory holds another one.
+    /// that the set is incomplete, if it has `spec.backup`, if the state directory holds another one, or if an immutable
+    /// field was edited.
     ///
     /// `up` stops every node that its manifests do not declare. Passing only an additional file, as one would to `kubectl
     /// apply`, would therefore stop all nodes.
@@ -99,12 +101,20 @@ impl Declaration {
             );
         }
         state::check_same_consortium(view, manifests, path)?;
-        Ok(Self {
+        let declaration = Self {
             path: path.to_owned(),
             files,
             namespace: manifests.namespace.clone(),
             all,
-        })
+        };
+        if let Some((object, message)) = immutable::find_edit(view, declaration.manifests())? {
+            bail!(
+                "{}; nothing was done. Undo the edit. To replace a Node or Agency, add one with another name, and vote the old one out \
+                 (docs/guides/members.md)",
+                declaration.describe(&object, &message)
+            );
+        }
+        Ok(declaration)
     }
 
     /// Returns the objects of the consortium.

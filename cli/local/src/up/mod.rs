@@ -1,6 +1,6 @@
 //! `althing up`: starts or updates the consortium that the manifests describe.
 //!
-//! 1. `manifests` reads the files, and `clock` checks that the system clock has not jumped.
+//! 1. `manifests` reads the files, `immutable` refuses forbidden edits, and `clock` checks that the system clock has not jumped.
 //! 2. `converge` plans and applies steps until none is left, and `source` records the path of the manifests.
 //! 3. `wait` waits for the nodes and each group's first blocks, and `agents` waits for the bridge agents.
 //! 4. `converge` runs again if there is work that needs running groups, such as votes.
@@ -15,6 +15,7 @@ mod bundle_gossip;
 mod clock;
 mod converge;
 mod dry_run;
+mod immutable;
 pub(crate) mod lifecycle;
 mod manifests;
 mod routine;

@@ -8,7 +8,7 @@ use althing_operator::controller::backup::node_secrets;
 use althing_operator::controller::restore::presumed_checkpoint;
 use althing_operator::genesis::GenesisDocument;
 use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::Namespace;
+use althing_operator::name::{Namespace, NodeName};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::Identity;
 use althing_operator::plan::backup::BACKUP_SECRET;
@@ -25,6 +25,9 @@ use super::record::Record;
 use crate::names::{self, annotation, label};
 use crate::secrets::{SecretKeyError, key_locations, private_key};
 
+/// The version of the format of a backup's content. Every release must read all earlier versions.
+const FORMAT: u32 = 1;
+
 /// The entries of a user's Secret that hold the key of a node's disk or of its ledger backups.
 const GIVEN_KEY_FILES: [&str; 3] = [backup::KEY_FILE, encryption::KEY_FILE, encryption::PREVIOUS_FILE];
 
@@ -38,6 +41,7 @@ pub const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
 pub struct Archive {
     api_version: String,
     kind: String,
+    format: u32,
     /// The namespace in which the backup was written.
     pub namespace: Namespace,
     pub items: Vec<Item>,
@@ -108,7 +112,7 @@ pub fn is_rebuilding(missing: &[&Item], live: &[Item]) -> bool {
 }
 
 /// Returns whether a namespace has a genesis or an irreplaceable key, apart from the pairs that an issuer supplies.
-fn is_in_use(live: &[Item]) -> bool {
+pub fn is_in_use(live: &[Item]) -> bool {
     live.iter().any(|it| it.is_irreplaceable() && it.authority().is_none())
 }
 
@@ -372,6 +376,7 @@ impl Archive {
         let archive = Self {
             api_version: "v1".to_owned(),
             kind: "List".to_owned(),
+            format: FORMAT,
             namespace: manifests.namespace.clone(),
             items,
         };
@@ -401,6 +406,29 @@ impl Archive {
     /// Returns the [`KeyBackupId::origin`], or `None` if the backup is of a namespace without `spec.backup`.
     pub fn origin(&self) -> Option<String> {
         self.items.iter().find(|it| it.is_backup_secret())?.origin()
+    }
+
+    /// Returns whether `live` provably are the objects of the namespace in which this backup was written: one of them still
+    /// has the UID that the backup records. A copy or an earlier restore has other UIDs, even under the same name.
+    pub fn was_written_among(&self, live: &[Item]) -> bool {
+        let mut recorded = self
+            .items
+            .iter()
+            .filter_map(|it| it.metadata.annotations.get(annotation::UID));
+        recorded.any(|uid| !uid.is_empty() && live.iter().any(|it| it.metadata.uid == *uid))
+    }
+
+    /// Returns the Secrets with the nodes' own keys, each with the name of its node.
+    pub fn node_keys(&self) -> Vec<(NodeName, &Item)> {
+        let secrets = self.items.iter().filter(|it| it.kind == Kind::Secret);
+        let keys = secrets.filter(|it| it.is_irreplaceable()).filter_map(|item| {
+            let labels = &item.metadata.labels;
+            match ObjectRef::new(labels.get(label::KIND)?, labels.get(label::OWNER)?)? {
+                ObjectRef::Node(node) => Some((node, item)),
+                _ => None,
+            }
+        });
+        keys.collect()
     }
 
     /// Describes the governance account of each own agency in `manifests`, as derived from its private key in this backup.
@@ -458,10 +486,21 @@ impl Archive {
         lacking.collect()
     }
 
+    /// Reads the decrypted content of a backup. Fails if it is malformed, has a later format, or holds foreign objects.
     pub fn parse(bytes: &[u8]) -> anyhow::Result<Self> {
+        #[derive(Deserialize)]
+        struct Header {
+            format: u32,
+        }
+
         // Discard the parser's error message, because it could quote a private key.
-        let archive: Self =
-            serde_json::from_slice(bytes).map_err(|_| anyhow!("it was not written by kubectl althing backup"))?;
+        let malformed = |_| anyhow!("it was not written by kubectl althing backup");
+        let Header { format } = serde_json::from_slice(bytes).map_err(malformed)?;
+        ensure!(
+            format == FORMAT,
+            "it has format {format}, and this program reads format {FORMAT}; use the release of Althing that wrote it, or a later one"
+        );
+        let archive: Self = serde_json::from_slice(bytes).map_err(malformed)?;
         ensure!(
             archive.items.iter().all(Item::is_kept),
             "it holds objects that are not Althing's"
@@ -490,10 +529,29 @@ mod tests {
         let metadata = json!({"name": name, "labels": {label::OWNER: "a", label::KEEP: "true"}});
         let secret = json!({"apiVersion": "v1", "kind": "Secret", "type": kind, "metadata": metadata});
         Archive::parse(
-            json!({"apiVersion": "v1", "kind": "List", "namespace": "trade", "items": [secret]})
+            json!({"apiVersion": "v1", "kind": "List", "format": 1, "namespace": "trade", "items": [secret]})
                 .to_string()
                 .as_bytes(),
         )
+    }
+
+    /// A backup of format 1, with placeholders for the keys. It must stay readable, so never edit it.
+    const RECORDED: &str = include_str!("format-1.json");
+
+    #[test]
+    fn recorded_backup_of_format_1_is_read() {
+        let archive = Archive::parse(RECORDED.as_bytes()).unwrap();
+        assert_eq!(archive.id().unwrap().number, 3);
+        assert_eq!(archive.node_keys()[0].0, NodeName::new("node-0").unwrap());
+        assert!(archive.items[0].is_node_config());
+        let recorded: serde_json::Value = serde_json::from_str(RECORDED).unwrap();
+        assert_eq!(serde_json::to_value(&archive).unwrap(), recorded);
+    }
+
+    #[test]
+    fn backup_of_a_later_format_asks_for_a_later_release() {
+        let error = Archive::parse(br#"{"format": 2}"#).err().unwrap();
+        assert!(error.to_string().contains("it has format 2"), "{error}");
     }
 
     #[test]
@@ -662,6 +720,19 @@ mod tests {
             pair.unused_certificate(&archive("a-key", "Opaque").unwrap().items),
             None
         );
+    }
+
+    #[test]
+    fn only_a_recorded_uid_proves_the_original_namespace() {
+        let mut saved = archive("a-key", "Opaque").unwrap();
+        let mut live = saved.items.clone();
+        assert!(!saved.was_written_among(&live));
+        let annotations = &mut saved.items[0].metadata.annotations;
+        annotations.insert(annotation::UID.to_owned(), "original".to_owned());
+        for (uid, expected) in [("copy", false), ("original", true)] {
+            live[0].metadata.uid = uid.to_owned();
+            assert_eq!(saved.was_written_among(&live), expected);
+        }
     }
 
     #[test]
