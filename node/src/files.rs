@@ -222,6 +222,7 @@ impl NodeFiles {
             lists: Lists {
                 blacklist: config.blacklist.clone(),
                 whitelist: config.whitelist.clone(),
+                agency_keys: config.agency_keys.clone(),
             },
             peers: self.peers(config)?,
         })

@@ -25,6 +25,7 @@ use crate::controller::consortium::ChainFacts;
 use crate::controller::group::GroupFacts;
 use crate::controller::node::{NodeFacts, OwnNode, group_config};
 use crate::controller::{Hold, Outcome};
+use crate::name::NodeName;
 use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Peer, RpcSecurity};
 use crate::status::Reason;
 
@@ -161,6 +162,24 @@ pub fn node_files(
         files,
         restart_digest: keccak256(decided),
         settings_digests,
+    })
+}
+
+/// Returns a node's existing `config.ini`, whose content is `text`, with a new blacklist. The listed nodeIDs stay, because
+/// they include those of the Node's own `spec.p2p.deny`. Returns `None` if nothing changes, or if `text` is invalid.
+pub(crate) fn config_with_blacklist(node: &NodeName, text: &str, mut blacklist: Blacklist) -> Option<File> {
+    let mut config = parse_node_config("config.ini", text).ok()?;
+    blacklist.node_ids.extend(config.blacklist.node_ids.iter().copied());
+    if config.blacklist == blacklist {
+        return None;
+    }
+    config.blacklist = blacklist;
+    Some(File {
+        at: FileRef {
+            node: node.clone(),
+            path: "config.ini".to_owned(),
+        },
+        content: FileContent::Text(config_text(&config).ok()?),
     })
 }
 

@@ -166,7 +166,7 @@ async fn a_node_and_then_its_whole_group_return_from_backups() {
 }
 
 #[tokio::test]
-async fn group_that_had_blocks_starts_at_0_only_by_a_recovery() {
+async fn group_that_had_blocks_starts_at_0_only_by_a_forced_recovery() {
     let _room = room::enter().await;
     let mut scene = Scene::start(2, 0, |it| it.groups[0].consensus = "type: Raft").await;
     let nodes = scene.consortium.members().unwrap();
@@ -184,7 +184,10 @@ async fn group_that_had_blocks_starts_at_0_only_by_a_recovery() {
     scene.consortium.down().await.unwrap();
     std::fs::remove_dir_all(nodes[0].folder.parent().unwrap()).unwrap();
     scene.starts_and_stands_at(0).await;
-    scene.recover().await;
+    let line = "recover group-1 --as agency-a --sealers node-0,node-1 --restored";
+    scene.refuses(line, "empty at block 0").await;
+    scene.manifests.recovery = Some(scene.althing(&format!("{line} --force")).await.unwrap());
+    scene.up().await;
     scene.commit().await;
 }
 

@@ -114,7 +114,9 @@ async fn keys_return(config: &Value, secret: &Value) {
     );
     let refusal = keys(&put(2, "short")).await.unwrap_err();
     assert!(refusal.to_string().contains("other content"), "{refusal}");
-    assert_eq!(keys("get").await.unwrap(), (newest, [long.as_slice(), b"end"].concat()));
+    let (result, bytes) = keys("get").await.unwrap();
+    assert!(result["id"] == newest && result["lastWrite"].is_i64(), "{result}");
+    assert_eq!(bytes, [long.as_slice(), b"end"].concat());
     assert_eq!(
         keys(&format!("get --name {ORIGIN}-0000000001.age")).await.unwrap().1,
         b"end"

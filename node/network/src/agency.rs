@@ -56,7 +56,8 @@ pub(crate) fn verify_agency(
     // Waiting entries do not apply, because the bundle has the addresses of the agency's remaining sealers.
     let applies = |entry: &str| !blacklist.waiting.contains(entry);
     let issuer = Issuer::of(&certificate);
-    let is_blacklisted = issuer.is_unattributed(blacklist) || refused_issuer(&issuer, blacklist, applies).is_some();
+    let is_blacklisted =
+        issuer.is_unattributed(blacklist, |_| true) || refused_issuer(&issuer, blacklist, applies).is_some();
     let fault = if !roots.any(|root| verify_signed(&der, &root.key).is_ok()) {
         AgencyRefusal::Untrusted(name)
     } else if !certificate.is_ca() {

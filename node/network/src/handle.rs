@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use althing_types::{GroupId, NodeId, SealerSet};
+use althing_types::{Address, AgencyKeyHash, GroupId, NodeId, SealerSet};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use prometheus_client::registry::Registry;
@@ -238,6 +238,13 @@ impl NetworkHandle {
     pub fn identity_of(&self, peer: &NodeId) -> Option<PeerIdentity> {
         let connection = self.context.table.connection(peer, Lane::Bulk)?;
         Some(connection.peer().identity.clone())
+    }
+
+    /// Returns the governance account to which the current settings assign an agency's CA key, if they list the key.
+    pub fn account_of(&self, key: &AgencyKeyHash) -> Option<Address> {
+        let credentials = self.context.credentials.load();
+        let entry = credentials.lists.agency_keys.iter().find(|it| it.key == *key);
+        entry.map(|it| it.account)
     }
 
     /// Sets the members and sealers of a group, which have priority when the peer limit is reached: a sealer can take

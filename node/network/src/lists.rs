@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use althing_types::NodeId;
 use althing_types::config::Blacklist;
+use althing_types::{AgencyKey, NodeId};
 
 /// A certificate serial number: the big-endian magnitude without leading zero bytes.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -42,4 +42,6 @@ pub struct Lists {
     pub blacklist: Blacklist,
     /// The only nodeIDs that may connect. An empty whitelist imposes no restriction.
     pub whitelist: BTreeSet<NodeId>,
+    /// The CA keys of the known agencies. They tell which agency runs a peer, and do not affect its admission.
+    pub agency_keys: BTreeSet<AgencyKey>,
 }

@@ -230,9 +230,11 @@ impl Issuer {
     }
 
     /// Returns whether this agency certificate may belong to a blacklisted account without naming it. An outside
-    /// certificate authority can omit the account, and nobody keeps a list of an agency's earlier keys.
-    pub(crate) fn is_unattributed(&self, blacklist: &Blacklist) -> bool {
-        !blacklist.accounts.is_empty() && self.accounts.is_empty() && !blacklist.known_keys.contains(&self.key)
+    /// certificate authority can omit the account, and nobody keeps a list of an agency's earlier keys. Only the entries
+    /// for whose text `applies` returns true are considered.
+    pub(crate) fn is_unattributed(&self, blacklist: &Blacklist, applies: impl Fn(&str) -> bool) -> bool {
+        let mut listed = blacklist.accounts.iter().map(|it| format!("{it:#x}"));
+        self.accounts.is_empty() && !blacklist.known_keys.contains(&self.key) && listed.any(|it| applies(it.as_str()))
     }
 }
 
@@ -575,7 +577,7 @@ pub(crate) fn common_name(name: &X509Name<'_>) -> Result<String, Refusal> {
 }
 
 /// Fails if the blacklist covers a key or its issuers. `is_spared` is true for the peer connection of a sealer, which is
-/// refused only for an entry that names it, its issuer or its account, and that no longer waits.
+/// refused only for an entry that no longer waits.
 fn check_blacklist(
     node_id: Option<&NodeId>,
     path: &IssuerPath,
@@ -596,8 +598,10 @@ fn check_blacklist(
     if let Some(entry) = issuers.find_map(|issuer| refused_issuer(issuer, blacklist, applies)) {
         return blacklisted(format!("{entry} of agency {:?} is on the blacklist", path.agency));
     }
+    let is_known = is_spared && node_id.is_some_and(|id| blacklist.known_sealers.contains(id));
     // Only the certificate that the root has signed counts, because an agency can write any account below that.
-    if !is_spared && path.above.last().is_some_and(|it| it.is_unattributed(blacklist)) {
+    let below_root = path.above.last();
+    if !is_known && below_root.is_some_and(|it| it.is_unattributed(blacklist, applies)) {
         return blacklisted(format!(
             "the certificate of agency {:?} names no governance account and has an unknown key, so it may belong to an agency on the \
              blacklist; if it does not, add or update its Agency manifest",

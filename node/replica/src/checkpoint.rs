@@ -187,7 +187,20 @@ impl Context {
             .fault_model()
             .quorum(head.next_sealers.len());
         // The signers of the head have executed it, so they have its parent.
-        let height = head.height.saturating_sub(u64::from(holders < quorum));
+        self.checkpoint_at(head.height.saturating_sub(u64::from(holders < quorum)))
+    }
+
+    /// Returns the earliest checkpoint with the sealers and recoveries of `latest`, which is the same on every node.
+    pub(crate) fn common_checkpoint(&self, latest: &Checkpoint) -> Option<Checkpoint> {
+        let changes = self.ledger.sealer_changes(0).ok()?;
+        // A checkpoint names the sealers of the block after it.
+        let announcing = changes.into_iter().map(|first| first - 1);
+        let recovering = latest.recoveries.iter().map(|it| it.height);
+        let heights = announcing.chain(recovering).filter(|it| *it <= latest.height);
+        self.checkpoint_at(heights.fold(1, u64::max))
+    }
+
+    fn checkpoint_at(&self, height: u64) -> Option<Checkpoint> {
         let header = self.ledger.header(height).ok()?.filter(|_| height > 0)?;
         let mut recoveries = recorded_recoveries(&self.ledger).ok()?;
         recoveries.retain(|it| it.height <= height);

@@ -107,8 +107,10 @@ impl Context {
             nodes
         };
         let trusted_checkpoint = self.trusted.lock().checkpoint.clone();
+        let latest_checkpoint = self.latest_checkpoint();
         HistoryStatus {
-            latest_checkpoint: self.latest_checkpoint(),
+            common_checkpoint: latest_checkpoint.as_ref().and_then(|it| self.common_checkpoint(it)),
+            latest_checkpoint,
             trusted_checkpoint,
             unconfirmed: self.is_unconfirmed(),
             archive_nodes: nodes_that(|available| available.is_archive),
@@ -253,8 +255,9 @@ impl PruneTask {
             Some("the group has halted or forked".to_owned())
         } else if others.below == 0 {
             Some(format!(
-                "connected members that keep all blocks: {} of {} required, counting each other agency once; start a member \
-                 without a retention setting, or lower retention.copies",
+                "connected members that keep all blocks: {} of {} required, counting each known other agency once; start a \
+                 member without a retention setting, add its Agency manifest (or its key to [agencies] in config.ini), or lower \
+                 retention.copies",
                 others.count, retention.copies
             ))
         } else if others.below < wanted.min(needed) {

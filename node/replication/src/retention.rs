@@ -2,16 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use althing_types::{AgencyKeyHash, Oldest};
+use althing_types::{Address, Oldest};
 
 use crate::sync::Status;
 
-/// The agency that runs a peer. It is identified by its key, because a certificate can carry any name.
+/// The agency that runs a peer. A certificate alone does not identify it, because the registrar can certify any number
+/// of keys, under any names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerAgency {
     /// The agency of this node.
     Own,
-    Other(AgencyKeyHash),
+    /// Another agency, by the governance account to which this node's configuration assigns the peer's CA key.
+    Other(Address),
+    /// The configuration does not list the peer's CA key, which may therefore belong to any agency.
+    Unknown,
 }
 
 /// Another member of the group, with its recent announcement of the blocks that it holds.
@@ -25,7 +29,7 @@ pub struct Member {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Keepers {
     /// The number of members that do not prune, and whose history reaches back at least as far as this node's. The
-    /// members of each other agency count as one.
+    /// members of each other agency count as one, and those of unknown agencies add nothing to another agency's.
     pub count: usize,
     /// The height below which enough other members hold the blocks for this node to prune them; 0 if there are too few.
     pub below: u64,
@@ -35,7 +39,8 @@ pub struct Keepers {
 /// that has an external database. `own` describes the oldest data that this node still has.
 ///
 /// A member that prunes never counts. Otherwise all would see that the others still have a block, and drop it together.
-/// All members of another agency count as one copy, because that agency can withhold or lose them together.
+/// All members of another agency count as one copy, because that agency can withhold or lose them together. Members of
+/// unknown agencies count as one copy too, but only for blocks that no known other agency keeps, since it may own them.
 pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
     let keeps = |member: &&Member| {
         let available = &member.status.available;
@@ -45,10 +50,19 @@ pub fn keepers(copies: u32, own: &Oldest, members: &[Member]) -> Keepers {
     let end = |member: &Member| member.status.height.saturating_add(1);
     let mut highest_first: Vec<&Member> = members.iter().filter(keeps).collect();
     highest_first.sort_unstable_by_key(|member| std::cmp::Reverse(member.status.height));
-    let mut counted = BTreeSet::new();
-    highest_first.retain(|member| match member.agency {
-        PeerAgency::Own => true,
-        PeerAgency::Other(key) => counted.insert(key),
+    let mut accounts = BTreeSet::new();
+    let mut other_copies = 0;
+    highest_first.retain(|member| {
+        match member.agency {
+            PeerAgency::Own => return true,
+            PeerAgency::Other(account) => {
+                accounts.insert(account);
+            }
+            PeerAgency::Unknown => {}
+        }
+        let before = other_copies;
+        other_copies = accounts.len().max(1);
+        other_copies > before
     });
     let ends: Vec<u64> = highest_first.into_iter().map(end).collect();
     let by_copies = match (copies as usize).checked_sub(1) {
@@ -89,7 +103,7 @@ mod tests {
         let agency = if is_of_own_agency {
             PeerAgency::Own
         } else {
-            PeerAgency::Other(AgencyKeyHash([height as u8; 32]))
+            PeerAgency::Other(Address::repeat_byte(height as u8))
         };
         Member { status, agency }
     }
@@ -115,12 +129,26 @@ mod tests {
             agency,
             ..whole(height)
         };
-        let other = PeerAgency::Other(AgencyKeyHash([1; 32]));
+        let other = PeerAgency::Other(Address::repeat_byte(1));
         let found = keepers(2, &Oldest::default(), &[of(other, 9), of(other, 9)]);
         assert_eq!(found, Keepers { count: 1, below: 0 });
         assert_eq!(below(2, &[of(other, 5), of(other, 9), whole(20)]), 10);
         assert_eq!(below(2, &[of(other, 8), of(other, 9), whole(3)]), 4);
         assert_eq!(below(2, &[of(PeerAgency::Own, 9), of(PeerAgency::Own, 9)]), 10);
+    }
+
+    #[test]
+    fn unknown_agency_is_no_copy_beside_another_agency() {
+        let of = |agency, height| Member {
+            agency,
+            ..whole(height)
+        };
+        let unknown = |height| of(PeerAgency::Unknown, height);
+        assert_eq!(below(2, &[unknown(20), unknown(20)]), 0);
+        assert_eq!(below(2, &[unknown(20), whole(9), unknown(5)]), 0);
+        assert_eq!(below(2, &[unknown(20), whole(9), whole(5)]), 6);
+        assert_eq!(below(1, &[unknown(20), whole(9)]), 21);
+        assert_eq!(below(2, &[unknown(20), of(PeerAgency::Own, 9)]), 10);
     }
 
     #[test]

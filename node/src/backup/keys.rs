@@ -2,6 +2,7 @@
 //! here. No backup is ever overwritten or deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, keccak256};
 use althing_types::backup::BackupConfig;
@@ -16,6 +17,8 @@ use super::target;
 
 /// The maximum number of objects in the folder of key backups.
 const LISTED_MAX: usize = 200_000;
+/// How long the search for the newest object may take. A large target must not make a download miss its deadline.
+const SEARCH_LIMIT: Duration = Duration::from_mins(1);
 
 /// The key backups in one target.
 pub(crate) struct KeyStore {
@@ -135,6 +138,20 @@ impl KeyStore {
         found.bytes().await.map_err(|error| self.failure(error))
     }
 
+    /// Returns when the target last received any object, including ledger backups, in seconds since 1970. If the listing
+    /// fails or takes too long, only the objects that were listed until then count.
+    pub(crate) async fn last_write(&self) -> Option<i64> {
+        let started = Instant::now();
+        let mut objects = self.store.list(None);
+        let mut newest = None;
+        while started.elapsed() < SEARCH_LIMIT
+            && let Ok(Some(object)) = objects.try_next().await
+        {
+            newest = newest.max(Some(object.last_modified.timestamp()));
+        }
+        newest
+    }
+
     /// Lists all backups. Objects with other names, or in subfolders, are ignored.
     async fn all(&self) -> anyhow::Result<BTreeSet<KeyBackupId>> {
         let mut objects = self.store.list(Some(&Path::from(KEYS_FOLDER)));
@@ -214,6 +231,14 @@ mod tests {
         assert!(keys.list().await.is_err());
         assert!(keys.get(&id(0, 1)).await.is_err());
         assert_eq!(keys.list_for(&id(2, 1), None).await.unwrap().newest, [id(2, 1)]);
+    }
+
+    #[tokio::test]
+    async fn last_write_includes_ledger_backups() {
+        let (_folder, keys) = empty();
+        assert_eq!(keys.last_write().await, None);
+        keys.store.put(&Path::from("ledgers/a/1"), "x".into()).await.unwrap();
+        assert!(keys.last_write().await.is_some());
     }
 
     #[tokio::test]

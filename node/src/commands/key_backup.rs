@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use alloy_primitives::B256;
 use althing_types::backup::BackupConfig;
-use althing_types::key_backup::{BYTES_MAX, KeyBackupId};
+use althing_types::key_backup::{BYTES_MAX, DownloadedKeyBackup, KeyBackupId};
 use anyhow::{Context, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -94,7 +94,8 @@ pub(crate) fn run(action: &Action) -> anyhow::Result<()> {
             for line in runtime.block_on(keys.get(&id))?.chunks(LINE_BYTES) {
                 writeln!(std::io::stdout(), "{}", STANDARD.encode(line))?;
             }
-            serde_json::to_vec(&id)?
+            let last_write = runtime.block_on(keys.last_write());
+            serde_json::to_vec(&DownloadedKeyBackup { id, last_write })?
         }
     };
     std::fs::write(&common.result, result).with_context(|| format!("write {}", common.result.display()))

@@ -51,7 +51,8 @@ impl Network for GroupNetwork {
         Some(if key == self.network.identity().agency_key {
             PeerAgency::Own
         } else {
-            PeerAgency::Other(key)
+            let account = self.network.account_of(&key);
+            account.map_or(PeerAgency::Unknown, PeerAgency::Other)
         })
     }
 

@@ -89,6 +89,10 @@ pub struct HistoryStatus {
     /// The newest block of this node's ledger that nodes can be given as a trusted checkpoint. `None` at block 0, and
     /// while the node has halted, has seen a fork, or has not reached the checkpoint that it was configured with.
     pub latest_checkpoint: Option<crate::Checkpoint>,
+    /// The earliest checkpoint with the current sealers and recoveries. It is the same on all nodes that are in sync, so
+    /// agencies sign it for new members, who can then compare their offers. `None` if the node lacks that block's header.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub common_checkpoint: Option<crate::Checkpoint>,
     /// The block that the node's ledger must contain, according to its file `group.N.checkpoint`.
     pub trusted_checkpoint: Option<crate::Checkpoint>,
     /// Whether the ledger could have been forged by former sealers. This is the case if it ends below the trusted

@@ -39,6 +39,16 @@ impl KeyBackupId {
     }
 }
 
+/// The result of `althing-node key-backup get`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct DownloadedKeyBackup {
+    pub id: KeyBackupId,
+    /// When the target last received any object, such as a ledger backup, in seconds since 1970. It is `None` if the
+    /// target cannot be listed.
+    pub last_write: Option<i64>,
+}
+
 /// The key backups that a target holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyBackups {

@@ -51,6 +51,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         ended: genesis.keys().cloned().collect(),
         genesis,
         checkpoints: checkpoints(layout, namespace, &files),
+        configs: configs(layout, namespace, &files),
         files,
         data: data(layout, namespace)?,
         processes,
@@ -199,6 +200,17 @@ fn files(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<FileRef, Obs
         }
     }
     Ok(found)
+}
+
+/// Reads each node's `config.ini`, and skips those that are unreadable.
+fn configs(
+    layout: &Layout,
+    namespace: &Namespace,
+    files: &BTreeMap<FileRef, ObservedFile>,
+) -> BTreeMap<NodeName, String> {
+    let read = |at: &FileRef| Some((at.node.clone(), durable::read_text(&layout.file(namespace, at)).ok()??));
+    let found = files.keys().filter(|at| at.path == "config.ini");
+    found.filter_map(read).collect()
 }
 
 /// Parses the nodes' checkpoint files. An unreadable one counts as missing, so that the plan replaces it.

@@ -13,7 +13,7 @@ use althing_operator::genesis::GenesisDocument;
 use althing_operator::name::{AgencyName, GroupName, Namespace};
 use althing_operator::pki::PrivateKey;
 use althing_operator::plan::{Identity, IdentityKind, Process};
-use althing_operator::status::ObjectStatus;
+use althing_operator::status::{ObjectRef, ObjectStatus};
 
 /// A read-only view of a state directory, which takes no lock. Its methods fail if a file that they need is unreadable
 /// or malformed.
@@ -132,6 +132,11 @@ impl LocalView {
     /// JSON text of an [`althing_operator::bundle_gossip::Record`].
     pub fn bundles(&self, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {
         super::observe::bundles(self.layout(), namespace)
+    }
+
+    /// Returns the last accepted spec of each local object, as JSON.
+    pub fn accepted(&self, namespace: &Namespace) -> Result<BTreeMap<ObjectRef, String>, LocalError> {
+        super::observe::accepted(self.layout(), namespace)
     }
 
     /// Returns the most recently written statuses of a namespace's objects.

@@ -1,8 +1,9 @@
 //! Decides when the reports of local nodes about a group can be believed (spec/safety.md 16).
 //!
 //! A namespace can run the nodes of several agencies, and a compromised node can report anything. A claim about a group
-//! therefore counts only if it comes from more sealers than may lie, or from every local agency that is a member. In a
-//! namespace with one agency, any of its nodes is enough.
+//! therefore counts only if it comes from more sealers than may lie, or from every local agency that is a member. Any
+//! node speaks for its agency, unless the agency has more sealers than may lie: one node could otherwise mislead enough
+//! sealers to stop the group.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,6 +27,8 @@ pub struct Witnesses {
     liars: usize,
     /// The local nodes of each agency that a false claim could harm.
     agencies: Vec<BTreeSet<NodeName>>,
+    /// The sealers of each local agency that has more sealers than may lie.
+    critical: BTreeSet<NodeName>,
 }
 
 impl Witnesses {
@@ -42,6 +45,7 @@ impl Witnesses {
         let is_founder = |node: &NodeName| spec.genesis.sealers.iter().any(|it| it == node.as_str());
         let mut sealers = BTreeSet::new();
         let mut nodes: BTreeMap<&str, BTreeSet<NodeName>> = BTreeMap::new();
+        let mut staying_sealers: BTreeMap<&str, Vec<NodeName>> = BTreeMap::new();
         let mut members = BTreeSet::new();
         let mut declared = BTreeSet::new();
         for (node, object) in manifests.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
@@ -61,24 +65,45 @@ impl Witnesses {
             if role != Some(MemberRole::Free) {
                 members.extend(is_member.then_some(agency));
                 declared.extend(role.map(|_| agency));
+                if is_sealer {
+                    staying_sealers.entry(agency).or_default().push(node.clone());
+                }
             }
         }
         // A joining node gets no blocks, so it cannot agree with a member.
         let needed = if members.is_empty() { declared } else { members };
         let count = known.map_or(spec.genesis.sealers.len(), |it| it.sealers.len());
         let model = consensus_kind(spec.genesis.consensus.kind).fault_model();
+        let liars = model.liars_tolerated(count);
+        let critical = staying_sealers.into_values().filter(|it| it.len() > liars);
         Self {
             sealers,
-            liars: model.liars_tolerated(count),
+            liars,
             agencies: needed.into_iter().filter_map(|agency| nodes.remove(agency)).collect(),
+            critical: critical.flatten().collect(),
         }
+    }
+
+    /// Finds the witnesses of `group` from the statuses that are stored in the manifests.
+    pub fn from_statuses(manifests: &NamespaceManifests, group: &Group) -> Self {
+        let last = group.status.as_ref().map(StatusFacts::from);
+        let id_of = |node: &NodeName| StatusFacts::from(manifests.nodes.get(node)?.status.as_ref()?).node_id;
+        Self::new(manifests, group, last.as_ref(), id_of)
+    }
+
+    /// Returns whether `node` is a sealer of an agency that has more sealers than may lie. The word of one other node of
+    /// that agency must not change what such a sealer trusts.
+    pub(crate) fn is_critical(&self, node: &NodeName) -> bool {
+        self.critical.contains(node)
     }
 
     /// Returns whether a claim that all of `nodes` make can be believed.
     pub fn suffice<'a>(&self, nodes: impl IntoIterator<Item = &'a NodeName>) -> bool {
         let nodes: BTreeSet<&NodeName> = nodes.into_iter().collect();
         let sealers = self.sealers.iter().filter(|it| nodes.contains(it)).count();
-        let is_represented = |agency: &BTreeSet<NodeName>| agency.iter().any(|it| nodes.contains(&it));
+        let is_represented = |agency: &BTreeSet<NodeName>| {
+            agency.is_disjoint(&self.critical) && agency.iter().any(|it| nodes.contains(&it))
+        };
         sealers > self.liars || (!nodes.is_empty() && self.agencies.iter().all(is_represented))
     }
 

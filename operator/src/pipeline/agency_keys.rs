@@ -22,20 +22,23 @@ impl Outcomes {
     pub(super) fn agency_keys(&self, ctx: &Context<'_>) -> AgencyKeys {
         let mut all = AgencyKeys::new();
         for (name, agency) in &ctx.manifests.agencies {
-            let key = match agency.spec.external {
-                None => self.local_key(ctx, name),
-                Some(_) => self.proven_key(ctx, name),
-            };
-            all.entry(agency.spec.consortium.clone()).or_default().extend(key);
+            let keys = all.entry(agency.spec.consortium.clone()).or_default();
+            if agency.spec.external.is_some() {
+                keys.extend(self.proven_key(ctx, name));
+            } else {
+                let issuers = [
+                    Some(Identity::AgencyCa(name.clone())),
+                    ctx.manifests.client_authority(name),
+                ];
+                keys.extend(issuers.iter().flatten().filter_map(|it| self.local_key(ctx, name, it)));
+            }
         }
         all
     }
 
-    /// Returns the key that issues the client certificates of a local agency.
-    fn local_key(&self, ctx: &Context<'_>, name: &AgencyName) -> Option<AgencyKey> {
-        let issuer = ctx.manifests.client_authority(name);
-        let issuer = issuer.unwrap_or_else(|| Identity::AgencyCa(name.clone()));
-        let certificate = inspect::first(ctx.identity(&issuer)?.certificate.as_deref()?).ok()?;
+    /// Returns the key of one of a local agency's authorities. In the SM edition, its nodes and its clients have one each.
+    fn local_key(&self, ctx: &Context<'_>, name: &AgencyName, issuer: &Identity) -> Option<AgencyKey> {
+        let certificate = inspect::first(ctx.identity(issuer)?.certificate.as_deref()?).ok()?;
         let Some(&account) = self.accounts.get(name) else {
             return self.proven_key(ctx, name);
         };

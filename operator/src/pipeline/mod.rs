@@ -82,6 +82,8 @@ pub fn plan(
     let revocations = revocations::by_consortium(ctx, outcomes);
     let runtimes = outcomes.runtimes(ctx, &revocations, &checkpoints);
     let mut desired = outcomes.desired(ctx, &runtimes);
+    let held_files = revocations::for_held_nodes(ctx, &revocations, &desired);
+    desired.files.extend(held_files);
     let mut steps = desired::writes(ctx, outcomes, &desired, orders);
     let process_plan = ProcessPlan::of(ctx, outcomes, &runtimes, &desired.processes);
     let voters: Vec<Voter> = outcomes.voters(ctx).collect();

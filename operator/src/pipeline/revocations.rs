@@ -3,20 +3,23 @@
 //! Every entry goes into the nodes' blacklists at once. An entry that covers a sealer, or may cover one whose agency is
 //! unknown here, is marked as *waiting* unless the list has `force`. Sealers keep their peer connections despite a
 //! waiting entry, because a revocation could otherwise cost a group its quorum without a vote. An entry that has applied
-//! to everyone is recorded in the Consortium's status, and never waits again.
+//! to everyone while the sealers were known for certain is recorded in the Consortium's status, and never waits again.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::AcceptedRevocations;
 use althing_types::config::Blacklist;
+use althing_types::status::{GroupRole, GroupStatus};
 use althing_types::{Address, AgencyKeyHash, NodeId};
 
 use crate::controller::Context;
 use crate::controller::consortium::ValidatedConsortium;
 use crate::genesis::GenesisDocument;
-use crate::name::{AgencyName, ConsortiumName, GroupName};
+use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::node_files::config_with_blacklist;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
+use crate::plan::{Desired, File};
 use crate::status::{ObjectRef, abridge_list};
 
 /// The enforced revocations of each consortium.
@@ -97,6 +100,32 @@ pub(crate) fn by_consortium(ctx: &Context<'_>, outcomes: &Outcomes) -> Revocatio
         .collect()
 }
 
+/// Returns a new `config.ini` for each local node that is missing from `desired` and has an outdated blacklist. Such a
+/// node could not be planned, for example because a Group's manifest is missing, but it keeps running with its files.
+pub(crate) fn for_held_nodes(ctx: &Context<'_>, revocations: &RevocationsByConsortium, desired: &Desired) -> Vec<File> {
+    let planned: BTreeSet<&NodeName> = desired.processes.iter().map(|process| &process.node).collect();
+    let updated = |(node, text): (&NodeName, &String)| {
+        let spec = &ctx
+            .manifests
+            .nodes
+            .get(node)
+            .filter(|it| it.spec.external.is_none())?
+            .spec;
+        let agency = AgencyName::new(spec.agency.as_str()).ok()?;
+        let declared = ctx.manifests.agencies.get(&agency);
+        let is_own = |name: &ConsortiumName| declared.is_none_or(|it| it.spec.consortium == name.as_str());
+        let (_, enforced) = revocations.iter().find(|(name, _)| is_own(name))?;
+        // Without a Group's manifest, only the node's report tells which sealers it must stay connected to.
+        let is_due = enforced.accepted.as_ref()?.force || ctx.observed.reports.contains_key(node);
+        if !is_due {
+            return None;
+        }
+        config_with_blacklist(node, text, enforced.blacklist_for(&agency))
+    };
+    let held = ctx.observed.configs.iter().filter(|(node, _)| !planned.contains(node));
+    held.filter_map(updated).collect()
+}
+
 fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsortium) -> EnforcedRevocations {
     let Some(sequence) = consortium.revocation_sequence else {
         return EnforcedRevocations::default();
@@ -104,7 +133,7 @@ fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsor
     let listed = &consortium.revocations;
     let entries = listed.entries();
     let agencies = known_agencies(ctx, outcomes, &consortium.name);
-    let sealers = sealers(ctx, outcomes, &consortium.name);
+    let (sealers, is_certain) = sealers(ctx, outcomes, &consortium.name);
     // The entries that may wait.
     let mut open = BTreeSet::new();
     if !consortium.revokes_by_force {
@@ -139,6 +168,8 @@ fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsor
         blacklist.sealers.insert(*id);
         if agency.is_none() {
             unknown = unknown.or(Some(sealer));
+        } else if !listed.accounts.is_empty() {
+            blacklist.known_sealers.insert(*id);
         }
         if !covering.is_empty() {
             let (covering, reasons): (Vec<String>, Vec<String>) = covering.into_iter().unzip();
@@ -158,8 +189,9 @@ fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsor
         // Without an effect, the list would only change the nodes' files with every vote on a sealer.
         blacklist.sealers.clear();
     }
-    // A namespace that is being set up knows no sealers yet, which is no proof that an entry covers none.
-    let undecided = if sealers.is_empty() { &open } else { &blacklist.waiting };
+    // A namespace that is being set up or restored, or whose nodes lag, may not know all sealers yet. An entry that was
+    // recorded now could not wait for such a sealer later.
+    let undecided = if is_certain { &blacklist.waiting } else { &open };
     let accepted = AcceptedRevocations {
         sequence,
         force: consortium.revokes_by_force,
@@ -227,19 +259,65 @@ fn unresolved(sealer: &Sealer, entry: &str) -> String {
 
 /// Returns the sealers of all groups of a consortium. Groups with an invalid or missing manifest are included, so that
 /// a mistake in Git cannot cost them their quorum.
-fn sealers(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ConsortiumName) -> BTreeMap<NodeId, Sealer> {
+///
+/// The second value is true if the sealers are certain: local nodes take part in groups, and confirm the sealers of each.
+fn sealers(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ConsortiumName) -> (BTreeMap<NodeId, Sealer>, bool) {
     let declared = ctx.manifests.groups.iter();
     let declared = declared.filter(|(_, group)| group.spec.consortium == consortium.as_str());
     let recorded = ctx.observed.genesis.keys();
     let undeclared = recorded.filter(|name| !ctx.manifests.groups.contains_key(*name));
     let mut found: BTreeMap<NodeId, Sealer> = BTreeMap::new();
+    let local = local_groups(ctx, outcomes);
+    let mut confirmations = vec![];
     for name in declared.map(|(name, _)| name).chain(undeclared) {
-        for id in sealers_of(ctx, outcomes, name) {
+        let mut ids = BTreeSet::from_iter(sealers_of(ctx, outcomes, name));
+        if local.contains(name) {
+            let reports = reports_on(ctx, name);
+            let confirming = reports.iter().filter(|(_, report)| confirms(report, &ids));
+            let is_confirmed = outcomes.witnesses(ctx, name).suffice(confirming.map(|(node, _)| *node));
+            if !is_confirmed {
+                ids.extend(reports.iter().flat_map(|(_, report)| report.sealers.iter().copied()));
+            }
+            confirmations.push(is_confirmed);
+        }
+        for id in ids {
             let sealer = found.entry(id).or_insert_with(|| sealer(outcomes, id));
             sealer.groups.push(name.clone());
         }
     }
-    found
+    (found, !confirmations.is_empty() && !confirmations.contains(&false))
+}
+
+/// Returns the groups that local nodes run, or are declared to run.
+fn local_groups(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeSet<GroupName> {
+    let mut groups = BTreeSet::new();
+    for (node, _) in ctx.manifests.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
+        groups.extend(outcomes.groups_of(ctx, node));
+        if let Some(found) = ctx.observed.processes.get(node) {
+            groups.extend(found.process.groups.iter().map(|group| group.name.clone()));
+        }
+    }
+    groups
+}
+
+/// Returns what local nodes report about the ledger with a group's recorded genesis.
+fn reports_on<'a>(ctx: &Context<'a>, group: &GroupName) -> Vec<(&'a NodeName, &'a GroupStatus)> {
+    let Some(Ok(recorded)) = ctx.observed.genesis.get(group).map(|it| GenesisDocument::recorded(it)) else {
+        return vec![];
+    };
+    let reports = ctx.observed.reports.iter().filter_map(|(node, report)| {
+        let found = report.groups.get(&recorded.genesis.group_id)?;
+        (found.genesis_hash == Some(recorded.hash)).then_some((node, found))
+    });
+    reports.collect()
+}
+
+/// Returns whether a report shows that `sealers` are current: it lists them, and comes from a member that has caught up
+/// and is connected to a quorum.
+fn confirms(report: &GroupStatus, sealers: &BTreeSet<NodeId>) -> bool {
+    let is_member = matches!(report.role, None | Some(GroupRole::Sealer | GroupRole::Observer));
+    let reported: BTreeSet<NodeId> = report.sealers.iter().copied().collect();
+    is_member && report.takes_part() && reported == *sealers
 }
 
 /// Returns a group's sealers from its current on-chain state, or the last known ones if no node reports that state.

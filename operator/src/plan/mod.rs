@@ -99,7 +99,7 @@ pub struct Desired {
     pub identities: Vec<Identity>,
     /// The genesis of each group, whether it is already recorded or still has to be.
     pub genesis: Vec<GenesisRecord>,
-    /// The files of all local nodes whose keys and certificates exist.
+    /// The files of the nodes in `processes`, and the `config.ini` of any other local node whose blacklist must change.
     pub files: Vec<File>,
     /// The process settings of each local node that can run.
     pub processes: Vec<Process>,

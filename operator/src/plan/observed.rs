@@ -55,7 +55,7 @@ pub struct Observed {
     /// The ledgers in nodes' data folders whose genesis file is missing. They are detected only on a single machine.
     pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
     /// The groups that a node may have run, even if its folder has since been lost. On Kubernetes, these are the
-    /// groups of which a node has ever reported a block.
+    /// groups of which enough nodes have ever reported a block.
     pub started: BTreeSet<GroupName>,
     /// The id of the last restore of the namespace's keys, if there was one ([`crate::controller::restore`]).
     pub restore: Option<String>,
@@ -63,6 +63,8 @@ pub struct Observed {
     pub restore_has_all_keys: bool,
     /// The files found in the folders of all local nodes.
     pub files: BTreeMap<FileRef, ObservedFile>,
+    /// The text of each local node's `config.ini`. Revocations are added to it if the node cannot be planned.
+    pub configs: BTreeMap<NodeName, String>,
     /// The parsed contents of the nodes' well-formed `group.N.checkpoint` files.
     pub checkpoints: BTreeMap<FileRef, CheckpointFile>,
     /// Nodes whose data folder (volume) exists.

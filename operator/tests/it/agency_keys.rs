@@ -67,7 +67,15 @@ fn add_partner(all: &mut Manifests, edge: &MemoryEdge, name: &str, ca: u8, proof
 
 fn configured_key(all: &Manifests, edge: &mut MemoryEdge) -> Option<AgencyKeyHash> {
     edge.converge(all, "trade", now());
-    edge.agency_keys("node-0").get(&account()).copied()
+    let mut keys = edge.agency_keys("node-0").into_iter();
+    keys.find_map(|(key, owner)| (owner == account()).then_some(key))
+}
+
+#[test]
+fn nodes_know_the_key_that_certifies_the_nodes_of_each_local_agency() {
+    let (_, edge) = running();
+    let keys = edge.agency_keys("node-0");
+    assert_ne!(keys[&edge.key_hash("agency-a")], keys[&edge.key_hash("agency-b")]);
 }
 
 #[test]

@@ -270,6 +270,7 @@ fn group_is_marked_for_good_by_the_first_block_of_its_genesis() {
         let (_, plan) = edge.converge(&all, "trade", now());
         ["node-3/group.1.checkpoint", "node-3/group.2.checkpoint"].map(|file| text(&plan, file).map(str::to_owned))
     };
+    edge.group_report("node-1", 1).height = 1;
     let report = edge.group_report("node-0", 1);
     report.height = 1;
     let genesis = report.genesis_hash.replace(B256::ZERO).unwrap();

@@ -11,7 +11,8 @@ use althing_operator::name::AgencyName;
 use althing_operator::pki::{self, IssuerMaterial, Profile, inspect, signature};
 use althing_operator::plan::{CertificateOrder, FileRef, Identity, IssueReason, NamespacePlan};
 use althing_operator::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
-use althing_types::{Checkpoint, CheckpointFile};
+use althing_types::status::GroupStatus;
+use althing_types::{Checkpoint, CheckpointFile, GroupId};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
@@ -557,6 +558,36 @@ fn bundle_supplies_and_corrects_a_checkpoint_until_an_own_node_confirms_it() {
     b.hear(a.bundle("a"));
     assert_eq!(b.trusted_height(), Some(50));
     assert!(b.status("Group/shared").facts.checkpoints["b"].contains("\"height\":50"));
+}
+
+#[test]
+fn founder_that_knows_of_no_block_accepts_the_checkpoint_of_a_single_partner() {
+    let (mut a, mut b) = acquainted();
+    a.add_joined_group(&[], &json!({}));
+    b.add_joined_group(&[], &json!({}));
+    b.hear(a.bundle("a"));
+    b.reach("b-0", 50, "a-0");
+    a.hear(b.bundle("b"));
+    assert_eq!(a.trusted_height(), Some(50));
+}
+
+#[test]
+fn agency_signs_the_checkpoint_that_all_agencies_have_in_common() {
+    let (mut a, mut b) = acquainted();
+    a.add_joined_group(&[], &json!({}));
+    b.add_joined_group(&[], &json!({}));
+    let file = a.reach("a-0", 100, "a-0");
+    let mut report = GroupStatus {
+        genesis_hash: Some(file.genesis),
+        height: 100,
+        in_sync: true,
+        ..GroupStatus::default()
+    };
+    report.history.common_checkpoint = file.checkpoint.map(|it| Checkpoint { height: 7, ..it });
+    let groups = [(GroupId::try_from(2_u32).unwrap(), report)].into();
+    a.edge.observed.checkpoint_reports.insert(node("a-0"), groups);
+    b.hear(a.bundle("a"));
+    assert_eq!(b.trusted_height(), Some(7));
 }
 
 #[test]

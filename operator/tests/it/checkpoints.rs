@@ -7,7 +7,7 @@ use althing_operator::status::{ConditionType, StatusFacts};
 use althing_types::{B256, Checkpoint, CheckpointFile, NodeId};
 use serde_json::json;
 
-use crate::support::{MemoryEdge, changed, now, running, running_in_cluster};
+use crate::support::{MemoryEdge, changed, now, running, running_in_cluster, sample};
 
 /// Returns a checkpoint of a chain with one block a minute.
 pub(crate) fn checkpoint(height: u64) -> Checkpoint {
@@ -62,19 +62,19 @@ fn with_pin(all: &Manifests, genesis: B256, height: u64) -> Manifests {
 #[test]
 fn checkpoints_advance_hourly_and_only_from_the_own_agency() {
     let (all, mut edge) = running_in_cluster();
-    report(&mut edge, [10, 11, 0, 12]);
-    let first = [(10, 10), (11, 11), (11, 0), (12, 12)];
+    report(&mut edge, [11, 11, 0, 12]);
+    let first = [(11, 11), (11, 11), (11, 0), (12, 12)];
     assert_eq!(settle(&mut edge, &all), first);
     report(&mut edge, [50, 50, 0, 50]);
     assert_eq!(settle(&mut edge, &all), first);
-    report(&mut edge, [100, 0, 0, 0]);
+    report(&mut edge, [100, 0, 100, 0]);
     let statuses = edge.plan(&all, "trade", now()).statuses;
     assert!(
         statuses
             .iter()
             .any(|it| it.object.name() == "node-0" && it.is(ConditionType::Ready))
     );
-    let later = [(100, 100), (100, 11), (100, 0), (12, 12)];
+    let later = [(100, 100), (100, 11), (100, 100), (12, 12)];
     assert_eq!(settle(&mut edge, &all), later);
     edge.observed.reports.clear();
     assert_eq!(settle(&mut edge, &all), later);
@@ -92,11 +92,12 @@ fn checkpoint_of_another_agency_lasts_only_until_an_own_node_is_in_sync() {
 }
 
 #[test]
-fn copies_remain_the_agencys_own_when_the_node_that_confirmed_them_loses_everything() {
+fn copies_remain_the_agencys_own_when_the_nodes_that_confirmed_them_lose_everything() {
     let (all, mut edge) = running_in_cluster();
-    report(&mut edge, [10, 0, 0, 900]);
-    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 0), (10, 0), (900, 900)]);
-    edge.observed.checkpoints.retain(|at, _| at.node.as_str() != "node-0");
+    report(&mut edge, [10, 10, 0, 900]);
+    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 10), (10, 0), (900, 900)]);
+    let checkpoints = &mut edge.observed.checkpoints;
+    checkpoints.retain(|at, _| !["node-0", "node-1"].contains(&at.node.as_str()));
     report(&mut edge, [0, 0, 0, 901]);
     assert_eq!(settle(&mut edge, &all), [(10, 0), (10, 0), (10, 0), (900, 900)]);
 }
@@ -107,12 +108,61 @@ fn one_sealer_gives_no_checkpoint_to_another_agency() {
     report(&mut edge, [0, 0, 0, 1_000_000]);
     assert_eq!(settle(&mut edge, &all)[..3], [(0, 0); 3]);
 
-    // Neither a true height nor the copies that its agency's other nodes get confirm a false hash.
+    // A true height does not confirm a false hash.
     let (all, mut edge) = running_in_cluster();
     report(&mut edge, [10, 10, 0, 0]);
     let lie = edge.group_report("node-0", 1).history.latest_checkpoint.as_mut();
     lie.unwrap().hash = B256::repeat_byte(0xab);
-    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 10), (10, 0), (0, 0)]);
+    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 10), (0, 0), (0, 0)]);
+}
+
+#[test]
+fn one_sealer_gives_no_checkpoint_to_the_other_sealers_of_its_agency() {
+    let (all, mut edge) = running_in_cluster();
+    report(&mut edge, [10; 4]);
+    settle(&mut edge, &all);
+    report(&mut edge, [1_000_000, 0, 0, 0]);
+    assert_eq!(settle(&mut edge, &all)[1..], [(10, 10); 3]);
+    report(&mut edge, [1_000_000, 100, 0, 100]);
+    assert_eq!(settle(&mut edge, &all)[2], (10, 10));
+}
+
+#[test]
+fn one_sealer_keeps_no_other_from_starting_a_group() {
+    for liar in ["node-0", "node-3"] {
+        let all = sample();
+        let mut edge = MemoryEdge {
+            in_cluster: true,
+            ..MemoryEdge::default()
+        };
+        edge.converge(&all, "trade", now());
+        edge.report_healthy(&all);
+        for group in edge.observed.reports.values_mut().flat_map(|it| it.groups.values_mut()) {
+            group.height = 0;
+        }
+        let lie = edge.group_report(liar, 1);
+        lie.height = 900;
+        lie.history.latest_checkpoint = Some(checkpoint(900));
+        edge.converge(&all, "trade", now());
+        let marked: Vec<_> = edge.observed.checkpoints.keys().map(|at| at.node.as_str()).collect();
+        assert_eq!(marked, [liar]);
+    }
+}
+
+#[test]
+fn one_sealer_below_its_checkpoint_does_not_freeze_the_members() {
+    let (all, mut edge) = running_in_cluster();
+    let mut sealers = group_facts(&mut edge, &all).sealers;
+    sealers.pop();
+    for number in 0..3 {
+        edge.group_report(&format!("node-{number}"), 1)
+            .sealers
+            .clone_from(&sealers);
+    }
+    let lie = edge.group_report("node-3", 1);
+    lie.height = 1_000_000;
+    lie.history.trusted_checkpoint = Some(checkpoint(2_000_000));
+    assert_eq!(group_facts(&mut edge, &all).sealers, sealers);
 }
 
 #[test]
@@ -138,8 +188,8 @@ fn leaving_node_keeps_its_checkpoint_and_gives_none_to_another_agency() {
     });
     report(&mut edge, [0, 0, 0, 900]);
     assert_eq!(settle(&mut edge, &all), [(0, 0); 4]);
-    report(&mut edge, [10, 0, 0, 900]);
-    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 0), (0, 0), (0, 0)]);
+    report(&mut edge, [10, 10, 0, 900]);
+    assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 10), (0, 0), (0, 0)]);
 }
 
 #[test]

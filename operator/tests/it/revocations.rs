@@ -226,10 +226,57 @@ fn sealers_stay_protected_when_group_manifest_is_wrong_or_gone() {
         fixture.all = changed(&fixture.all, "trade", spoil);
         let plan = fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
         assert_eq!(reported(&plan).1, Reason::RevocationWaits);
-        // A node whose group has no manifest keeps its files as they were.
-        let is_listed = fixture.blacklist("node-0").node_ids.contains(&id);
-        assert!(!is_listed || fixture.spares("node-2", &id.to_string()));
+        assert!(fixture.spares("node-2", &id.to_string()));
     }
+}
+
+#[test]
+fn node_without_its_group_manifest_gets_revocations_and_spares_the_sealers_that_it_reports() {
+    let mut fixture = Fixture::new();
+    let sealer = fixture.id("node-5").to_string();
+    let account = fixture.account("agency-d");
+    let outsider = "01".repeat(32);
+    fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3", "node-5"]);
+    fixture.all = changed(&fixture.all, "trade", |it| it.groups.clear());
+    fixture.revoke(json!({"sequence": 1, "nodeIds": [sealer], "keyHashes": [outsider]}));
+    assert!(fixture.enforces(&outsider) && fixture.spares("node-5", &sealer));
+    let list =
+        json!({"sequence": 2, "nodeIds": [sealer], "keyHashes": [outsider], "accounts": [account], "force": true});
+    fixture.revoke(list);
+    assert!(fixture.enforces(&sealer) && fixture.enforces(&account));
+}
+
+#[test]
+fn entry_waits_for_a_sealer_that_a_lagging_namespace_learns_of_later() {
+    let mut fixture = Fixture::new();
+    let id = fixture.id("node-2").to_string();
+    fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
+    fixture.converge();
+    // No node answers while the group votes node-2 in and the registrar revokes it.
+    let reports = std::mem::take(&mut fixture.edge.observed.reports);
+    fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
+    fixture.converge();
+    assert!(fixture.enforces(&id));
+    fixture.edge.observed.reports = reports;
+    fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
+    fixture.converge();
+    assert!(fixture.spares("node-2", &id));
+}
+
+#[test]
+fn undeclared_sealer_has_to_name_its_account() {
+    let mut fixture = Fixture::new();
+    let declared = fixture.id("node-1");
+    let undeclared = NodeId::new([7; 64]);
+    for name in ["node-0", "node-1", "node-2", "node-3"] {
+        fixture.edge.group_report(name, 1).sealers.push(undeclared);
+    }
+    fixture.converge();
+    let account = fixture.account("agency-d");
+    fixture.revoke(json!({"sequence": 1, "accounts": [account], "force": true}));
+    let list = fixture.blacklist("node-0");
+    assert!(list.sealers.contains(&undeclared), "{list:?}");
+    assert!(list.known_sealers.contains(&declared) && !list.known_sealers.contains(&undeclared));
 }
 
 #[test]

@@ -127,7 +127,7 @@ impl MemoryEdge {
     }
 
     /// The CA keys that a node's `config.ini` assigns to governance accounts.
-    pub(crate) fn agency_keys(&self, name: &str) -> BTreeMap<Address, AgencyKeyHash> {
+    pub(crate) fn agency_keys(&self, name: &str) -> BTreeMap<AgencyKeyHash, Address> {
         let at = FileRef {
             node: node(name),
             path: "config.ini".to_owned(),
@@ -136,7 +136,7 @@ impl MemoryEdge {
             panic!("config.ini is a text");
         };
         let config = althing_types::config::parse_node_config("config.ini", text).unwrap();
-        config.agency_keys.iter().map(|it| (it.account, it.key)).collect()
+        config.agency_keys.iter().map(|it| (it.key, it.account)).collect()
     }
 
     /// The signature of an own agency over a statement.
@@ -165,6 +165,11 @@ impl MemoryEdge {
             && let Ok(parsed) = althing_types::CheckpointFile::parse(text)
         {
             self.observed.checkpoints.insert(file.at.clone(), parsed);
+        }
+        if let FileContent::Text(text) = &file.content
+            && file.at.path == "config.ini"
+        {
+            self.observed.configs.insert(file.at.node.clone(), text.clone());
         }
         self.observed.files.insert(file.at.clone(), found);
         self.files.insert(file.at.clone(), file.clone());

@@ -38,9 +38,11 @@ impl Reader {
     }
 
     pub(super) async fn types(&self, commands: &str) -> anyhow::Result<String> {
-        let commands = ["-n", "namespace"].iter().fold(commands.to_owned(), |text, word| {
-            text.replace(&format!(" {word} trade"), &format!(" {word} {}", self.namespace))
-        });
+        let commands = ["-n", "namespace", "--original-stopped"]
+            .iter()
+            .fold(commands.to_owned(), |text, word| {
+                text.replace(&format!(" {word} trade"), &format!(" {word} {}", self.namespace))
+            });
         self.shell.run_commands(&commands, CONVERGED).await
     }
 

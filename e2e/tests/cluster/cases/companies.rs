@@ -145,10 +145,15 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     .await?;
     ensure!(std::fs::read(&file)?.starts_with(b"age-encryption.org/v1"));
 
-    let moved_from = format!("--moved-from={}", case.namespace());
-    let restore = ["namespace", "restore", &file, "--identity", &identity, &moved_from];
+    let stopped = format!("--original-stopped={}", case.namespace());
+    let restore = ["namespace", "restore", &file, "--identity", &identity, &stopped];
     let undeclared = Plugin::new(&keys_first)?.run(&restore[..5]).await?;
-    ensure!(undeclared.err.contains("add --moved-from"), "{undeclared:?}");
+    ensure!(undeclared.err.contains("add --original-stopped"), "{undeclared:?}");
+    let contradicted = Plugin::new(&keys_first)?.run(&restore).await?;
+    ensure!(contradicted.err.contains("still runs node-0"), "{contradicted:?}");
+    case.patch("consortium/trade", &json!({"spec": {"suspend": true}}))
+        .await?;
+    gone(&case, "pod/node-0-0", CONVERGENCE).await?;
     let git = manifests(1);
     let protected = git
         .replacen(
@@ -172,20 +177,11 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     ensure!(id != first_id && rebuilt.contains(&id), "{rebuilt}");
     keys_first.apply(&git).await?;
     // A group starts at block 0 again only by its committee's word, or by a decision in its spec.
-    let recover = ["recover", "group-1", "--restored", "--sealers=node-0", "--as=agency-a"];
-    let plugin = Plugin::new(&git_first)?;
-    let document = case
-        .eventually("a signed recovery", CONVERGENCE, || succeeds(&plugin, &recover))
-        .await?;
-    ensure!(document.contains("ticket."), "node-0 does not abstain: {document}");
+    let document = recovery_from_block_0(&git_first).await?;
     git_first
         .patch("ledgergroup/group-1", &json!({"spec": {"recovery": document}}))
         .await?;
-    let plugin = Plugin::new(&keys_first)?;
-    case.eventually("the other node-0 to abstain", CONVERGENCE, || {
-        succeeds(&plugin, &recover)
-    })
-    .await?;
+    recovery_from_block_0(&keys_first).await?;
     keys_first
         .patch(
             "ledgergroup/group-1",
@@ -224,6 +220,25 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
 
     checkpoint_returns_when_all_nodes_are_lost(&other).await?;
     operator.stop().await
+}
+
+/// Waits until node-0 abstains, and returns a signed recovery that lets it start group 1 empty.
+async fn recovery_from_block_0(case: &Case) -> anyhow::Result<String> {
+    let plugin = Plugin::new(case)?;
+    let recover = [
+        "recover",
+        "group-1",
+        "--restored",
+        "--sealers=node-0",
+        "--as=agency-a",
+        "--force",
+    ];
+    case.eventually("a signed recovery", CONVERGENCE, || async {
+        let document = succeeds(&plugin, &recover).await?;
+        ensure!(document.contains("ticket."), "node-0 does not abstain: {document}");
+        Ok(document)
+    })
+    .await
 }
 
 async fn checkpoint_returns_when_all_nodes_are_lost(case: &Case) -> anyhow::Result<()> {
@@ -283,12 +298,7 @@ pub(crate) async fn copy_from_before_the_first_block_starts_no_group(case: Case)
     copy.apply(&manifests(1)).await?;
 
     has_checkpoint(&copy).await?;
-    let plugin = Plugin::new(&copy)?;
-    let recover = ["recover", "group-1", "--restored", "--sealers=node-0", "--as=agency-a"];
-    let document = case
-        .eventually("a signed recovery", CONVERGENCE, || succeeds(&plugin, &recover))
-        .await?;
-    ensure!(document.contains("ticket."), "node-0 does not abstain: {document}");
+    recovery_from_block_0(&copy).await?;
     let record = copy.get(RESTORE).await?.context(RESTORE)?;
     ensure!(record["data"]["complete"].is_null(), "{record}");
     operator.stop().await
@@ -383,10 +393,10 @@ pub(crate) async fn joiner_is_a_sealer_again_after_a_restore(case: Case) -> anyh
     // The node comes back at another address, without its ledger, so A's nodes must learn where it is.
     let new = case.within(&case.another_namespace("restored").await?);
     let operator = Operator::start(&new).await?;
-    let moved_from = format!("--moved-from={}", b.case.namespace());
+    let stopped = format!("--original-stopped={}", b.case.namespace());
     succeeds(
         &Plugin::new(&new)?,
-        &["namespace", "restore", &file, "--identity", &identity, &moved_from],
+        &["namespace", "restore", &file, "--identity", &identity, &stopped],
     )
     .await?;
     for file in std::fs::read_dir(b.folder())? {

@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use serde_json::Value;
 
 use super::backups::{block, unreadable_target, waits_for_its_target};
-use super::consortium::{CONVERGENCE, ledger, manifests, uid, whole};
+use super::consortium::{CONVERGENCE, gone, ledger, manifests, uid, whole};
 
 /// Three refreshes of a pod's files, each of which a kubelet may delay by over a minute.
 const ROLLOVER: Duration = Duration::from_secs(420);
@@ -97,10 +97,18 @@ async fn saved_pair_replaces_an_unused_one(desk: &Desk<'_>, old: &Value) -> anyh
     }
     waits_for_its_target(&new).await?;
     let restore = format!(
-        "kubectl althing namespace restore -n {namespace} trade.age --identity backup.key --moved-from {}",
+        "kubectl althing namespace restore -n {namespace} trade.age --identity backup.key --original-stopped {}",
         case.namespace()
     );
+    let suspend = |value: Value| serde_json::json!({"spec": {"suspend": value}});
+    case.patch("consortium/trade", &suspend(true.into())).await?;
+    for pod in ["pod/node-0-0", "pod/node-1-0"] {
+        gone(case, pod, CONVERGENCE).await?;
+    }
     shell.run_commands(&restore, CONVERGENCE).await?;
+    // The rest of the case needs the original. The copy has no Node, so no key runs twice.
+    case.patch("consortium/trade", &suspend(Value::Null)).await?;
+    whole(case, CONVERGENCE).await?;
     new.patch("consortium/trade", &serde_json::json!({"spec": {"backup": null}}))
         .await?;
     whole(&new, CONVERGENCE).await?;
@@ -123,8 +131,8 @@ pub(crate) async fn renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself(
     whole(&case, CONVERGENCE).await?;
     desk.check_trust().await?;
     let old = status(&case, "consortium/trade").await?;
-    let pods = footprints(&case).await?;
     saved_pair_replaces_an_unused_one(&desk, &old).await?;
+    let pods = footprints(&case).await?;
 
     desk.renew("chain-pair", owner, P256).await?;
     let unready = std::sync::OnceLock::new();

@@ -11,7 +11,7 @@ use althing_replica::env::{Clock, CpuTimer, Host, Inbox, Listener, Metrics, Modu
 use althing_replica::task::{TaskFactory, TaskKind};
 use althing_replication::retention::PeerAgency;
 use althing_types::events::GroupEvent;
-use althing_types::{AgencyKeyHash, B256, Bytes, Lane, NodeId, SealerSet};
+use althing_types::{Address, B256, Bytes, Lane, NodeId, SealerSet};
 use parking_lot::Mutex;
 
 use super::clock::Time;
@@ -230,7 +230,7 @@ impl Network for SimulatedHost {
 
     /// Every simulated node belongs to an agency of its own.
     fn agency_of(&self, peer: &NodeId) -> Option<PeerAgency> {
-        Some(PeerAgency::Other(AgencyKeyHash(*peer.as_bytes().first_chunk()?)))
+        Some(PeerAgency::Other(Address::new(*peer.as_bytes().first_chunk()?)))
     }
 
     fn describe(&self, peer: &NodeId) -> String {

@@ -21,7 +21,8 @@ pub struct NodeConfig {
     pub blacklist: Blacklist,
     /// `[certificate_whitelist]`: when not empty, only these nodes are admitted.
     pub whitelist: BTreeSet<NodeId>,
-    /// `[agencies]`: the CA keys of each agency, by which the node recognises the clients that a read permission names.
+    /// `[agencies]`: the CA keys of each agency, by which the node recognises the clients that a read permission names,
+    /// and tells agencies apart when it counts the copies of old blocks.
     pub agency_keys: BTreeSet<AgencyKey>,
     /// The folders of the groups' configuration files and ledgers (`[group]`).
     pub groups: GroupPaths,
@@ -241,7 +242,9 @@ pub struct Blacklist {
     pub accounts: BTreeSet<Address>,
     /// The CA keys whose certificates need not name an account, because their agencies are known (`known_key.N`).
     pub known_keys: BTreeSet<AgencyKeyHash>,
-    /// The sealers whose peer connections are exempt from `waiting`, and from the need to name an account (`sealer.N`).
+    /// The sealers whose certificates need not name an account, because their agencies are known (`known_sealer.N`).
+    pub known_sealers: BTreeSet<NodeId>,
+    /// The sealers whose peer connections are exempt from `waiting` (`sealer.N`).
     pub sealers: BTreeSet<NodeId>,
     /// The entries that do not apply to `sealers` or to gossiped bundles yet, in lower-case hex (`waiting.N`).
     pub waiting: BTreeSet<String>,

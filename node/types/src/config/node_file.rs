@@ -111,7 +111,7 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
                 AgencyKey::parse,
             ),
             "The CA keys of each agency, by which the node recognises the client certificates that the [read \
-             permission](../spec/governance.md#read) names.",
+             permission](../spec/governance.md#read) names, and tells agencies apart for `retention.copies`.",
         )
     })?;
     file.section(&["group"], |s| groups(s, &mut c.groups))?;
@@ -226,8 +226,8 @@ fn blacklist(s: &mut SectionVisitor<'_>, c: &mut Blacklist) -> Rows {
     s.list("account", &mut c.accounts, parsed("a governance account, 0x and 40 hex digits"), "The agencies that this node refuses. If \
         there are any, it also refuses agency certificates that name no account.")?;
     s.list("known_key", &mut c.known_keys, parsed(KEY_HASH), "The CA keys whose certificates need not name an account.")?;
-    s.list("sealer", &mut c.sealers, parsed(NODE_ID), "The nodes that may connect as peers despite a waiting entry, or an agency \
-        certificate that names no account.")?;
+    s.list("known_sealer", &mut c.known_sealers, parsed(NODE_ID), "The peers whose agency certificates need not name an account.")?;
+    s.list("sealer", &mut c.sealers, parsed(NODE_ID), "The nodes that may connect as peers despite a waiting entry.")?;
     s.list("waiting", &mut c.waiting, parsed("an entry of crl, key_hash or account, in lower case"), "The entries that do not apply to \
         those nodes, or to gossiped bundles, yet.")
 }

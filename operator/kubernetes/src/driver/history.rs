@@ -5,12 +5,13 @@
 //! that: a generated key starts with the UID of its manifest, and a key that a user has brought is annotated before the operator
 //! creates any other key or a genesis.
 //!
-//! A genesis record is also annotated when its group has had a block.
+//! A genesis record is also annotated when enough nodes have reported that its group has had a block.
 
 use std::collections::BTreeSet;
 
 use alloy_primitives::keccak256;
 use althing_operator::controller::restore::format_id;
+use althing_operator::governance::Witnesses;
 use althing_operator::plan::{GenesisRecord, Step};
 use althing_operator::status::ObjectRef;
 use serde_json::{Value, json};
@@ -140,10 +141,15 @@ fn new_restore_id<'a>(
 /// Writes the annotations that are missing or outdated. A failure is retried, and holds nothing else up.
 pub(super) async fn annotate(context: &Context, namespace: &str, snapshot: &NamespaceSnapshot) {
     let observed = &snapshot.state.observed;
+    let manifests = &snapshot.cached.manifests;
     let has_first_block = |genesis: &&GenesisRecord| {
-        let mut reports = observed.reports.values().filter_map(|it| it.groups.get(&genesis.id));
+        let with_block = observed.reports.iter().filter_map(|(node, report)| {
+            let found = report.groups.get(&genesis.id)?;
+            (found.height > 0 && found.genesis_hash == Some(genesis.hash)).then_some(node)
+        });
+        let group = manifests.groups.get(&genesis.group);
         !observed.started.contains(&genesis.group)
-            && reports.any(|it| it.height > 0 && it.genesis_hash == Some(genesis.hash))
+            && group.is_some_and(|it| Witnesses::from_statuses(manifests, it).suffice(with_block))
     };
     let starting = snapshot.plan.desired.genesis.iter().filter(has_first_block);
     let starting: BTreeSet<_> = starting.map(|it| names::genesis(&it.group)).collect();

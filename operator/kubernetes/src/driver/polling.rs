@@ -13,7 +13,7 @@ use althing_operator::group_id;
 use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_operator::plan::Identity;
-use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus, StatusFacts};
+use althing_operator::status::{ConditionType, ObjectRef, ObjectStatus};
 use althing_types::status::NodeStatus;
 use futures::stream::FuturesUnordered;
 use futures::{StreamExt, stream};
@@ -308,14 +308,11 @@ impl<'a> NodeClient<'a> {
         manifests: &NamespaceManifests,
         reports: &BTreeMap<NodeName, NodeStatus>,
     ) -> BTreeMap<GroupName, ChainView> {
-        let id_of = |node: &NodeName| StatusFacts::from(manifests.nodes.get(node)?.status.as_ref()?).node_id;
-        let ids: BTreeMap<_, _> = manifests.nodes.keys().map(|node| (node, id_of(node))).collect();
         let mut groups = BTreeMap::new();
         let mut asked = vec![];
         for (name, object) in &manifests.groups {
             let Some(id) = group_id(object) else { continue };
-            let last = object.status.as_ref().map(StatusFacts::from);
-            let witnesses = Witnesses::new(manifests, object, last.as_ref(), |node| *ids.get(node)?);
+            let witnesses = Witnesses::from_statuses(manifests, object);
             let mut nodes = sources(reports, id);
             if witnesses.suffice(nodes.first().copied()) {
                 nodes.truncate(1);

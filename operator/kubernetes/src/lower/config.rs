@@ -1,10 +1,13 @@
 //! Builds a node's ConfigMap, which holds all its public files except certificates. Joining a group only adds files
 //! here, and needs no new pod.
 
+use althing_operator::name::NodeName;
 use althing_operator::status::ObjectRef;
-use serde_json::{Map, json};
+use serde_json::{Map, Value, json};
 
-use super::node::NodeContext;
+use super::context::LoweringContext;
+use super::node::{NodeContext, Texts};
+use crate::cache::{Item, NamespaceObjects};
 use crate::child::{Child, ChildKind, Retention};
 use crate::names::{self, annotation};
 
@@ -32,4 +35,35 @@ pub(super) fn config_map(node: &NodeContext<'_>) -> Child {
         &accepted.into_iter().chain(proven_image).chain(size).collect(),
         content,
     )
+}
+
+/// Builds the ConfigMap of a node that could not be planned: the existing one, with the files in `texts` replaced.
+/// Returns `None` if the node has no ConfigMap or no manifest.
+pub(super) fn amended_config_map(
+    lowering: &LoweringContext<'_>,
+    cached: &NamespaceObjects,
+    node: &NodeName,
+    texts: &Texts<'_>,
+) -> Option<Child> {
+    let name = names::config(node);
+    let Item::Child(_, text, _) = &cached.get(&(ChildKind::ConfigMap.into(), name.clone()))?.item else {
+        return None;
+    };
+    let live: Value = serde_json::from_str(text).ok()?;
+    let mut data = live.get("data")?.as_object()?.clone();
+    for (path, text) in texts {
+        data.insert((*path).to_owned(), json!(text));
+    }
+    let records = [annotation::ACCEPTED, annotation::IMAGE, annotation::VOLUME_SIZE];
+    let annotations = records.into_iter().filter_map(|key| {
+        let value = live.pointer("/metadata/annotations")?.get(key)?.as_str()?;
+        Some((key.to_owned(), value.to_owned()))
+    });
+    Some(lowering.builder(&ObjectRef::Node(node.clone()))?.annotated(
+        ChildKind::ConfigMap,
+        name,
+        Retention::Owned,
+        &annotations.collect(),
+        Map::from_iter([("data".to_owned(), Value::Object(data))]),
+    ))
 }

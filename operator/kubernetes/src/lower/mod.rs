@@ -12,6 +12,7 @@
 //!
 //! - Objects are built only for nodes that have a process in the plan. A node that could not be planned keeps its
 //!   existing objects, but its PodDisruptionBudget forbids eviction, because its pod might not come back correctly.
+//!   Its ConfigMap still receives revocations.
 //! - A pod template depends on what the node reads at startup, and on the groups in which it is a sealer, which affect
 //!   scheduling. Joining a group as an observer, renewing a certificate or changing a peer leaves the template
 //!   identical.
@@ -97,11 +98,16 @@ pub fn lower(
         .filter_map(|group| group_service::children(lowering, group))
         .flatten();
     let mut texts = node::texts(&desired.files);
+    let planned: BTreeSet<_> = desired.processes.iter().map(|process| &process.node).collect();
+    let amended: Vec<Child> = texts
+        .iter()
+        .filter(|(node, _)| !planned.contains(*node))
+        .filter_map(|(node, files)| config::amended_config_map(lowering, cached, node, files))
+        .collect();
     let nodes = desired
         .processes
         .iter()
         .filter_map(|process| NodeContext::find(lowering, process, texts.remove(&process.node).unwrap_or_default()));
-    let planned: BTreeSet<_> = desired.processes.iter().map(|process| &process.node).collect();
     let held = lowering.live.budgets.iter().filter(|node| !planned.contains(node));
     let held = held.filter_map(|node| {
         let builder = lowering.builder(&ObjectRef::Node(node.clone()))?;
@@ -119,6 +125,7 @@ pub fn lower(
         .chain(signer::children(lowering))
         .chain(console::children(lowering))
         .chain(backup_pods::of_consortium(lowering).into_iter().flatten())
+        .chain(amended)
         .chain(held);
     let mut children = budget.collect(cached, all)?;
     children.sort_by(|one, other| one.at().cmp(&other.at()));

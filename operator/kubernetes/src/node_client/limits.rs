@@ -36,7 +36,8 @@ pub(super) fn limit_report(
         let mut bytes = GROUP_BYTES + MEMBER_BYTES * (group.sealers.len() + group.live.len() + group.silent.len());
         let history = &group.history;
         bytes += size_of_val(&*history.archive_nodes) + size_of_val(&*history.with_all_states);
-        for checkpoint in history.latest_checkpoint.iter().chain(&history.trusted_checkpoint) {
+        let checkpoints = history.latest_checkpoint.iter().chain(&history.common_checkpoint);
+        for checkpoint in checkpoints.chain(&history.trusted_checkpoint) {
             bytes += size_of_val(checkpoint.sealers.as_slice()) + size_of_val(&*checkpoint.recoveries);
         }
         bytes += group.past.as_ref().map_or(0, |past| size_of_val(&*past.kept_by));

@@ -12,11 +12,19 @@ use super::input::{ObservationInput, child, children};
 use crate::child::ChildKind;
 use crate::names::{self, MountedIdentity};
 
-/// Returns the digests of the files in all nodes' configuration folders, and the parsed contents of the checkpoint
-/// files among them.
-pub(super) fn files(
-    input: &ObservationInput<'_>,
-) -> (BTreeMap<FileRef, ObservedFile>, BTreeMap<FileRef, CheckpointFile>) {
+/// The files in all nodes' configuration folders.
+pub(super) struct FoundFiles {
+    /// The digest of each file.
+    pub(super) files: BTreeMap<FileRef, ObservedFile>,
+    /// The parsed contents of the checkpoint files.
+    pub(super) checkpoints: BTreeMap<FileRef, CheckpointFile>,
+    /// The text of each node's `config.ini`.
+    pub(super) configs: BTreeMap<NodeName, String>,
+}
+
+/// Reads the files in all nodes' configuration folders.
+pub(super) fn files(input: &ObservationInput<'_>) -> FoundFiles {
+    let mut configs = BTreeMap::new();
     let mut checkpoints = BTreeMap::new();
     let mut files = BTreeMap::new();
     for name in children(input.objects, ChildKind::ConfigMap) {
@@ -29,6 +37,9 @@ pub(super) fn files(
                 .as_str()
                 .map_or(ObservedFile::Other, |text| ObservedFile::Text(FileDigest::of(text)));
             files.insert(at(&node, path), found);
+            if path == "config.ini" {
+                configs.extend(text.as_str().map(|text| (node.clone(), text.to_owned())));
+            }
             if is_checkpoint_record(path)
                 && let Some(Ok(file)) = text.as_str().map(CheckpointFile::parse)
             {
@@ -51,7 +62,11 @@ pub(super) fn files(
             }
         }
     }
-    (files, checkpoints)
+    FoundFiles {
+        files,
+        checkpoints,
+        configs,
+    }
 }
 
 fn at(node: &NodeName, path: &str) -> FileRef {

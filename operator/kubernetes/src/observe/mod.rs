@@ -42,13 +42,14 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let genesis = genesis(input.objects);
     let groups = group_names(input.manifests, &genesis);
     let pods = pods::PodObserver { input, groups: &groups };
-    let (files, checkpoints) = files::files(input);
+    let found = files::files(input);
     Observed {
         identities: identities(input),
         // The driver fills this in if the namespace declares backups.
         saved_keys: None,
-        files,
-        checkpoints,
+        files: found.files,
+        configs: found.configs,
+        checkpoints: found.checkpoints,
         data: data(input.objects),
         superseded: superseded(input.objects),
         stores: input

@@ -1,12 +1,21 @@
 //! Decides whether a group may have had blocks. Its nodes then get a checkpoint file even without a trusted block, so that
 //! they do not start the group at block 0 again (ADR 0095).
+//!
+//! A false claim of blocks would keep a new group from ever starting, so the decision is made for each node. A node's own
+//! claim always counts for itself. For other nodes it counts only as far as [`Witnesses`] allows.
+
+use std::collections::BTreeSet;
+
+use althing_types::status::GroupStatus;
 
 use crate::controller::Context;
 use crate::controller::group::GroupFacts;
 use crate::controller::restore::presumed_checkpoint;
+use crate::governance::Witnesses;
+use crate::name::NodeName;
 use crate::plan::FileRef;
 
-/// What this namespace knows about a group's earlier blocks.
+/// What this namespace knows about a group's earlier blocks, as far as it concerns one node.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum History {
     /// Nothing in the namespace suggests that the group has had a block.
@@ -15,25 +24,29 @@ pub(super) enum History {
     Presumed,
     /// A user has ruled that out with `spec.local.startAtBlock0`.
     Denied,
-    /// A node's files or its report show that the group has had a block.
+    /// Enough files or reports show that the group has had a block.
     Known,
 }
 
 impl History {
-    /// `is_checkpoint_given` says whether a partner or a user has supplied a checkpoint.
-    pub(super) fn of(ctx: &Context<'_>, group: &GroupFacts, is_checkpoint_given: bool) -> Self {
+    /// Returns the history that applies to `node`. `is_checkpoint_given` says whether a partner or a user has supplied
+    /// a checkpoint.
+    pub(super) fn of(
+        ctx: &Context<'_>,
+        group: &GroupFacts,
+        node: &NodeName,
+        claims: &BlockClaims<'_>,
+        is_checkpoint_given: bool,
+    ) -> Self {
         let object = ctx.manifests.groups.get(&group.group.name);
         let decision = object.and_then(|it| it.spec.local.as_ref()?.start_at_block_0.as_ref());
-        let has_file = ctx
-            .observed
-            .checkpoints
-            .values()
-            .any(|it| it.genesis == group.genesis.hash);
-        if is_block_known(ctx, group) {
+        let presumed = presumed_checkpoint(group.genesis.hash);
+        let has_presumed_file = ctx.observed.checkpoints.values().any(|it| *it == presumed);
+        if claims.count_for(ctx, node) {
             Self::Known
         } else if decision.is_some() && decision == ctx.observed.restore.as_ref() && !is_checkpoint_given {
             Self::Denied
-        } else if has_file || ctx.observed.restore.is_some() {
+        } else if has_presumed_file || ctx.observed.restore.is_some() {
             Self::Presumed
         } else {
             Self::New
@@ -57,25 +70,54 @@ impl History {
     }
 }
 
-fn is_block_known(ctx: &Context<'_>, group: &GroupFacts) -> bool {
-    let observed = ctx.observed;
-    let id = group.group.id;
-    let genesis = group.genesis.hash;
-    let reports = observed.reports.values().map(|it| &it.groups);
-    let mut reports = reports
-        .chain(observed.checkpoint_reports.values())
-        .filter_map(|it| it.get(&id));
-    // If every folder with the group is gone, its checkpoint files are gone too.
-    let genesis_file = format!("group.{id}.genesis");
-    let is_lost = observed.started.contains(&group.group.name)
-        && !observed.files.keys().any(|at| at.path.ends_with(&genesis_file));
-    let mut files = observed.checkpoints.iter().filter(|(_, it)| it.genesis == genesis);
-    let has_origin = |at: &FileRef| {
-        let mut origin = at.clone();
-        origin.path.push_str("-origin");
-        observed.files.contains_key(&origin)
-    };
-    is_lost
-        || files.any(|(at, file)| *file != presumed_checkpoint(genesis) || has_origin(at))
-        || reports.any(|it| it.height > 0 && it.genesis_hash == Some(genesis))
+/// The local evidence that a group has had a block.
+pub(super) struct BlockClaims<'a> {
+    /// The nodes whose report or checkpoint file shows a block.
+    nodes: BTreeSet<&'a NodeName>,
+    /// Whether the genesis record shows that the group has started.
+    is_recorded: bool,
+    witnesses: &'a Witnesses,
+}
+
+impl<'a> BlockClaims<'a> {
+    pub(super) fn of(ctx: &Context<'a>, group: &GroupFacts, witnesses: &'a Witnesses) -> Self {
+        let observed = ctx.observed;
+        let id = group.group.id;
+        let genesis = group.genesis.hash;
+        let has_block = |report: &GroupStatus| report.height > 0 && report.genesis_hash == Some(genesis);
+        let reports = observed.reports.iter().map(|(node, it)| (node, &it.groups));
+        let reporting = reports
+            .chain(&observed.checkpoint_reports)
+            .filter(|(_, groups)| groups.get(&id).is_some_and(has_block))
+            .map(|(node, _)| node);
+        let has_origin = |at: &FileRef| {
+            let mut origin = at.clone();
+            origin.path.push_str("-origin");
+            observed.files.contains_key(&origin)
+        };
+        let with_file = observed
+            .checkpoints
+            .iter()
+            .filter(|(at, file)| file.genesis == genesis && (**file != presumed_checkpoint(genesis) || has_origin(at)))
+            .map(|(at, _)| &at.node);
+        // On one machine, the record shows only that a node has run the group. It matters once every folder with the
+        // group is gone, and with them the checkpoint files.
+        let genesis_file = format!("group.{id}.genesis");
+        let has_folder = observed.keeps_group_files && observed.files.keys().any(|at| at.path.ends_with(&genesis_file));
+        Self {
+            nodes: reporting.chain(with_file).collect(),
+            is_recorded: observed.started.contains(&group.group.name) && !has_folder,
+            witnesses,
+        }
+    }
+
+    /// Returns whether the evidence is enough to keep `node` from starting the group at block 0.
+    fn count_for(&self, ctx: &Context<'_>, node: &NodeName) -> bool {
+        let agency_of = |name: &NodeName| ctx.manifests.nodes.get(name).map(|it| it.spec.agency.as_str());
+        let is_claimed_by_agency = self.nodes.iter().any(|it| agency_of(it) == agency_of(node));
+        self.is_recorded
+            || self.nodes.contains(node)
+            || (is_claimed_by_agency && !self.witnesses.is_critical(node))
+            || self.witnesses.suffice(self.nodes.iter().copied())
+    }
 }

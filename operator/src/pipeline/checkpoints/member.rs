@@ -132,6 +132,13 @@ impl<'a> Member<'a> {
             .filter(move |it| Some(*it) == reported || Some(it.height) == seen_height)
     }
 
+    /// Returns the checkpoint that all nodes with the current sealers have in common, if this node is in sync and reports it.
+    pub(super) fn common(&self) -> Option<&'a Checkpoint> {
+        let report = self.report.filter(|it| it.takes_part())?;
+        let common = report.history.common_checkpoint.as_ref();
+        common.filter(|it| it.validate().is_ok())
+    }
+
     /// Returns the node's checkpoint (trusted block) file if a user set it in `spec.local.checkpoint`, and it is not
     /// yet recorded that the agency has been in sync with it.
     pub(super) fn pending_pin(&self, ctx: &Context<'_>) -> Option<&'a CheckpointFile> {

@@ -5,7 +5,8 @@
 //!
 //! 1. the checkpoint that a user has set in `spec.local.checkpoint`;
 //! 2. the checkpoint that the node itself reports while it is in sync;
-//! 3. the newest checkpoint of its own agency;
+//! 3. the newest checkpoint of its own agency. If the agency has more sealers than may lie, they get only one on which
+//!    enough of them agree;
 //! 4. a checkpoint on which enough nodes of other agencies in this namespace agree, or else one that a partner (an
 //!    external agency) has signed.
 //!
@@ -22,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_types::status::{GroupStatus, is_below_checkpoint};
 use althing_types::{Checkpoint, CheckpointFile};
 
-use self::history::History;
+use self::history::{BlockClaims, History};
 use self::member::{Member, Origin};
 use super::outcomes::Outcomes;
 use crate::controller::Context;
@@ -41,6 +42,7 @@ pub(crate) struct GroupCheckpoints<'a> {
     members: BTreeMap<&'a NodeName, Member<'a>>,
     /// The newest checkpoint (trusted block) of each local agency that its own nodes have confirmed.
     of_agencies: BTreeMap<&'a AgencyName, &'a Checkpoint>,
+    witnesses: Witnesses,
     /// The checkpoint (trusted block) that a local agency takes from the other local agencies if it has none of its
     /// own. Enough of their nodes have found exactly this block in their own ledgers.
     of_namespace: Option<&'a Checkpoint>,
@@ -50,7 +52,7 @@ pub(crate) struct GroupCheckpoints<'a> {
     /// The local agencies of which a node has been in sync with the checkpoint (trusted block) in
     /// `spec.local.checkpoint`.
     pin_confirmed_by: BTreeSet<&'a AgencyName>,
-    history: History,
+    histories: BTreeMap<&'a NodeName, History>,
 }
 
 impl Outcomes {
@@ -84,48 +86,57 @@ impl<'a> GroupCheckpoints<'a> {
             }
         }
         let staying = || members.values().filter(|it| !it.is_leaving);
-        let of_namespace = agreed_checkpoint(&members, &outcomes.witnesses(ctx, &group.group.name));
+        let witnesses = witnesses_of(ctx, outcomes, group);
+        let found = members.iter().filter(|(_, it)| !it.is_leaving);
+        let found = found.flat_map(|(node, member)| member.witnessed().map(move |it| (*node, it)));
+        let of_namespace = agreed_checkpoint(found, &witnesses);
         let needs_partner = of_namespace.is_none() && staying().any(|it| !of_agencies.contains_key(it.agency));
         let of_partners = if needs_partner {
             partners::first_checkpoint(ctx, outcomes, group)
         } else {
             Ok(None)
         };
-        let is_offered = !matches!(of_partners, Ok(None));
+        let is_given = !matches!(of_partners, Ok(None)) || pin.is_some();
+        let claims = BlockClaims::of(ctx, group, &witnesses);
+        let histories = members
+            .keys()
+            .map(|node| (*node, History::of(ctx, group, node, &claims, is_given)))
+            .collect();
         Self {
             group,
             members,
             of_agencies,
+            witnesses,
             of_namespace,
             of_partners,
             pin_confirmed_by,
-            history: History::of(ctx, group, is_offered || pin.is_some()),
+            histories,
         }
     }
 
     /// Returns the checkpoint files that the plan gives to a node.
     pub(super) fn files(&self, ctx: &Context<'_>, node: &NodeName) -> Vec<File> {
-        let Some(member) = self.members.get(node) else {
+        let Some((member, &history)) = self.members.get(node).zip(self.histories.get(node)) else {
             return vec![];
         };
-        let (file, mut origin) = self.next_file(member);
+        let (file, mut origin) = self.next_file(node, member, history);
         let is_needed = if member.writes_own_file {
             origin = origin.or_else(|| member.pending_pin(ctx).map(|_| Origin::OwnAgency));
             member.needs_write(ctx, &file, origin)
         } else {
-            if self.history == History::Known && file == presumed_checkpoint(file.genesis) {
+            if history == History::Known && file == presumed_checkpoint(file.genesis) {
                 // The file alone would not show that a block was reported.
                 origin = origin.or(Some(Origin::OwnAgency));
             }
-            matches!(self.history, History::Presumed | History::Known) || origin.is_some()
+            matches!(history, History::Presumed | History::Known) || origin.is_some()
         };
         if is_needed { member.files(&file, origin) } else { vec![] }
     }
 
     /// Chooses a node's next checkpoint file, and the origin to record for it. The order of precedence is
     /// `spec.local.checkpoint`, the node's report, its own agency, other local agencies, and external agencies.
-    fn next_file(&self, member: &Member<'_>) -> (CheckpointFile, Option<Origin>) {
-        let first = match self.history {
+    fn next_file(&self, node: &NodeName, member: &Member<'_>, history: History) -> (CheckpointFile, Option<Origin>) {
+        let first = match history {
             History::Presumed => presumed_checkpoint(self.group.genesis.hash),
             _ => CheckpointFile::new(self.group.genesis.hash),
         };
@@ -147,7 +158,13 @@ impl<'a> GroupCheckpoints<'a> {
         if member.is_leaving {
             return (file, member.is_provisional.then_some(Origin::OtherAgency));
         }
-        if let Some(newest) = self.of_agencies.get(member.agency) {
+        let of_agency = if self.witnesses.is_critical(node) {
+            self.agreed_by_agency(member.agency)
+                .or_else(|| member.confirmed().reduce(newer))
+        } else {
+            self.of_agencies.get(member.agency).copied()
+        };
+        if let Some(newest) = of_agency {
             file.checkpoint.take_if(|_| member.is_provisional);
             match member.reported {
                 Some(reported) => file.refresh_from_own_node(reported),
@@ -158,40 +175,97 @@ impl<'a> GroupCheckpoints<'a> {
         if let Some(offered) = self.of_namespace {
             file.checkpoint.take_if(|old| !offered.is_newer_than(old));
             file.refresh_from_other_node(offered);
-        } else if let Ok(Some(signed)) = &self.of_partners {
+        } else if let Ok(Some(signed)) = &self.of_partners
+            && !self.of_agencies.contains_key(member.agency)
+        {
             file.checkpoint = Some(signed.checkpoint.clone());
         }
         let origin = file.checkpoint.is_some().then_some(Origin::OtherAgency);
         (file, origin)
     }
 
-    /// Returns the JSON text of the checkpoint (trusted block) that a local agency signs for external agencies. `last`,
-    /// the text that it signed before, is kept until the sealers or quorum recoveries change. Returns `None` if the
+    /// Returns the sealers of an agency that has more of them than may lie. Other agencies have none.
+    fn critical_sealers(&self, agency: &AgencyName) -> Vec<(&'a NodeName, &Member<'a>)> {
+        let members = self.members.iter().map(|(node, member)| (*node, member));
+        members
+            .filter(|(node, member)| member.agency == agency && self.witnesses.is_critical(node))
+            .collect()
+    }
+
+    /// Returns the newest checkpoint that counts as the word of a whole agency. If the agency has more sealers than may
+    /// lie, enough of them must agree on it.
+    fn agreed_by_agency(&self, agency: &AgencyName) -> Option<&'a Checkpoint> {
+        let sealers = self.critical_sealers(agency);
+        if sealers.is_empty() {
+            return self.of_agencies.get(agency).copied();
+        }
+        let mut claims = vec![];
+        let mut agreed = vec![];
+        for (node, member) in sealers {
+            claims.extend(member.witnessed().map(|it| (node, it)));
+            // Such a sealer has got its copy only because enough others agreed on it.
+            agreed.extend(
+                member
+                    .confirmed()
+                    .filter(|it| !member.witnessed().any(|own| own == *it)),
+            );
+        }
+        agreed.extend(agreed_checkpoint(claims, &self.witnesses));
+        agreed.into_iter().reduce(newer)
+    }
+
+    /// Returns the checkpoint that all agencies have in common, as the nodes of `agency` report it. If the agency has
+    /// more sealers than may lie, enough of them must agree on it.
+    fn common_checkpoint(&self, agency: &AgencyName) -> Option<&'a Checkpoint> {
+        let sealers = self.critical_sealers(agency);
+        if sealers.is_empty() {
+            let members = self.members.values().filter(|it| it.agency == agency);
+            return members.filter_map(Member::common).reduce(newer);
+        }
+        let claims = sealers.into_iter().filter_map(|(node, it)| Some((node, it.common()?)));
+        agreed_checkpoint(claims, &self.witnesses)
+    }
+
+    /// Returns the JSON text of the checkpoint (trusted block) that a local agency signs for external agencies. Honest
+    /// agencies sign the same block if their nodes report it, so that they outvote a liar. Otherwise `last`, the text
+    /// that the agency signed before, is kept until the sealers or quorum recoveries change. Returns `None` if the
     /// agency has no confirmed checkpoint or all its nodes are leaving the group.
     pub(super) fn text_to_sign(&self, agency: &AgencyName, last: Option<&str>) -> Option<String> {
         self.members.values().find(|it| it.agency == agency && !it.is_leaving)?;
-        let newest = *self.of_agencies.get(agency)?;
+        self.of_agencies.get(agency)?;
+        let newest = self.agreed_by_agency(agency);
         let mut file = CheckpointFile::new(self.group.genesis.hash);
         let last = last.and_then(|text| CheckpointFile::parse(text).ok());
         let last = last
             .filter(|it| it.genesis == file.genesis)
             .and_then(|it| it.checkpoint);
-        let current = last.filter(|it| partners::has_same_signers(it, newest));
+        let is_current = |it: &Checkpoint| newest.is_none_or(|newest| partners::has_same_signers(it, newest));
+        let common = self.common_checkpoint(agency).cloned();
+        let current = common.into_iter().chain(last).find(is_current);
         file.checkpoint = Some(match &self.group.pinned_checkpoint {
             Some(pinned) => pinned
                 .checkpoint
                 .clone()
                 .filter(|_| self.pin_confirmed_by.contains(agency))?,
-            None => current.unwrap_or_else(|| newest.clone()),
+            None => current.or_else(|| newest.cloned())?,
         });
         serde_json::to_string(&file).ok()
     }
 
-    /// Returns whether even the most advanced local node has not reached its trusted checkpoint. The group membership
-    /// that it reports is then out of date.
+    /// Returns whether the group membership that the local nodes report may be out of date, because some have not
+    /// reached their trusted checkpoint. It is current if enough other nodes have, and are not behind them.
     pub(super) fn is_ledger_outdated(&self) -> bool {
-        let highest = self.reports().max_by_key(|it| it.height);
-        highest.is_some_and(|it| is_below_checkpoint(&it.history, it.height))
+        let mut below = vec![];
+        let mut others = vec![];
+        for (node, member) in &self.members {
+            match member.report {
+                Some(it) if is_below_checkpoint(&it.history, it.height) => below.push((*node, it.height)),
+                Some(it) => others.push((*node, it.height)),
+                None => {}
+            }
+        }
+        let current = self.witnesses.reached(others);
+        !below.is_empty() && (current.is_none() || self.witnesses.reached(below) > current)
     }
 
     /// Returns the group's status as reported by each local node that has opened the ledger.
@@ -212,7 +286,7 @@ impl<'a> GroupCheckpoints<'a> {
 "your nodes have yet to reach block {height}, the checkpoint that {} has signed; if they do not, see docs/guides/history.md", offer.agency));
         }
         if self.of_partners.is_ok() && !self.members.is_empty() {
-            return self.history.note(ctx);
+            return self.histories.values().find_map(|it| it.note(ctx));
         }
         // A group that waits because of the disagreement reports it as its obstacle.
         self.of_partners
@@ -237,16 +311,23 @@ fn set_unconfirmed_pins_aside<'a>(ctx: &Context<'a>, members: &mut BTreeMap<&'a 
     }
 }
 
-/// Returns the newest checkpoint that enough staying nodes have found in their own ledgers. All its fields must match,
+/// Returns the local nodes that must agree on a claim about a group's blocks. On one machine any node is believed,
+/// because all nodes run as one user and can write each other's files.
+fn witnesses_of(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts) -> Witnesses {
+    if ctx.observed.keeps_group_files {
+        Witnesses::default()
+    } else {
+        outcomes.witnesses(ctx, &group.group.name)
+    }
+}
+
+/// Returns the newest checkpoint that enough nodes claim to have found in their own ledgers. All its fields must match,
 /// because a false hash at a true height would halt the node that gets it.
 fn agreed_checkpoint<'a>(
-    members: &BTreeMap<&'a NodeName, Member<'a>>,
+    claims: impl IntoIterator<Item = (&'a NodeName, &'a Checkpoint)>,
     witnesses: &Witnesses,
 ) -> Option<&'a Checkpoint> {
-    let staying = members.iter().filter(|(_, it)| !it.is_leaving);
-    let claims: Vec<(&NodeName, &'a Checkpoint)> = staying
-        .flat_map(|(node, member)| member.witnessed().map(move |it| (*node, it)))
-        .collect();
+    let claims: Vec<_> = claims.into_iter().collect();
     let is_agreed = |checkpoint: &Checkpoint| {
         let same = claims.iter().filter(|(_, it)| **it == *checkpoint);
         witnesses.suffice(same.map(|(node, _)| *node))

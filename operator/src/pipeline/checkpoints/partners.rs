@@ -53,6 +53,9 @@ impl Outcomes {
 
 /// Chooses a group's checkpoint (trusted block) from those that external agencies have signed. Returns `None` if they
 /// offer none, and an error if their offers contradict each other.
+///
+/// A single offer counts even for a founder that knows of no block. A false one only delays a group that has nothing to
+/// lose, whereas ignoring a true one would let a founder that has lost its state fork the group.
 pub(super) fn first_checkpoint(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
@@ -126,7 +129,7 @@ fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts, agency: &Ag
 }
 
 /// Selects the signed checkpoint to trust. Returns `None` if there are no offers, none qualifies, or another offer
-/// contradicts the best one.
+/// contradicts the best one and no majority has signed exactly that.
 fn choose(offers: &[Offer], model: FaultModel) -> Option<&Offer> {
     let all = || offers.iter().map(|it| &it.checkpoint);
     let rank = |offer: &Offer| {
@@ -150,7 +153,8 @@ fn choose(offers: &[Offer], model: FaultModel) -> Option<&Offer> {
     let chosen = &best.checkpoint;
     let is_contradicted =
         all().any(|it| it.height == chosen.height && it.recoveries == chosen.recoveries && it != chosen);
-    (!is_contradicted).then_some(best)
+    let signers = all().filter(|it| *it == chosen).count();
+    (!is_contradicted || signers * 2 > offers.len()).then_some(best)
 }
 
 /// Returns a pair for each checkpoint (trusted block) in `offers`: its number of sealers, and how many of them only the
@@ -270,6 +274,7 @@ mod tests {
             ("a sealer denies the others", "a:abc:9 b:abc:8 c:c:999", None),
             ("a sealer invents sealers", "a:abc:9 b:abc:8 c:abcxyz:999", Some(8)),
             ("a sealer invents a block", "a:abc:9 b:abc:9 c:abc:999", Some(9)),
+            ("a sealer disputes the block", "a:abc:9 b:abc:9 c:abcx:9", Some(9)),
             ("two checkpoints differ at one height", "a:ab:9 b:abc:9", None),
         ] {
             let offers: Vec<_> = offers.split(' ').map(parse).collect();

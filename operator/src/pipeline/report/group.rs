@@ -551,8 +551,9 @@ fn group_in_sync(
         return not_run(ConditionType::InSync);
     }
     if vote_plan.is_none() && !group.entries.is_empty() {
-        let text = "no own node that is in sync has reported the chain's state yet".to_owned();
-        return in_sync(ConditionStatus::Unknown, Reason::NotObserved, text);
+        let text = "too few own nodes that are in sync have reported the chain's state; if a sealer is down for good, \
+                    give it the role Free in spec.agreed.members";
+        return in_sync(ConditionStatus::Unknown, Reason::NotObserved, text.to_owned());
     }
     let text = if group.entries.is_empty() {
         "every own sealer is in sync"

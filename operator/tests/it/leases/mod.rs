@@ -201,7 +201,7 @@ fn live_node_is_blocked_when_chain_is_unreported() {
     let (decided, taken) = world.turn(0, 0, 3);
     assert!(taken.acts.is_empty());
     let why = waits(&decided, 0);
-    assert!(why.contains("no own node that is in sync there reports"), "{why}");
+    assert!(why.contains("too few own nodes that are in sync there report"), "{why}");
 }
 
 #[test]

@@ -1,6 +1,5 @@
 //! An authority whose Secret is overwritten, as cert-manager does at each renewal (ADR 0092).
 
-use althing_operator::clients::ClientSet;
 use althing_operator::name::AgencyName;
 use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, Role, inspect, issue};
 use althing_operator::plan::{CertificateOrder, Identity, IssueReason, KeyState, NamespacePlan};
@@ -9,7 +8,7 @@ use jiff::SignedDuration;
 use serde_json::json;
 
 use super::fixture::{Fixture, consortium, fingerprint, provided_key, signs, waits_for};
-use crate::support::{changed, edition, identity_file, node, now};
+use crate::support::{changed, identity_file, node, now};
 
 fn agency_a() -> Identity {
     Identity::AgencyCa(AgencyName::new("agency-a").unwrap())
@@ -250,7 +249,7 @@ fn accounts_keep_their_clients_through_new_keys_of_the_chain_and_of_an_agency() 
     let mut fixture = Fixture::with_provided_pair();
     let mut expected = fixture.edge.agency_keys("node-3");
     let processes = fixture.edge.observed.processes.clone();
-    assert_eq!(expected.len(), 4);
+    let old_key = fixture.edge.key_hash("agency-a");
     fixture.renew_chain(1, 90);
     fixture.follow();
     assert_eq!(fixture.edge.agency_keys("node-3"), expected);
@@ -258,13 +257,12 @@ fn accounts_keep_their_clients_through_new_keys_of_the_chain_and_of_an_agency() 
     fixture.rekey(&agency_a(), 2);
     fixture.follow();
     let name = AgencyName::new("agency-a").unwrap();
-    let issuer = ClientSet::of(edition()).authority(&name).unwrap_or_else(agency_a);
-    let issuer = fixture.edge.observed.identities[&issuer].certificate.as_ref().unwrap();
     let account = fixture.edge.keys[&Identity::Governance(name)]
         .public()
         .account()
         .unwrap();
-    expected.insert(account, inspect::first(issuer).unwrap().key_hash);
+    assert_eq!(expected.remove(&old_key), Some(account));
+    expected.insert(fixture.edge.key_hash("agency-a"), account);
     assert_eq!(fixture.edge.agency_keys("node-3"), expected);
     assert_eq!(fixture.edge.observed.processes, processes, "no node restarts");
 }

@@ -281,6 +281,22 @@ fn waiting_entry_spares_only_the_peer_connections_of_sealers() {
 }
 
 #[test]
+fn sealer_that_names_no_account_is_spared_only_while_accounts_wait_or_if_it_is_known() {
+    let root = chain("trade");
+    let account = Address::repeat_byte(0xab);
+    let sealer = root.agency("agency-a").node("node-0");
+    let mut lists = Lists::default();
+    lists.blacklist.accounts.insert(account);
+    lists.blacklist.sealers.insert(sealer.node_id);
+    assert_eq!(admitted(&sealer, &root, &lists), (false, false));
+    lists.blacklist.waiting.insert(format!("{account:#x}"));
+    assert_eq!(admitted(&sealer, &root, &lists), (true, false));
+    lists.blacklist.waiting.clear();
+    lists.blacklist.known_sealers.insert(sealer.node_id);
+    assert_eq!(admitted(&sealer, &root, &lists), (true, false));
+}
+
+#[test]
 fn agency_has_one_share_when_its_nodes_have_several_issuers() {
     let root = chain("trade");
     let key = |issuer: &Authority| {

@@ -213,8 +213,8 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
         Effect::Found(name) => Step::Failed(required(format!(
             "spec.backup.target holds the backup {name}, and the namespace lacks its Secret {BACKUP_SECRET}, so no key is \
              generated. If the backup is of a namespace that still runs, in any cluster, choose another prefix: a second copy would \
-             fork its ledgers. Otherwise make sure that the old nodes are off, and run {restore} --origin ORIGIN, with the origin \
-             from your own notes (docs/guides/disaster-recovery.md)"
+             fork its ledgers. Otherwise stop the old nodes for good, and run {restore} --origin ORIGIN --original-stopped \
+             OLD-NAMESPACE, with the origin from your own notes (docs/guides/disaster-recovery.md)"
         ))),
     })
 }

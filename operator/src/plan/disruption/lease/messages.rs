@@ -12,7 +12,7 @@ use crate::name::{AgencyName, GroupName, NodeName};
 /// that is in sync reports it.
 pub(super) fn no_chain_view(group: &GroupName, node: &NodeName) -> String {
     format!(
-        "other agencies seal in group {group} as well, and no own node that is in sync there reports whether {node} has its lease; \
+        "other agencies seal in group {group} as well, and too few own nodes that are in sync there report whether {node} has its lease; \
          bring an own node of the group back in sync and let the operator reach it, or agree with the other agencies and restart {node} by hand"
     )
 }
