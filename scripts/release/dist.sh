@@ -63,13 +63,13 @@ archive() {
   rm -r "$folder"
 }
 
-# Megabytes at most: a pod starts when its image has come.
+# The limits, in uncompressed megabytes, are a tenth above the sizes of 0.1.0, so that a heavy new dependency is noticed.
 images() {
   local image limit megabytes file
   mkdir -p "$dist/images"
   scripts/release/licences.py althing-node althing-kubernetes althing-bridge althing-kubectl >"$dist/images/THIRD-PARTY-LICENCES"
   scripts/release/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
-  for image in node=60 operator=30 bridge=30 console=60; do
+  for image in node=62 operator=44 bridge=16 console=66; do
     limit=${image#*=} image=${image%=*}
     file=$dist/althing-$image-$version-linux-$arch.tar
     mv "$dist/images/$image.tar" "$file"

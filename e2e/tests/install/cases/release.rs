@@ -7,7 +7,7 @@ use althing_e2e::{Page, Shell, cache, run};
 use anyhow::{Context, ensure};
 use tokio::process::Command;
 
-use super::tutorials::{PATIENCE, PREPARATION, check, script, steps_of};
+use super::tutorials::{PATIENCE, PREPARATION, check, script, steps_of, with_wait_for_receipt};
 use crate::site::{Site, program_of_the_cache};
 
 const FIRST_TUTORIAL: &str = "tutorials/first-ledger.md";
@@ -84,6 +84,8 @@ pub(crate) async fn archive_runs_the_first_tutorial_in_a_clean_debian(_site: &Si
         .section("## Try it")?
         .blocks("sh")?
         .remove(1);
+    let requests = requests.lines().map(|line| with_wait_for_receipt(format!("{line}\n")));
+    let requests: String = requests.collect();
     let versions =
         "for program in althing-node althing-bridge althing-signer kubectl-althing; do $program --version; done";
     let commands = format!(

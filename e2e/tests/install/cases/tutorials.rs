@@ -163,7 +163,7 @@ fn with_free_ports(mut block: String, offset: u16) -> String {
 
 /// Makes a request for a receipt wait until the receipt exists, as the first tutorial tells its reader to do: the group
 /// needs a few seconds if the stopped node was its leader. Returns other commands unchanged.
-fn with_wait_for_receipt(commands: String) -> String {
+pub(super) fn with_wait_for_receipt(commands: String) -> String {
     if !(commands.starts_with("curl") && commands.contains("receipt.json")) {
         return commands;
     }
