@@ -4,7 +4,9 @@
 #   ./install.sh [PREFIX]     PREFIX defaults to /usr/local for root, and to ~/.local for other users
 #
 # The programs go into PREFIX/lib/althing, with links in PREFIX/bin. Manual pages and shell completions go into PREFIX/share.
-# Running it again upgrades an installation, even while its nodes run.
+# Running it again upgrades an installation, even while its nodes run. To uninstall, which keeps all keys and ledgers, run:
+#
+#   rm -r PREFIX/lib/althing && find PREFIX/bin/ PREFIX/share/{man,bash-completion,zsh,fish}/ -name '*althing*' ! -type d -delete
 #
 # The checksums reveal a damaged or incomplete archive. They do not show who made it: docs/guides/install.md explains how to verify that.
 set -eu
@@ -47,7 +49,7 @@ for program in $programs; do
   # A running program cannot be overwritten, but it can be replaced.
   install -m 0755 "$program" "$library/.$program.new"
   mv -f "$library/.$program.new" "$library/$program"
-  ln -sf "../lib/althing/$program" "$prefix/bin/$program"
+  ln -sf "$library/$program" "$prefix/bin/$program"
 done
 install -D -m 0644 -t "$prefix/share/man/man1" man/man1/*
 for program in althing kubectl-althing; do
@@ -56,7 +58,7 @@ for program in althing kubectl-althing; do
   install -D -m 0644 "completions/$program.fish" "$prefix/share/fish/vendor_completions.d/$program.fish"
 done
 
-echo "The checksums match. Installed $(./althing --version) in $prefix/bin."
+echo "The checksums match. Installed $("$prefix/bin/althing" --version) in $prefix/bin."
 case :$PATH: in
   *:"$prefix/bin":*) ;;
   *) echo "That folder is not on your PATH. Add it with: export PATH=$prefix/bin:\$PATH" ;;
