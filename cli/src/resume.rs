@@ -5,10 +5,11 @@
 //! --recover` signs it only if nobody can have a later block: every member is in this namespace, and has opened its ledger.
 
 use althing_crds::v1alpha1::MemberRole;
+use althing_operator::status::ObjectRef;
 use althing_types::recovery::parse_recovery;
 use althing_types::{NodeId, Recovery};
 
-use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeState};
+use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeState, Phase};
 
 /// The next step for one group.
 #[derive(Debug, PartialEq, Eq)]
@@ -45,7 +46,13 @@ pub fn next_step(status: &NamespaceStatus, group: &GroupState, installed: Option
     }
     let is_local = |id: &NodeId| status.own_nodes().any(|node| node.node_id == Some(*id));
     if !group.sealers.iter().chain(&group.observers).all(is_local) {
-        return Step::Refuse("a member has no Node in this namespace, and may have later blocks");
+        // A ledger without blocks knows only the founders, some of which may have left long ago.
+        return Step::Refuse(if group.height == Some(0) {
+            "no block was restored, and one of its founding members has no Node in this namespace. If no copy of its blocks is left, \
+             recover it by hand with the remaining founding sealers, which are the only ones that block 0 knows"
+        } else {
+            "a member has no Node in this namespace, and may have later blocks"
+        });
     }
     let installed = installed.and_then(|text| parse_recovery("spec.recovery", text).ok());
     step_of_local_group(status, group, installed.as_ref(), may_be_empty)
@@ -60,7 +67,12 @@ fn missing_ledger(status: &NamespaceStatus, group: &GroupState) -> Option<String
         }
     }
     if let Some((node, member)) = status.members(group.id).find(|(_, it)| it.height.is_none()) {
-        let state = member.message.as_deref().unwrap_or("it has not opened its ledger");
+        let object = ObjectRef::Node(node.name.clone());
+        let recorded = status.objects.iter().find(|it| it.object == object);
+        let obstacle = recorded.filter(|it| it.state.state == Phase::Stalled);
+        let obstacle = obstacle.and_then(|it| it.state.message.as_deref());
+        let state = obstacle.or(member.message.as_deref());
+        let state = state.unwrap_or("it has not opened its ledger");
         return Some(format!("Node {}: {state}", node.name));
     }
     group.height.is_none().then(|| "no node runs it".to_owned())
@@ -90,7 +102,7 @@ fn step_of_local_group(
     }
     if group.height == Some(0) && status.trusted_checkpoints(group.id).next().is_some() {
         return Step::Refuse(
-            "no block was restored, but a node's checkpoint shows that the group has had blocks. Check the nodes' backup targets",
+            "no block was restored, but a node's checkpoint shows that the group has had blocks. If the nodes have backup targets, check them",
         );
     }
     if group.height == Some(0) && !may_be_empty {
@@ -146,6 +158,12 @@ mod tests {
         assert!(matches!(with_observer(None), Step::Wait(_)));
         assert!(matches!(with_observer(Some(7)), Step::Recover { sealers, .. } if sealers == ["a"]));
         assert!(matches!(step(vec![restored(5, &["a", "stranger"])]), Step::Refuse(_)));
+    }
+
+    #[test]
+    fn empty_ledger_with_a_departed_founder_points_to_the_remaining_founders() {
+        let step = step(vec![restored(0, &["a", "departed"])]);
+        assert!(matches!(step, Step::Refuse(why) if why.contains("remaining founding sealers")));
     }
 
     #[test]

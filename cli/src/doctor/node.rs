@@ -276,7 +276,8 @@ fn recovery_refused(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
                 "ask the other agencies which recovery the group resumed with, if any: {program} recover GROUP --recorded prints it there. \
                  Put that document into spec.recovery of the Group, and remove any other{copy}. If this node has added blocks without that \
                  recovery, {discard}: it fetches the ledger again; {BACKUPS_ASIDE}. If the group has not resumed yet, check the document \
-                 with {program} recover GROUP --document FILE"
+                 with {program} recover GROUP --document FILE. If the node already follows a recovery from which the group never resumed, or \
+                 whose blocks are all lost, create the document again with --replaces and that recovery's digest"
             ),
         )
     });
