@@ -20,7 +20,7 @@ pub enum Step {
     Shared,
     /// Nothing can be decided yet, for this reason.
     Wait(String),
-    /// No member has restored a block, and no checkpoint shows that there was one. Starting at block 0 is the user's decision.
+    /// No member has restored a block, and nothing shows that there was one. Starting at block 0 is the user's decision.
     Empty,
     /// The user has to recover the group, for this reason.
     Refuse(&'static str),
@@ -100,9 +100,9 @@ fn step_of_local_group(
     if is_pending {
         return Step::Refuse("the backups end before the recovery in spec.recovery took effect");
     }
-    if group.height == Some(0) && status.trusted_checkpoints(group.id).next().is_some() {
+    if group.height == Some(0) && status.known_height(group.id, &[]) > Some(0) {
         return Step::Refuse(
-            "no block was restored, but a node's checkpoint shows that the group has had blocks. If the nodes have backup targets, check them",
+            "no block was restored, but a node's checkpoint or backup shows that the group has had blocks. If the nodes have backup targets, check them",
         );
     }
     if group.height == Some(0) && !may_be_empty {

@@ -60,14 +60,7 @@ pub(super) fn of(
 /// Returns the highest block that is known to have existed and that `document` would abandon, or `None` if there is none.
 /// The sources are the nodes' checkpoints, their records of backups, and the recovery in the Group's manifest.
 pub(super) fn later_height(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
-    let checkpoints = status
-        .trusted_checkpoints(document.group)
-        .filter(|it| !it.is_abandoned_by(&document.earlier))
-        .map(|it| it.height);
-    let backups = status
-        .hosts(document.group)
-        .filter_map(|(_, member)| member.backup.as_ref())
-        .filter_map(|backup| backup.missing_height.max(backup.last_good.map(|it| it.height)));
+    let known = status.known_height(document.group, &document.earlier);
     let recoveries = status
         .manifests
         .iter()
@@ -75,7 +68,7 @@ pub(super) fn later_height(status: &NamespaceStatus, document: &Recovery) -> Opt
         .filter_map(|group| parse_recovery("spec.recovery", group.spec.recovery.as_deref()?).ok())
         .filter(|it| it.genesis == document.genesis && it.earlier.starts_with(&document.earlier))
         .map(|it| it.height);
-    let heights = checkpoints.chain(backups).chain(recoveries);
+    let heights = recoveries.chain(known);
     heights.filter(|height| *height > document.height).max()
 }
 

@@ -15,6 +15,7 @@ use althing_operator::manifest::NamespaceManifests;
 use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::available_range::HistoryStatus;
 use althing_types::genesis::{ConsensusKind, Cryptography};
+use althing_types::recovery::RecoveredHeight;
 use althing_types::status::is_below_checkpoint;
 use althing_types::store::{StoreState, StoreStatus};
 use althing_types::{Address, Genesis, GroupId, NodeId};
@@ -420,11 +421,19 @@ impl NamespaceStatus {
         self.members(id).filter(|(_, member)| member.is_hosted())
     }
 
-    /// Returns the trusted checkpoints that this namespace's nodes report for a group. Each names a block that has
-    /// existed, even if no ledger here has it any more.
-    pub fn trusted_checkpoints(&self, id: GroupId) -> impl Iterator<Item = &althing_types::Checkpoint> {
-        self.hosts(id)
-            .filter_map(|(_, member)| member.history.as_ref()?.trusted_checkpoint.as_ref())
+    /// Returns the highest block of a group that is known to have existed, even if no ledger here has it any more. The
+    /// sources are the checkpoints and the records of backups that this namespace's nodes report. A checkpoint does not
+    /// count if one of `recoveries` has abandoned its block.
+    pub fn known_height(&self, id: GroupId, recoveries: &[RecoveredHeight]) -> Option<u64> {
+        let members = || self.hosts(id).map(|(_, member)| member);
+        let checkpoints = members()
+            .filter_map(|member| member.history.as_ref()?.trusted_checkpoint.as_ref())
+            .filter(|it| !it.is_abandoned_by(recoveries))
+            .map(|it| it.height);
+        let backups = members()
+            .filter_map(|member| member.backup.as_ref())
+            .filter_map(|backup| backup.missing_height.max(backup.last_good.map(|it| it.height)));
+        checkpoints.chain(backups).max()
     }
 
     /// Returns how far a group is with its genesis snapshot, unless the member with the most blocks has loaded it.
