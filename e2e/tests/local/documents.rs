@@ -1,4 +1,4 @@
-//! The pages about changes and about a lost quorum, followed word by word on one machine (issue 5, done when 9).
+//! The pages about changes and about a lost quorum, followed word by word on one machine.
 
 use std::time::Duration;
 

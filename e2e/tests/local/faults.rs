@@ -1,4 +1,4 @@
-//! Killed sealers: one is nothing, two stop the chain, both back resume it (issue: Done when 4).
+//! Killed sealers: one is nothing, two stop the chain, both back resume it.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Block 0 wins over an edited genesis file, with an alarm (issue: Done when 6).
+//! Block 0 wins over an edited genesis file, with an alarm.
 
 use std::time::Duration;
 

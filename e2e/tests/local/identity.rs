@@ -1,4 +1,4 @@
-//! An identity runs at most once, and on the newest of its disks (spec/safety.md 5; issue 5): the ways in which users lost their chains.
+//! An identity runs at most once, and on the newest of its disks (spec/safety.md 5): the ways in which users lost their chains.
 
 use std::time::Duration;
 

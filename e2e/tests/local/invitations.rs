@@ -80,7 +80,7 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
     let said = desk.run_commands(repeated, PATIENCE).await.unwrap();
     assert_eq!(said.matches("have passed").count(), 2, "{said}");
 
-    // Issue 60, fault 3: the partners' doctor names a sealer that is down, and the joiner's folder brings it back.
+    // The partners' doctor names a sealer that is down, and the joiner's folder brings it back.
     let commands = r#"c down
         until ! a doctor >found && grep -q 'agency-c-0 of agency-c' found; do sleep 0.5; done
         c up

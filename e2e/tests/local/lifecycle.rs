@@ -1,4 +1,4 @@
-//! Up, up again, down (issue: Done when 1).
+//! Up, up again, down.
 
 use std::time::{Duration, Instant};
 

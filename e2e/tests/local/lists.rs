@@ -1,4 +1,4 @@
-//! A running node takes over an edited list (issue: Done when 5).
+//! A running node takes over an edited list.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Certificates of every kind are replaced under load, and years pass: by a clock that is moved, and by nothing else (issue 5).
+//! Certificates of every kind are replaced under load, and years pass: by a clock that is moved, and by nothing else.
 
 use std::time::Duration;
 

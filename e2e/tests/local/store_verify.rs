@@ -1,4 +1,4 @@
-//! `althing store verify` names any one wrong row, or its block, in a real chain's store (issue 57).
+//! `althing store verify` names any one wrong row, or its block, in a real chain's store.
 
 use std::time::Duration;
 

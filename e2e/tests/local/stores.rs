@@ -1,4 +1,4 @@
-//! Sealers whose ledger and vote log are in a database server (issue 57).
+//! Sealers whose ledger and vote log are in a database server.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! An operator for every agency, each with Roles in its own namespace and nowhere else, on one cluster (issue 4, done when 10).
+//! An operator for every agency, each with Roles in its own namespace and nowhere else, on one cluster.
 
 use std::time::Duration;
 

@@ -357,7 +357,7 @@ async fn restore_id(case: &Case) -> anyhow::Result<String> {
     Ok(id.to_owned())
 }
 
-/// Issue 60, fault 3. B joins a group of A, and its folder lacks the entry that made its node a member.
+/// B joins a group of A, and its folder lacks the entry that made its node a member.
 pub(crate) async fn joiner_is_a_sealer_again_after_a_restore(case: Case) -> anyhow::Result<()> {
     let homes = super::invitations::founded(&case).await?;
     let [a, b] = homes.as_slice() else {

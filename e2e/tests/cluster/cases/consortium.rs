@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 /// From a manifest to a ledger, or back to one, on a busy machine.
 pub(crate) const CONVERGENCE: Duration = Duration::from_secs(120);
-/// How soon what only the operator can see must be said, and what drifted be repaired (issue 4).
+/// How soon what only the operator can see must be said, and what drifted be repaired.
 pub(crate) const PROMISED: Duration = Duration::from_secs(10);
 /// How long nothing may be written once all is as it should be.
 const QUIET: Duration = Duration::from_secs(10);

@@ -1,4 +1,4 @@
-//! The pages for agencies that share nothing, followed word by word (issue 5, done when 9).
+//! The pages for agencies that share nothing, followed word by word.
 
 use std::time::Duration;
 
@@ -93,7 +93,7 @@ async fn follow(case: &Case, desk: &Shell, commands: &str) -> anyhow::Result<()>
     anyhow::bail!(told)
 }
 
-/// Issue 60, done when 1. The laptop is the machine beside the cluster.
+/// The laptop is the machine beside the cluster.
 pub(crate) async fn five_commands_found_a_group_and_six_add_a_laptop(case: Case) -> anyhow::Result<()> {
     let _turn = TURN.lock().await;
     let mut desk = founded(&case, "agency-a agency-b").await?;

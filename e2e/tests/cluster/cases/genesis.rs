@@ -1,4 +1,4 @@
-//! Agencies that did not write the same group: no node starts it, and everybody is told in which field they differ (issue 5).
+//! Agencies that did not write the same group: no node starts it, and everybody is told in which field they differ.
 
 use althing_e2e::cluster::Case;
 use anyhow::ensure;

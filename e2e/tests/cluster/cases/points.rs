@@ -1,5 +1,5 @@
 //! Changes of every kind, between agencies with an operator each, while nodes and operators are killed and nodes are cut off, at random
-//! points (issue 5): no fork, no halt that outlives the fault, and what is declared holds soon after it is over.
+//! points: no fork, no halt that outlives the fault, and what is declared holds soon after it is over.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Revocation: whoever is on the registrar's list loses every connection, but no sealer before a vote has taken it out (issue 5).
+//! Revocation: whoever is on the registrar's list loses every connection, but no sealer before a vote has taken it out.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! The chain key of a running consortium is replaced while clients go on (issue 5).
+//! The chain key of a running consortium is replaced while clients go on.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Seed 000 between four agencies that share nothing but bundles (issue 5).
+//! Seed 000 between four agencies that share nothing but bundles.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! From a Git repository, by Flux's kustomize-controller (issue 4, done when 2).
+//! From a Git repository, by Flux's kustomize-controller.
 
 use std::time::Duration;
 

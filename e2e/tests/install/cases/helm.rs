@@ -1,4 +1,4 @@
-//! Both charts by both Helms: what they do to the operator never reaches a ledger (issue 4, done when 2).
+//! Both charts by both Helms: what they do to the operator never reaches a ledger.
 
 use std::time::Duration;
 

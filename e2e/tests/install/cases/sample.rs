@@ -1,4 +1,4 @@
-//! From nothing to running ledgers by three lines of kubectl (issue 4, done when 1).
+//! From nothing to running ledgers by three lines of kubectl.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! Follows all tutorials in the book's order, in one bash with one state directory (issue 82, done when 1).
+//! Follows all tutorials in the book's order, in one bash with one state directory.
 //!
 //! Every `sh` block runs, except those under "Before you begin". A `text` block is an excerpt of the output of the `sh`
 //! block before it, in which `…` stands for any text. The case is among those of installation because the tutorial for

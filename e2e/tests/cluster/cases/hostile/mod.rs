@@ -1,4 +1,4 @@
-//! An agency's administrator, with every right in one namespace and no manners, tries to get into another (issue 4, done when 9).
+//! An agency's administrator, with every right in one namespace and no manners, tries to get into another.
 //!
 //! One operator watches both namespaces, as a hosted one does. After every attempt nothing in the other namespace has been
 //! written, nothing of it can be read here, and the operator goes on.
