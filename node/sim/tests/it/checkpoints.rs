@@ -127,3 +127,24 @@ fn snapshot_of_a_former_founder_is_refused_above_the_checkpoint() {
     group.run(120_000);
     assert_eq!(group.hash(joiner, checkpoint.height), Some(checkpoint.hash));
 }
+
+#[test]
+fn common_checkpoint_is_the_same_on_every_node_and_moves_only_with_the_sealers() {
+    let common = |group: &Scenario, node: usize| group.replica(node).history().common_checkpoint.unwrap();
+    let mut group = Setup::new(Pbft, 5).start();
+    commit(&mut group, 0, 3);
+    assert_eq!(common(&group, 0).height, 1);
+
+    group.vote(4, Role::Observer);
+    commit(&mut group, 0, 2);
+    let after_vote = common(&group, 0);
+    assert_eq!(after_vote.sealers.len(), 4);
+    let signers = group.replica(0).ledger().sealers(after_vote.height).unwrap().unwrap();
+    assert_eq!(signers.len(), 5, "it is the last block of the former sealers");
+
+    commit(&mut group, 0, 3);
+    assert!(group.replica(0).latest_checkpoint().unwrap().height > after_vote.height);
+    for node in 0..5 {
+        assert_eq!(common(&group, node), after_vote, "node {node}");
+    }
+}

@@ -17,14 +17,17 @@ use althing_crds::v1alpha1::{
 };
 use althing_operator::controller::attestation::Statement;
 use althing_operator::name::AgencyName;
-use althing_operator::plan::{Identity, Ports, Process};
+use althing_operator::plan::{File, FileContent, FileRef, Identity, Ports, Process};
 use althing_types::genesis::Cryptography;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use kube::core::ObjectMeta;
 use serde_json::{Value, json};
 
 use super::{LiveFacts, Volume, leaf, lower};
+use crate::cache::{Entry, Item, MemoryBudget, NamespaceObjects};
 use crate::child::{Child, ChildKind};
+use crate::names::annotation;
 use crate::testing::{Fixture, applied, node};
 
 const EDITIONS: [Cryptography; 2] = [Cryptography::Standard, Cryptography::Sm];
@@ -347,6 +350,38 @@ fn a_node_that_is_held_keeps_what_it_has() {
 }
 
 #[test]
+fn held_node_receives_new_files_and_keeps_the_rest_of_its_config_map() {
+    let mut fixture = Fixture::four_agencies();
+    let held = node("node-0");
+    let image = "localhost/althing/node:proven";
+    fixture.facts.images.insert(held.clone(), image.to_owned());
+    let live = fixture.child(ChildKind::ConfigMap, "node-0-config");
+
+    let desired = &mut fixture.plan.as_mut().unwrap().desired;
+    desired.processes.retain(|process| process.node != held);
+    desired.files.retain(|file| file.at.node != held);
+    desired.files.push(File {
+        at: FileRef {
+            node: held,
+            path: "nodes.json".to_owned(),
+        },
+        content: FileContent::Text("amended".to_owned()),
+    });
+    let is_created = fixture.children().iter().any(|child| child.at() == live.at());
+    assert!(!is_created, "a ConfigMap with a single file would be useless");
+
+    let item = Item::Child(live.kind, live.body.to_string().into(), None);
+    let entry = Entry::of(&ObjectMeta::default(), item);
+    let cached = NamespaceObjects::from([((live.kind.into(), live.name.clone()), entry.into())]);
+    let children = lower(&fixture.lowering(), MemoryBudget::default(), &cached).unwrap();
+    let amended = children.iter().find(|child| child.at() == live.at()).unwrap();
+    let mut expected = live.body["data"].clone();
+    expected["nodes.json"] = json!("amended");
+    assert_eq!(amended.body["data"], expected);
+    assert_eq!(amended.body["metadata"]["annotations"][annotation::IMAGE], image);
+}
+
+#[test]
 fn a_node_that_waits_for_its_restart_is_reached_at_both_ports() {
     let mut fixture = Fixture::four_agencies();
     let ports = |fixture: &Fixture| {
@@ -378,12 +413,7 @@ fn object_has_no_children_when_external_or_without_uid() {
     };
     desired.processes.push(stranger);
     lowering.desired = &desired;
-    let children = lower(
-        &lowering,
-        crate::cache::MemoryBudget::default(),
-        &crate::cache::NamespaceObjects::new(),
-    )
-    .unwrap();
+    let children = lower(&lowering, MemoryBudget::default(), &NamespaceObjects::new()).unwrap();
     assert!(
         children
             .iter()
