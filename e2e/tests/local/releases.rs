@@ -57,8 +57,9 @@ async fn group_is_upgraded_rolled_back_and_raised_under_load() -> anyhow::Result
 
     // The first node with the new program meets the others on the old peer protocol, and later on the new one.
     consortium.up_with(&next).await?;
+    let new_protocol = format!("peer_protocol={}", althing_network::PEER_PROTOCOLS.end() + 1);
     for node in &nodes {
-        logs(node, "peer_protocol=15").await?;
+        logs(node, &new_protocol).await?;
     }
     goes_on(&load).await?;
     consortium.up_with(&["--canary-seconds", "1"]).await?;
