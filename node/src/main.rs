@@ -2,8 +2,8 @@
 
 use std::process::ExitCode;
 
-// glibc's allocator retains the memory of large responses in the arena of every thread that built one, so those peaks
-// would add up.
+// glibc's allocator keeps freed memory in the arena of the thread that allocated it. Large responses and RocksDB's
+// cache move from thread to thread, so their peaks would add up until the node exceeds its memory limit.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -27,6 +27,11 @@ compile() {
       return 1
     fi
   done
+  # If glibc's allocator is linked, RocksDB uses it, and the node needs several times the memory of its cache.
+  if nm "$release_programs/althing-node" | grep ' _int_malloc$' >/dev/null; then
+    say "althing-node contains glibc's allocator; check that mimalloc has the feature override in Cargo.toml" >&2
+    return 1
+  fi
   build_signer
   # docs/guides/hsm.md promises that the signer runs with this version, which is that of Debian 12.
   local promised=GLIBC_2.36 needed
