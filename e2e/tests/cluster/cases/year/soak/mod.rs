@@ -119,10 +119,9 @@ async fn soak(case: &Case, run: Run) -> anyhow::Result<()> {
     let disturb = async {
         let endured = tokio::select! {
             endured = run.endure(&mut scenario) => endured,
-            () = usage.record(&namespaces) => unreachable!("it records for ever"),
+            crash = usage.record_until_crash(&namespaces) => Err(crash),
         };
         usage.print();
-        usage.nothing_crashed()?;
         endured?;
         scenario.upgrade().await.context("the upgrade")
     };

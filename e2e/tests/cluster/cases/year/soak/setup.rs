@@ -29,7 +29,7 @@ pub(super) const NODES: [&str; 5] = ["bank-0", "carrier-0", "exporter-0", "impor
 /// The nodes that keep only the newest [`RETAINED_BLOCKS`].
 pub(super) const PRUNING_NODES: [&str; 2] = ["exporter-0", "importer-0"];
 pub(super) const RETAINED_BLOCKS: u64 = 1000;
-/// A node sizes its caches by this limit. With the usual limit, they would not fill up within an hour.
+/// The memory limit of a node. It is tight for a node with the smallest caches, so that waste ends in a visible kill.
 const NODE_MEMORY: &str = "256Mi";
 
 /// Installs the operator from its image, on the machine of the control plane.

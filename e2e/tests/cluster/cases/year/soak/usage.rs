@@ -1,13 +1,13 @@
 //! Samples the memory, file descriptors and disk space that Althing's processes use.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::NodeProcess;
-use anyhow::{Context, ensure};
+use anyhow::{Context, anyhow, ensure};
 
 /// The time between two samples.
 const INTERVAL: Duration = Duration::from_secs(20);
@@ -41,13 +41,11 @@ pub(super) struct Usage {
     times: Vec<Duration>,
     /// The samples of each pod, by the number of their round.
     pods: BTreeMap<String, BTreeMap<usize, Sample>>,
-    /// A description of each container that crashed or ran out of memory.
-    crashes: BTreeSet<String>,
 }
 
 impl Usage {
-    /// Samples the pods of these namespaces for as long as the future is polled.
-    pub(super) async fn record(&mut self, namespaces: &[Case]) {
+    /// Samples the pods of these namespaces until a container crashes or runs out of memory, and returns that failure.
+    pub(super) async fn record_until_crash(&mut self, namespaces: &[Case]) -> anyhow::Error {
         let begun = Instant::now();
         loop {
             let round = self.times.len();
@@ -55,7 +53,9 @@ impl Usage {
             for namespace in namespaces {
                 // A fault may hide a pod or end its process. That leaves a gap in the table.
                 for pod in namespace.list("pods").await.unwrap_or_default() {
-                    self.crashes.extend(crashes(&pod));
+                    if let Some(crash) = crashes(&pod).next() {
+                        return anyhow!(crash);
+                    }
                     if let Some((name, sample)) = sample_pod(&pod) {
                         self.pods.entry(name).or_default().insert(round, sample);
                     }
@@ -89,12 +89,6 @@ impl Usage {
         table("heap and stacks (MiB), at minute", |sample| sample.memory_mib);
         table("file descriptors, at minute", |sample| sample.descriptors);
         table("disk (MiB), at minute", |sample| sample.disk_mib);
-    }
-
-    /// Fails if a container crashed or ran out of memory.
-    pub(super) fn nothing_crashed(&self) -> anyhow::Result<()> {
-        ensure!(self.crashes.is_empty(), "{:#?}", self.crashes);
-        Ok(())
     }
 
     /// Fails if the memory or the file descriptors of a long-lived process still grow at the end of its samples, or if
