@@ -25,8 +25,12 @@ build_release() {
   # Cargo does not watch this file, so its sum is among the arguments.
   local lookups=$root/scripts/release/static_lookups.c
   [ "$(uname -m)" != x86_64 ] || flags="$flags -C target-cpu=x86-64-v2"
+  # In the node, libstdc++ and mimalloc both define C++'s `new` and `delete`. Either will do, because those of libstdc++ call
+  # mimalloc's `malloc` and `free`.
+  local duplicates=()
+  [[ $* != *'--bin althing-node'* ]] || duplicates=(-C 'link-arg=-Wl,--allow-multiple-definition')
   RUSTFLAGS=$flags ROCKSDB_COMPILE=true cargo rustc --locked --release --target "$host" "$@" -- \
-    -C "link-arg=$lookups" -C "link-arg=-DSUM=$(sha256sum <"$lookups" | cut -c 1-16)"
+    -C "link-arg=$lookups" -C "link-arg=-DSUM=$(sha256sum <"$lookups" | cut -c 1-16)" "${duplicates[@]}"
 }
 
 # Builds the signer of HSMs. It must load a vendor's library, so it is the one program that is linked dynamically.
