@@ -11,6 +11,10 @@ use althing_ledger::format::{MIGRATIONS, Migration};
 use althing_ledger::storage::{Batch, Column, Storage, StorageError};
 use althing_node::release::Release;
 
+// The soak test runs this program under the node's memory limit, so it needs the node's allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 const VERSION: u32 = PROTOCOL_VERSION_MAX + 1;
 /// So few that a short ledger takes several steps.
 const HEADERS_OF_A_STEP: usize = 4;
