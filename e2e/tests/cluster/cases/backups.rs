@@ -2,6 +2,8 @@
 //! docs/guides/backup.md and docs/guides/disaster-recovery.md. The S3 server runs on the host, which pods reach through
 //! their gateway.
 
+use std::time::Duration;
+
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Options};
 use althing_e2e::{Page, Shell};
@@ -38,12 +40,17 @@ impl Reader {
     }
 
     pub(super) async fn types(&self, commands: &str) -> anyhow::Result<String> {
+        self.types_within(commands, CONVERGED).await
+    }
+
+    /// Runs commands from the guide in the case's namespace, and fails if they take longer than `timeout`.
+    pub(super) async fn types_within(&self, commands: &str, timeout: Duration) -> anyhow::Result<String> {
         let commands = ["-n", "namespace", "--original-stopped"]
             .iter()
             .fold(commands.to_owned(), |text, word| {
                 text.replace(&format!(" {word} trade"), &format!(" {word} {}", self.namespace))
             });
-        self.shell.run_commands(&commands, CONVERGED).await
+        self.shell.run_commands(&commands, timeout).await
     }
 
     /// The nodes in `status -o json`, whether or not all is well.

@@ -7,6 +7,7 @@ use althing_e2e::load::Acknowledged;
 use althing_e2e::operator::Ledger;
 use althing_e2e::{Account, Receipt, Rpc, RpcError};
 use anyhow::{Context, ensure};
+use futures::{StreamExt, stream};
 use serde_json::json;
 
 use super::super::super::bridge::ForeignChain;
@@ -15,6 +16,21 @@ use super::setup::{NODES, PRUNING_NODES, RETAINED_BLOCKS};
 
 /// The JSON-RPC error with which a node answers for a block that it has pruned.
 const PRUNED: i64 = 4444;
+/// The number of blocks whose receipts are requested from a node at the same time.
+const CONCURRENT_REQUESTS: usize = 8;
+
+/// Checks that every node without a retention has block 1. A node that lost its disk starts from a snapshot, and fetches
+/// the older blocks in the background, newest first.
+pub(super) async fn history_is_complete(ledger: &Ledger) -> anyhow::Result<()> {
+    for node in NODES.into_iter().filter(|node| !PRUNING_NODES.contains(node)) {
+        receipts(&ledger.rpc(node).await?, 1).await.context(node)?;
+    }
+    Ok(())
+}
+
+async fn receipts(rpc: &Rpc, block: u64) -> Result<Vec<Receipt>, RpcError> {
+    rpc.call("eth_getBlockReceipts", json!([U64::from(block)])).await
+}
 
 /// Checks that all nodes have the same newest block, and that each has every acknowledged transaction.
 ///
@@ -66,9 +82,10 @@ pub(super) async fn nothing_is_lost(
 /// Compares a node's receipts with the acknowledged ones. Returns how many of those are in blocks that it has pruned.
 async fn compare_receipts(rpc: &Rpc, blocks: &BTreeMap<u64, Vec<&Receipt>>, height: u64) -> anyhow::Result<usize> {
     let mut pruned = 0;
+    let requests: Vec<_> = blocks.keys().map(|number| receipts(rpc, *number)).collect();
+    let mut answers = stream::iter(requests).buffered(CONCURRENT_REQUESTS);
     for (number, expected) in blocks {
-        let found = rpc.call::<Vec<Receipt>>("eth_getBlockReceipts", json!([U64::from(*number)]));
-        match found.await {
+        match answers.next().await.context("an answer for each block")? {
             Err(RpcError::Refused { code: PRUNED, .. }) if number + RETAINED_BLOCKS <= height => {
                 pruned += expected.len()
             }

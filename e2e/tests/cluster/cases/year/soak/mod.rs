@@ -28,13 +28,15 @@ use super::super::votes::agreed;
 use super::machines::MachineFault;
 use super::{Run, Scenario};
 use setup::{NODES, OPERATOR_NAMESPACE};
-use usage::Usage;
+use usage::{Usage, without_crash};
 
 /// The longest time from the end of a fault until the consortium is healthy. A kubelet waits up to five minutes before it
 /// restarts a container that has ended several times.
 const RECOVERY: Duration = Duration::from_secs(420);
 /// The longest time for a rolling upgrade, with its canary period.
 const UPGRADE: Duration = Duration::from_secs(900);
+/// The longest time to copy all blocks of the run, from peers or from a backup.
+const BACKFILL: Duration = Duration::from_secs(900);
 /// The number of accounts that each send one transaction after the other.
 const SENDERS: usize = 32;
 /// Creates a contract with one storage slot, so that the state grows with every transaction.
@@ -123,16 +125,25 @@ async fn soak(case: &Case, run: Run) -> anyhow::Result<()> {
         };
         usage.print();
         endured?;
-        scenario.upgrade().await.context("the upgrade")
+        let is_level = usage.levels_off();
+        without_crash(&namespaces, scenario.upgrade())
+            .await
+            .context("the upgrade")?;
+        anyhow::Ok(is_level)
     };
     let mut transfers = Transfers::default();
-    tokio::select! {
+    // Growing memory fails the test only at its end, so that it cannot hide a fork or a loss.
+    let is_level = tokio::select! {
         disturbed = Box::pin(disturb) => disturbed?,
         () = use_bridge(&foreign, &mut transfers) => unreachable!("it sends transfers for ever"),
-    }
+    };
 
     let acknowledged = load.stop().await;
-    checks::nothing_is_lost(&ledger, &acknowledged, &senders).await?;
+    case.eventually("the nodes to fetch all old blocks", BACKFILL, || {
+        checks::history_is_complete(&ledger)
+    })
+    .await?;
+    without_crash(&namespaces, checks::nothing_is_lost(&ledger, &acknowledged, &senders)).await?;
     ensure!(
         transfers.failed < transfers.delivered,
         "most transfers failed: {transfers:?}"
@@ -145,8 +156,8 @@ async fn soak(case: &Case, run: Run) -> anyhow::Result<()> {
     })
     .await?;
     let backups = "kubectl althing backup now -n trade && kubectl althing backup verify -n trade";
-    eprintln!("{}", reader.types(backups).await?);
-    usage.levels_off()
+    eprintln!("{}", reader.types_within(backups, BACKFILL).await?);
+    is_level
 }
 
 fn create_contract(account: &Account, nonce: u64) -> (String, B256) {

@@ -127,6 +127,18 @@ impl Usage {
     }
 }
 
+/// Runs `work`, and fails if a container in these namespaces crashes or runs out of memory meanwhile.
+pub(super) async fn without_crash(
+    namespaces: &[Case],
+    work: impl Future<Output = anyhow::Result<()>>,
+) -> anyhow::Result<()> {
+    let mut usage = Usage::default();
+    tokio::select! {
+        done = Box::pin(work) => done,
+        crash = usage.record_until_crash(namespaces) => Err(crash),
+    }
+}
+
 /// Describes the containers of a pod whose last process crashed or ran out of memory.
 fn crashes(pod: &serde_json::Value) -> impl Iterator<Item = String> {
     let containers = pod["status"]["containerStatuses"].as_array().into_iter().flatten();
