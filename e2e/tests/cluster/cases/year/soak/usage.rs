@@ -30,7 +30,10 @@ const MIB: f64 = 1024.0 * 1024.0;
 struct Sample {
     process: u32,
     memory_mib: f64,
+    /// The open file descriptors, apart from `table_files`.
     descriptors: f64,
+    /// The open table files of RocksDB. Their number grows with the ledger, up to a limit that RocksDB enforces.
+    table_files: f64,
     disk_mib: f64,
 }
 
@@ -87,7 +90,8 @@ impl Usage {
             }
         };
         table("heap and stacks (MiB), at minute", |sample| sample.memory_mib);
-        table("file descriptors, at minute", |sample| sample.descriptors);
+        table("open table files, at minute", |sample| sample.table_files);
+        table("other descriptors, at minute", |sample| sample.descriptors);
         table("disk (MiB), at minute", |sample| sample.disk_mib);
     }
 
@@ -95,6 +99,7 @@ impl Usage {
     /// the process of an undisturbed pod did not live long in a run of an hour.
     pub(super) fn levels_off(&self) -> anyhow::Result<()> {
         let mut judged = vec![];
+        let mut growing = vec![];
         for (pod, samples) in &self.pods {
             let last = samples.values().last().context("a sample")?.process;
             let life: Vec<Sample> = samples.values().copied().filter(|it| it.process == last).collect();
@@ -103,18 +108,20 @@ impl Usage {
             }
             judged.push(pod.as_str());
             let (third, fourth) = life[life.len() / 2..].split_at(life.len() / 4);
-            let check = |what: &str, value: fn(&Sample) -> f64| {
+            let mut check = |what: &str, value: fn(&Sample) -> f64| {
                 let before = median(third.iter().map(value));
                 let after = median(fourth.iter().map(value));
                 let report =
                     format!("{pod}: {what} went from {before:.0} in the third quarter to {after:.0} in the last");
                 eprintln!("    {report}");
-                ensure!(after <= before * (1.0 + LEVEL_GROWTH.0) + LEVEL_GROWTH.1, report);
-                Ok(())
+                if after > before * (1.0 + LEVEL_GROWTH.0) + LEVEL_GROWTH.1 {
+                    growing.push(report);
+                }
             };
-            check("memory (MiB)", |sample| sample.memory_mib)?;
-            check("file descriptors", |sample| sample.descriptors)?;
+            check("memory (MiB)", |sample| sample.memory_mib);
+            check("file descriptors", |sample| sample.descriptors);
         }
+        ensure!(growing.is_empty(), growing.join("; "));
         if let Some(pod) = UNDISTURBED.iter().find(|pod| !judged.contains(pod)) {
             let elapsed = self.times.last().copied().unwrap_or_default();
             ensure!(
@@ -168,10 +175,16 @@ fn sample_pod(pod: &serde_json::Value) -> Option<(String, Sample)> {
     let status = fs::read_to_string(folder.join("status")).ok()?;
     let anonymous = status.lines().find_map(|line| line.strip_prefix("RssAnon:"))?;
     let kib: f64 = anonymous.split_whitespace().next()?.parse().ok()?;
+    let descriptors = fs::read_dir(folder.join("fd")).ok()?.flatten();
+    // The link to a deleted file ends in " (deleted)", so a leaked table file counts among the others.
+    let (table_files, others): (Vec<_>, Vec<_>) = descriptors
+        .filter_map(|entry| fs::read_link(entry.path()).ok())
+        .partition(|file| file.extension().is_some_and(|extension| extension == "sst"));
     let sample = Sample {
         process,
         memory_mib: kib / 1024.0,
-        descriptors: fs::read_dir(folder.join("fd")).ok()?.count() as f64,
+        descriptors: others.len() as f64,
+        table_files: table_files.len() as f64,
         disk_mib: size(&folder.join("root").join(DATA_FOLDER)) as f64 / MIB,
     };
     let name = pod["metadata"]["name"].as_str()?;
