@@ -323,6 +323,7 @@ impl Cluster {
         node.record.has_corrupt_vote_log &= files == LostFiles::Ledger;
         if files != LostFiles::VoteLog {
             node.record.lost_ledger_ms = Some(self.clock.now_ms());
+            node.record.lost_height = node.record.lost_height.max(node.height());
             node.record.head = None;
             node.record.has_false_chain = false;
             node.record.is_refused = false;

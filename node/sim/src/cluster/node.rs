@@ -64,6 +64,8 @@ pub(crate) struct NodeRecord {
     pub(crate) lost_votes_through: u64,
     /// When it last lost its ledger.
     pub(crate) lost_ledger_ms: Option<u64>,
+    /// The height of the longest ledger that the node has lost.
+    pub(crate) lost_height: u64,
     /// Whether a loss since the last healing gives it a reason to abstain.
     pub(crate) is_recovering: bool,
     /// Whether it has been able to vote at the end of a healing.
@@ -85,6 +87,8 @@ pub struct OldCopy {
     pub(crate) disk: Disk,
     pub(crate) database: Database,
     pub(crate) height: u64,
+    /// The highest block that the node had ever had. It is above `height` while the node replaces a lost ledger.
+    pub(crate) reached_height: u64,
 }
 
 pub(crate) struct Process {
@@ -132,6 +136,7 @@ impl Node {
             disk: self.disk.copy(),
             database: self.database.copy(),
             height: self.height(),
+            reached_height: self.height().max(self.record.lost_height),
         }
     }
 

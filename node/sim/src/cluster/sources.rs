@@ -136,9 +136,10 @@ impl Cluster {
         };
         let node = &self.nodes[n];
         let seen_height = node.checkpoint_file.as_ref().map_or(0, |file| file.seen_height);
-        // The copy's vote log may be one block ahead of its ledger.
-        let is_noticed =
-            node.recovery_file == RecoveryFile::None && self.recoveries.is_empty() && seen_height > copy.height + 1;
+        // The copy's vote log may be one block ahead of its ledger, or of a ledger that the node had lost before.
+        let is_noticed = node.recovery_file == RecoveryFile::None
+            && self.recoveries.is_empty()
+            && seen_height > copy.reached_height + 1;
         if self.phase != Phase::Faults
             || !self.may_lose(n, LostFiles::Everything)
             || !(is_noticed || self.runs_on_database(n))
