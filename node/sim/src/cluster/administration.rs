@@ -123,7 +123,10 @@ impl Cluster {
     fn keep_a_truthful_source(&mut self) {
         let Some(best) = self.best_head() else { return };
         let is_source = |n: usize| {
+            // A node below its checkpoint needs a source itself, however few blocks it lacks.
+            let awaited_checkpoint = self.nodes[n].replica().and_then(|it| it.awaited_checkpoint());
             self.nodes[n].falsifier.is_none()
+                && awaited_checkpoint.is_none()
                 && best.governance.role(&self.id(n)) != Role::Free
                 && self
                     .trusted_head(n)
