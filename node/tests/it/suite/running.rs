@@ -153,11 +153,15 @@ impl Running {
         Client::plain(self.ports.metrics).get(path).unwrap()
     }
 
-    /// Waits until `done`.
+    /// Waits until `done`. If that takes too long, the panic shows the node's readiness and its log.
     pub(crate) fn until(&self, what: &str, mut done: impl FnMut(&Self) -> bool) {
         let deadline = Instant::now() + PATIENCE;
         while !done(self) {
-            assert!(Instant::now() < deadline, "never: {what}");
+            if Instant::now() >= deadline {
+                let log: Vec<_> = self.said.iter().cloned().chain(self.lines.try_iter()).collect();
+                let readiness = Client::plain(self.ports.metrics).get("/readyz");
+                panic!("never: {what}\n/readyz: {readiness:?}\n{}", log.join("\n"));
+            }
             std::thread::sleep(PAUSE);
         }
     }
