@@ -1,9 +1,9 @@
 //! Samples the memory, file descriptors and disk space that Althing's processes use.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
+use std::{fmt, fs};
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::NodeProcess;
@@ -15,8 +15,15 @@ const INTERVAL: Duration = Duration::from_secs(20);
 const COLUMNS: usize = 13;
 /// A process must have run this long before its memory is expected to level off.
 const LONG_LIFE: Duration = Duration::from_secs(40 * 60);
-/// The growth from the third to the last quarter of a process's life that still counts as level: a fraction, plus MiB.
-const LEVEL_GROWTH: (f64, f64) = (0.05, 2.0);
+/// The quantile of a quarter's samples that is its *baseline*. Growth is measured between baselines, because a leak raises
+/// them, while temporary use does not. With a constant live heap, a node's resident memory still rises by 20 MiB and
+/// more for minutes at a time, which moves the median.
+const BASELINE: f64 = 0.1;
+/// The growth of memory from the third to the last quarter of a process's life that still counts as level: a fraction,
+/// plus MiB. The baseline of a node with a constant live heap has been measured to rise from 100 to 109 MiB.
+const MEMORY_GROWTH: (f64, f64) = (0.08, 2.0);
+/// The same for file descriptors: a fraction, plus a number.
+const DESCRIPTOR_GROWTH: (f64, f64) = (0.05, 2.0);
 /// The pods that the events leave alone after the start of a run, so that their memory can be judged.
 const UNDISTURBED: [&str; 2] = ["bank-0-0", "operator"];
 /// The exit codes of a panic, an abort and a segmentation fault. No event causes these.
@@ -108,18 +115,17 @@ impl Usage {
             }
             judged.push(pod.as_str());
             let (third, fourth) = life[life.len() / 2..].split_at(life.len() / 4);
-            let mut check = |what: &str, value: fn(&Sample) -> f64| {
-                let before = median(third.iter().map(value));
-                let after = median(fourth.iter().map(value));
-                let report =
-                    format!("{pod}: {what} went from {before:.0} in the third quarter to {after:.0} in the last");
+            let mut check = |what: &str, value: fn(&Sample) -> f64, (fraction, amount): (f64, f64)| {
+                let before = Distribution::of(third.iter().map(value));
+                let after = Distribution::of(fourth.iter().map(value));
+                let report = format!("{pod}: {what} went from {before} in the third quarter to {after} in the last");
                 eprintln!("    {report}");
-                if after > before * (1.0 + LEVEL_GROWTH.0) + LEVEL_GROWTH.1 {
+                if after.quantile(BASELINE) > before.quantile(BASELINE) * (1.0 + fraction) + amount {
                     growing.push(report);
                 }
             };
-            check("memory (MiB)", |sample| sample.memory_mib);
-            check("file descriptors", |sample| sample.descriptors);
+            check("memory (MiB)", |sample| sample.memory_mib, MEMORY_GROWTH);
+            check("file descriptors", |sample| sample.descriptors, DESCRIPTOR_GROWTH);
         }
         ensure!(growing.is_empty(), growing.join("; "));
         if let Some(pod) = UNDISTURBED.iter().find(|pod| !judged.contains(pod)) {
@@ -156,10 +162,28 @@ fn crashes(pod: &serde_json::Value) -> impl Iterator<Item = String> {
     })
 }
 
-fn median(values: impl Iterator<Item = f64>) -> f64 {
-    let mut values: Vec<f64> = values.collect();
-    values.sort_by(f64::total_cmp);
-    values[values.len() / 2]
+/// The values of one resource in some samples, in ascending order. There is at least one.
+struct Distribution(Vec<f64>);
+
+impl Distribution {
+    fn of(values: impl Iterator<Item = f64>) -> Self {
+        let mut values: Vec<f64> = values.collect();
+        values.sort_by(f64::total_cmp);
+        Self(values)
+    }
+
+    /// Returns the value below which this share of the values lies. A share of 1 gives the greatest.
+    fn quantile(&self, share: f64) -> f64 {
+        let index = (self.0.len() as f64 * share) as usize;
+        self.0[index.min(self.0.len() - 1)]
+    }
+}
+
+impl fmt::Display for Distribution {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [baseline, median, peak] = [BASELINE, 0.5, 1.0].map(|share| self.quantile(share));
+        write!(f, "{baseline:.0} (median {median:.0}, peak {peak:.0})")
+    }
 }
 
 /// Returns the name under which a pod is reported, and the usage of its process. Pods that run only once are left out.
