@@ -31,6 +31,7 @@ use crate::own_account::OwnAccount;
 use crate::pruning::Pruning;
 use crate::queue::Queue;
 use crate::snapshot::Joining;
+use crate::stopped_log::StoppedLog;
 use crate::sync::{SyncEvent, SyncView};
 use crate::task::{NextPoll, Task, TaskKind};
 use crate::txpool::{STANDSTILL_MS, TxPool};
@@ -75,6 +76,8 @@ pub(crate) struct Context {
     /// The latest state of block sync, including the peers' statuses, published by the sync task.
     pub(crate) view: Latest<SyncView>,
     pub(crate) stopping: AtomicBool,
+    /// The vote log, once the consensus task has ended at an orderly stop.
+    pub(crate) stopped_log: Mutex<Option<StoppedLog>>,
     pub(crate) halt: Halt,
     pub(crate) metrics: Arc<dyn Metrics>,
     pub(crate) clock: Arc<dyn Clock>,

@@ -81,6 +81,7 @@ mod queue;
 mod recovery;
 mod replica;
 mod snapshot;
+mod stopped_log;
 #[cfg(test)]
 mod submit_tests;
 mod sync;

@@ -110,8 +110,13 @@ impl Replica {
         self.context.is_stopping()
     }
 
-    /// Saves the pending transactions for the next start. Call it after the tasks have ended. A failure is only logged.
-    pub fn save_pool(&self) {
+    /// Records the last written block in the vote log, and saves the pending transactions for the next start. Call it
+    /// after the tasks have ended. A failure is only logged.
+    pub fn complete_stop(&self) {
+        let stopped_log = self.context.stopped_log.lock().take();
+        if let Some(Err(error)) = stopped_log.map(|log| log.complete(self.ledger().head().height)) {
+            tracing::warn!("the last block is not recorded in the vote log: {error}");
+        }
         self.context
             .pool
             .save(&self.folders.group.join(POOL_FILE), &self.folders.engines);

@@ -33,7 +33,7 @@ pub struct AbstentionEnd {
 }
 
 /// Tracks the heights that a node's vote log covers, to detect lost votes and decide when the node must stop voting.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Abstention {
     /// Whether the node has stopped voting because it may have lost votes, and waits for block sync to determine when
     /// it may resume.
@@ -42,6 +42,8 @@ pub struct Abstention {
     losses: u64,
     /// An upper bound on the height of this node's recorded votes.
     voted_through: u64,
+    /// The greatest height of this node's recorded votes. Unlike `voted_through`, it does not depend on the ledger.
+    last_vote: u64,
     /// The last height whose votes the log may have dropped.
     forgotten: u64,
     /// The last height at which the node must not vote, according to the vote log at process start; `OPEN` if the log
@@ -68,6 +70,7 @@ impl Abstention {
             is_open: Self::is_open(log),
             losses: 0,
             voted_through: Self::reach(log).max(height),
+            last_vote: Self::reach(log),
             forgotten: Record::forgotten(log),
             found: Record::abstention(log).unwrap_or(OPEN),
             recovered: recovered.max().unwrap_or(0),
@@ -115,6 +118,12 @@ impl Abstention {
         })
     }
 
+    /// Like [`Self::forgets`], for a node that has stopped with its ledger at height `head`. The record ends at the node's
+    /// last vote, because an administrator may be about to remove a ledger whose further blocks are false.
+    pub fn forgets_at_stop(&mut self, head: u64) -> Option<Record> {
+        self.forgets(head.min(self.last_vote))
+    }
+
     /// Lets a node that lost votes vote again, because a quorum-recovery document restarts the chain from the block at
     /// height `through` and lists this vote log's random identifier (its incarnation).
     ///
@@ -154,6 +163,7 @@ impl Abstention {
     pub fn persisted(&mut self, height: u64) -> bool {
         if height < Record::FORGOTTEN {
             self.voted_through = self.voted_through.max(height);
+            self.last_vote = self.last_vote.max(height);
         }
         height != OPEN
     }
@@ -233,6 +243,15 @@ mod tests {
         assert!(abstention.persisted(4) && !abstention.persisted(OPEN));
         let found = [None, Some(4), Some(6), Some(6)].map(|signed| abstention.cited(signed, false));
         assert_eq!(found, [None, None, Some(LostVotes { height: 6, known: 4 }), None]);
+    }
+
+    #[test]
+    fn stop_forgets_only_heights_that_were_voted_on_and_written() {
+        let mut abstention = Abstention::new(&[Record::Abstain { through: 0 }], 9);
+        assert_eq!(abstention.forgets_at_stop(9), None);
+        abstention.persisted(11);
+        assert_eq!(abstention.forgets_at_stop(10), Some(Record::Forgotten { through: 10 }));
+        assert_eq!(abstention.forgets_at_stop(12), Some(Record::Forgotten { through: 11 }));
     }
 
     #[test]

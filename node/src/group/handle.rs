@@ -195,7 +195,7 @@ impl Group {
         self.request_stop();
         self.host.join();
         self.backups().iter().for_each(|schedule| schedule.stop());
-        self.save_pool();
+        self.complete_stop();
         self.checkpoint.lock().refresh(self, true);
         self.notify_stopped();
         info!(group = %self.id, height = self.ledger().head().height, "group stopped");

@@ -162,6 +162,7 @@ fn connect(
         incarnation: Incarnation::open(engines.files(), &*host, &spec.folder, records.is_empty())?,
         view: Latest::default(),
         stopping: AtomicBool::new(false),
+        stopped_log: None.into(),
         halt: Halt::new(id, metrics.clone()),
         metrics: metrics.clone(),
         clock: Arc::clone(&env.clock),

@@ -42,6 +42,7 @@ use crate::halt_reason::HaltReason;
 use crate::job::Job;
 use crate::queue::Events;
 use crate::recovery::AdoptedRecovery;
+use crate::stopped_log::StoppedLog;
 use crate::sync::SyncEvent;
 use crate::task::{NextPoll, Task};
 
@@ -91,7 +92,13 @@ impl Task for Driver {
     fn poll(&mut self) -> NextPoll {
         let result = if std::mem::replace(&mut self.is_started, true) {
             match self.events.try_recv().ok().map(|event| *event) {
-                Some(DriverEvent::Stop) => return NextPoll::Never,
+                Some(DriverEvent::Stop) => {
+                    *self.context.stopped_log.lock() = Some(StoppedLog {
+                        vote_log: self.vote_log.clone(),
+                        abstention: self.abstention.clone(),
+                    });
+                    return NextPoll::Never;
+                }
                 event => self.work(event),
             }
         } else {

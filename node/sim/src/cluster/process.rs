@@ -206,7 +206,7 @@ impl Cluster {
             require(has_ended, "progress", "it does not stop"),
         );
         if let Some(replica) = self.nodes[n].replica() {
-            replica.save_pool();
+            replica.complete_stop();
         }
         self.apply_effects(n);
         self.kill(n);

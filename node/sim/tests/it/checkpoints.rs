@@ -1,6 +1,7 @@
 //! Scripted runs with checkpoints. Seeds with the faults `false-chain` and `old-disk` vary them.
 
 use althing_governance::Role;
+use althing_replica::task::TaskKind;
 use althing_sim::{Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{Pbft, Raft};
 use althing_types::{B256, Checkpoint, HaltCause};
@@ -147,4 +148,32 @@ fn common_checkpoint_is_the_same_on_every_node_and_moves_only_with_the_sealers()
     for node in 0..5 {
         assert_eq!(common(&group, node), after_vote, "node {node}");
     }
+}
+
+/// The consensus task ends before the last write does. A group of two would stall if the sealer abstained afterwards.
+#[test]
+fn vote_log_is_not_taken_for_an_old_copy_after_a_stop_during_a_write() {
+    let mut group = Setup::new(Pbft, 2).start();
+    commit(&mut group, 1, 1);
+    // The writer task is used only while further transactions wait, so these are more than a block holds.
+    group.stall(0, TaskKind::Writer, 2_500);
+    let transactions = group.invent(0, &[10; 1_010]);
+    for node in [0, 1] {
+        group.submit_signed(node, &transactions);
+    }
+    group.run(1_500);
+    assert_eq!(group.heights(), [1, 2]);
+    group.restart(0);
+    assert_eq!(group.heights(), [2, 2]);
+
+    group.lose_ledger(0);
+    group.edit_checkpoint(0, |file| file.seen_height = 2);
+    group.start(0);
+    group.run(20_000);
+    assert!(
+        group.heights().iter().all(|height| *height > 2),
+        "{:?}",
+        group.heights()
+    );
+    assert_eq!(group.violation(), None);
 }
