@@ -17,7 +17,7 @@ pub(crate) struct StoppedLog {
 impl StoppedLog {
     /// Records that the ledger has been written through the height `head`.
     pub(crate) fn complete(mut self, head: u64) -> Result<(), VoteLogError> {
-        match self.abstention.forgets_at_stop(head) {
+        match self.abstention.forgets_voted(head) {
             Some(record) => self.vote_log.supersede(record.height(), &record.encode()),
             None => Ok(()),
         }

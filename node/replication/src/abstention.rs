@@ -118,9 +118,9 @@ impl Abstention {
         })
     }
 
-    /// Like [`Self::forgets`], for a node that has stopped with its ledger at height `head`. The record ends at the node's
-    /// last vote, because an administrator may be about to remove a ledger whose further blocks are false.
-    pub fn forgets_at_stop(&mut self, head: u64) -> Option<Record> {
+    /// Like [`Self::forgets`], for a node that starts or has stopped with its ledger at height `head`. The record ends at
+    /// the node's last vote, because an administrator may be about to remove a ledger whose further blocks are false.
+    pub fn forgets_voted(&mut self, head: u64) -> Option<Record> {
         self.forgets(head.min(self.last_vote))
     }
 
@@ -246,12 +246,12 @@ mod tests {
     }
 
     #[test]
-    fn stop_forgets_only_heights_that_were_voted_on_and_written() {
+    fn start_and_stop_forget_only_heights_that_were_voted_on_and_written() {
         let mut abstention = Abstention::new(&[Record::Abstain { through: 0 }], 9);
-        assert_eq!(abstention.forgets_at_stop(9), None);
+        assert_eq!(abstention.forgets_voted(9), None);
         abstention.persisted(11);
-        assert_eq!(abstention.forgets_at_stop(10), Some(Record::Forgotten { through: 10 }));
-        assert_eq!(abstention.forgets_at_stop(12), Some(Record::Forgotten { through: 11 }));
+        assert_eq!(abstention.forgets_voted(10), Some(Record::Forgotten { through: 10 }));
+        assert_eq!(abstention.forgets_voted(12), Some(Record::Forgotten { through: 11 }));
     }
 
     #[test]

@@ -178,6 +178,11 @@ impl Driver {
 
     /// Starts the consensus from the ledger and the vote log.
     fn start(&mut self) -> Result<(), HaltReason> {
+        // A crash may have kept the last block from being recorded. The log would then look like an old copy if the
+        // ledger were lost before the next block.
+        if let Some(record) = self.abstention.forgets_voted(self.context.ledger.head().height) {
+            self.vote_log.supersede(record.height(), &record.encode())?;
+        }
         let abstain_through = self.behind(self.first_abstention).or(self.first_abstention);
         let freed = self.free_votes()?;
         self.begin(freed.or(abstain_through))?;

@@ -150,9 +150,8 @@ fn common_checkpoint_is_the_same_on_every_node_and_moves_only_with_the_sealers()
     }
 }
 
-/// The consensus task ends before the last write does. A group of two would stall if the sealer abstained afterwards.
-#[test]
-fn vote_log_is_not_taken_for_an_old_copy_after_a_stop_during_a_write() {
+/// Starts a group of two, in which block 2 is decided and node 0 needs another second to write it.
+fn group_during_a_write() -> Scenario {
     let mut group = Setup::new(Pbft, 2).start();
     commit(&mut group, 1, 1);
     // The writer task is used only while further transactions wait, so these are more than a block holds.
@@ -163,9 +162,12 @@ fn vote_log_is_not_taken_for_an_old_copy_after_a_stop_during_a_write() {
     }
     group.run(1_500);
     assert_eq!(group.heights(), [1, 2]);
-    group.restart(0);
-    assert_eq!(group.heights(), [2, 2]);
+    group
+}
 
+/// Removes the ledger of node 0 at height 2. The group of two would stall if that node then abstained.
+fn assert_progress_after_a_lost_ledger(mut group: Scenario) {
+    assert_eq!(group.heights(), [2, 2]);
     group.lose_ledger(0);
     group.edit_checkpoint(0, |file| file.seen_height = 2);
     group.start(0);
@@ -176,4 +178,26 @@ fn vote_log_is_not_taken_for_an_old_copy_after_a_stop_during_a_write() {
         group.heights()
     );
     assert_eq!(group.violation(), None);
+}
+
+/// The consensus task ends before the last write does. The ledger is removed before the new consensus task has run.
+#[test]
+fn vote_log_is_not_taken_for_an_old_copy_after_a_stop_during_a_write() {
+    let mut group = group_during_a_write();
+    group.restart(0);
+    assert_progress_after_a_lost_ledger(group);
+}
+
+/// The node is killed after it has written the block, and before the consensus task has learned of that.
+#[test]
+fn vote_log_is_not_taken_for_an_old_copy_after_a_crash_during_a_write() {
+    let mut group = group_during_a_write();
+    group.stall(0, TaskKind::Consensus, 2_000);
+    group.run(1_500);
+    group.stop(0);
+    group.cut(0, 1);
+    group.start(0);
+    group.run(1_000);
+    group.mend_links();
+    assert_progress_after_a_lost_ledger(group);
 }
