@@ -15,11 +15,16 @@ pub(crate) struct StoppedLog {
 }
 
 impl StoppedLog {
-    /// Records that the ledger has been written through the height `head`.
+    /// Records durably that the ledger has been written through the height `head`.
     pub(crate) fn complete(mut self, head: u64) -> Result<(), VoteLogError> {
-        match self.abstention.forgets_voted(head) {
-            Some(record) => self.vote_log.supersede(record.height(), &record.encode()),
-            None => Ok(()),
+        // An external database holds the blocks as well as the votes, so the log cannot outlive its ledger there.
+        if !self.vote_log.is_file() {
+            return Ok(());
         }
+        if let Some(record) = self.abstention.forgets_voted(head) {
+            self.vote_log.supersede(record.height(), &record.encode())?;
+        }
+        // The consensus task may have appended this record itself, but it syncs only with a vote.
+        self.vote_log.sync()
     }
 }

@@ -155,6 +155,12 @@ impl Scenario {
         self.0.restart(node);
     }
 
+    /// Stops a node in an orderly way, and cuts its machine's power at once, so that unsynced writes may be lost.
+    pub fn stop_and_cut_power(&mut self, node: usize) {
+        self.0.stop(node);
+        self.0.nodes[node].disk.power_cycle();
+    }
+
     /// Kills a node and empties its disk.
     pub fn wipe(&mut self, node: usize) {
         self.0.lose_files(node, LostFiles::Everything);

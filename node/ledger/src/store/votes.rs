@@ -238,6 +238,11 @@ impl Votes {
         }
     }
 
+    /// Returns whether the log is a local file, as opposed to rows in an external database.
+    pub fn is_file(&self) -> bool {
+        matches!(*self.0.lock(), Location::File(_))
+    }
+
     /// Returns the fencing token of the last write to the external database, or `None` if the log is a file.
     pub(super) fn owner(&self) -> Option<Owner> {
         match &*self.0.lock() {

@@ -188,6 +188,14 @@ fn vote_log_is_not_taken_for_an_old_copy_after_a_stop_during_a_write() {
     assert_progress_after_a_lost_ledger(group);
 }
 
+/// The checkpoint file, which names the last block, is durable after an orderly stop. The vote log must be so too.
+#[test]
+fn vote_log_is_not_taken_for_an_old_copy_after_a_stop_and_a_power_failure() {
+    let mut group = group_during_a_write();
+    group.stop_and_cut_power(0);
+    assert_progress_after_a_lost_ledger(group);
+}
+
 /// The node is killed after it has written the block, and before the consensus task has learned of that.
 #[test]
 fn vote_log_is_not_taken_for_an_old_copy_after_a_crash_during_a_write() {
