@@ -167,6 +167,7 @@ fn context(genesis: &Genesis, number: u64) -> BlockContext {
         timeout_ms: 3000,
         heartbeat_ms: 0,
         snapshot_interval: 10_000,
+        resources: althing_execution::ResourceLimits::for_timeout(3000),
     };
     BlockContext {
         number,
@@ -300,8 +301,9 @@ impl Fixture {
             &[with_gas(left + TRIAL_GAS)?],
             &cancel,
         )?;
-        let work = block.limits.transaction_work_max() / 10 * 9;
-        let recovered = with_gas(left + work * trial.gas_used / trial.work.iter().sum::<u64>())?;
+        let work = block.limits.resources.transaction_work / 10 * 9;
+        let recovered =
+            with_gas(left + work * trial.gas_used / trial.usage.iter().map(|usage| usage.work).sum::<u64>())?;
         let began = processor_time(ClockId::ThreadCPUTime);
         let executed = std::thread::scope(|scope| {
             let (done, ended) = std::sync::mpsc::channel::<()>();
@@ -343,7 +345,8 @@ impl Fixture {
         self.ledger.tip().prepare(PROTOCOL_VERSION_MAX, &executed.changes)?;
         let root = processor_time(ClockId::ProcessCPUTime).saturating_sub(began_running);
         // One transaction uses a part of a block.
-        let whole = block.limits.block_work_max() as f64 / executed.work.iter().sum::<u64>() as f64;
+        let whole = block.limits.resources.block_work as f64
+            / executed.usage.iter().map(|usage| usage.work).sum::<u64>() as f64;
         Ok(BlockTiming {
             execution: execution.mul_f64(whole),
             root: root.mul_f64(whole),

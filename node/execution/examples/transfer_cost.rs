@@ -75,6 +75,7 @@ fn main() {
         timeout_ms: 3_000,
         heartbeat_ms: 0,
         snapshot_interval: 10_000,
+        resources: althing_execution::ResourceLimits::for_timeout(3_000),
     };
     let context = BlockContext {
         number: 1,
@@ -113,7 +114,7 @@ fn main() {
         for transaction in &block {
             builder.try_push(transaction).unwrap();
         }
-        builder.finish();
+        builder.finish().unwrap();
     });
     let one = best(|| {
         execute_block(

@@ -6,8 +6,7 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use alloy_rlp::Encodable;
-use althing_types::codec::RECEIPTS_BYTES_FULL;
+use althing_types::json_size;
 use althing_types::{
     Bloom, Bytes, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader,
 };
@@ -16,26 +15,19 @@ use revm::context::JournalTr;
 use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
 use crate::genesis_snapshot::{Chunk, Gate, Treatment};
 use crate::parallel::{ParallelReport, Progress, Speculator, Workers};
-use crate::prices::CODE_BYTES_MAX;
 use crate::random_ids::{RandomId, RandomIds, check_block_limit};
 use crate::receipt::{BloomHashes, receipt, status};
 use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::{check_group, environment, intrinsic_gas, reason};
-use crate::{BlockContext, InvalidReason, Limit, Rules};
+use crate::{BlockContext, InvalidReason, Limit, Rules, Usage};
 
 /// The result of executing a block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ExecutedBlock {
     /// One receipt per transaction, in order.
     pub receipts: Vec<Receipt>,
-    /// The work (the protocol's measure of execution time) that each transaction used.
-    pub work: Vec<u64>,
-    /// The memory accounted to each transaction at its end, in bytes. It affects the result only at the limit, so
-    /// comparing it reveals differences between executions much earlier.
-    pub memory_bytes: Vec<usize>,
-    /// For each transaction, the bytes of contract code that it loaded and no earlier transaction of the block had
-    /// loaded.
-    pub code_bytes: Vec<u64>,
+    /// What each transaction has used of the limits, in order.
+    pub usage: Vec<Usage>,
     /// The net changes against the parent's state.
     pub changes: ChangeSet,
     /// The gas used by all of the block's transactions. It may exceed the header's gas limit, which applies to each
@@ -88,12 +80,10 @@ struct Execution<'a> {
     /// The rule for the time in which a genesis snapshot is loaded, or `None` before the first transaction.
     gate: Option<Gate>,
     receipts: Vec<Receipt>,
-    /// The total size of the encoded `receipts`.
-    receipt_bytes: usize,
-    work: Vec<u64>,
-    memory_bytes: Vec<usize>,
+    usage: Vec<Usage>,
     work_used: u64,
-    code_bytes: Vec<u64>,
+    /// The total size of the transactions and receipts in JSON.
+    json_bytes: usize,
     gas_used: u64,
     logs_bloom: Bloom,
     bloom_hashes: BloomHashes,
@@ -129,11 +119,9 @@ impl<'a> Execution<'a> {
             machine: machine(rules, block, rules.block_env(block), cache, cancel),
             gate: None,
             receipts: Vec::new(),
-            receipt_bytes: 0,
-            work: Vec::new(),
-            memory_bytes: Vec::new(),
+            usage: Vec::new(),
             work_used: 0,
-            code_bytes: Vec::new(),
+            json_bytes: 0,
             gas_used: 0,
             logs_bloom: Bloom::ZERO,
             bloom_hashes: BloomHashes::default(),
@@ -144,8 +132,8 @@ impl<'a> Execution<'a> {
 
     fn work_bounds(&self) -> WorkBounds {
         WorkBounds {
-            own: self.block.limits.transaction_work_max(),
-            block_left: self.block.limits.block_work_max().saturating_sub(self.work_used),
+            own: self.block.limits.resources.transaction_work,
+            block_left: self.block.limits.resources.block_work.saturating_sub(self.work_used),
         }
     }
 
@@ -169,12 +157,12 @@ impl<'a> Execution<'a> {
     /// Applies a transaction's speculative result to the journal if that result is still valid, and returns its
     /// receipt, work (metered execution time) and memory use. Returns `None` if the transaction must be executed
     /// normally.
-    fn adopt(&mut self, recovered: &RecoveredTransaction, work_left: u64) -> Option<(Receipt, u64, usize)> {
+    fn adopt(&mut self, recovered: &RecoveredTransaction, work_left: u64) -> Option<(Receipt, Usage)> {
         let host = &mut self.machine.ctx;
         let adopted;
         (adopted, self.time_ahead) = self.speculator.as_mut()?.turn(recovered, |speculation| {
             let speculation = Some(speculation).filter(|_| !host.chain.cancel.load(Ordering::Relaxed))?;
-            speculation.adopt(&mut host.journaled_state, work_left)
+            speculation.adopt(&mut host.journaled_state, &host.chain.limits, work_left)
         });
         adopted
     }
@@ -187,28 +175,28 @@ impl<'a> Execution<'a> {
     /// the journal. `loaded` is the number of code bytes that the block had loaded before it.
     fn include(
         &mut self,
-        (mut receipt, work, memory_bytes): (Receipt, u64, usize),
+        recovered: &RecoveredTransaction,
+        (mut receipt, mut usage): (Receipt, Usage),
         random_id: Option<RandomId>,
         loaded: u64,
     ) {
         self.random_ids.extend(random_id);
-        self.work.push(work);
-        self.memory_bytes.push(memory_bytes);
-        self.work_used += work;
+        usage.code_bytes = self.machine.ctx.journaled_state.database.code_bytes - loaded;
+        usage.json_bytes = json_size::transaction(&recovered.transaction) + json_size::receipt(&receipt);
+        self.usage.push(usage);
+        self.work_used += usage.work;
+        self.json_bytes += usage.json_bytes;
         self.gas_used += receipt.gas_used;
         receipt.cumulative_gas_used = self.gas_used;
         self.logs_bloom.accrue_bloom(&receipt.logs_bloom);
-        self.receipt_bytes += receipt.length();
         self.receipts.push(receipt);
-        self.code_bytes
-            .push(self.machine.ctx.journaled_state.database.code_bytes - loaded);
     }
 
     /// Executes a transaction and adds it to the block. The inner error rejects only this transaction; the outer error
     /// aborts the block.
     fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), PushRefusal>, ExecutionError> {
         // Only the earlier receipts count, so no transaction has to be undone, and any receipt fits into an empty block.
-        if self.receipt_bytes > RECEIPTS_BYTES_FULL {
+        if self.json_bytes > self.block.limits.resources.block_json_bytes {
             return Ok(Err(PushRefusal::Receipts));
         }
         let (purpose, random_id) = match recovered.transaction.fisco() {
@@ -233,7 +221,7 @@ impl<'a> Execution<'a> {
         let work = self.work_bounds();
         let loaded = self.machine.ctx.journaled_state.database.code_bytes;
         if let Some(adopted) = self.adopt(recovered, work.block_left) {
-            self.include(adopted, random_id, loaded);
+            self.include(recovered, adopted, random_id, loaded);
             return Ok(Ok(()));
         }
         let transaction = environment(recovered, &self.block.limits);
@@ -248,8 +236,7 @@ impl<'a> Execution<'a> {
         }
         match outcome {
             Ok(result) => {
-                let work = result.work;
-                let memory_bytes = result.memory_bytes;
+                let usage = result.usage;
                 let evm_hash = self.rules.evm_hash();
                 let receipt = receipt(
                     transaction_type,
@@ -258,7 +245,7 @@ impl<'a> Execution<'a> {
                     evm_hash,
                     &mut self.bloom_hashes,
                 );
-                self.include((receipt, work, memory_bytes), random_id, loaded);
+                self.include(recovered, (receipt, usage), random_id, loaded);
                 Ok(Ok(()))
             }
             Err(TransactError::Invalid(error)) => {
@@ -326,7 +313,18 @@ impl<'a> Execution<'a> {
             output: Bytes::new(),
         };
         let loaded = host.journaled_state.database.code_bytes;
-        self.include((receipt, work, 0), random_id, loaded);
+        self.include(
+            recovered,
+            (
+                receipt,
+                Usage {
+                    work,
+                    ..Usage::default()
+                },
+            ),
+            random_id,
+            loaded,
+        );
         Ok(Ok(()))
     }
 
@@ -352,9 +350,7 @@ impl<'a> Execution<'a> {
         let state = self.machine.ctx.journaled_state.finalize();
         ExecutedBlock {
             receipts: self.receipts,
-            work: self.work,
-            memory_bytes: self.memory_bytes,
-            code_bytes: self.code_bytes,
+            usage: self.usage,
             changes: self.machine.ctx.journaled_state.database.changes(state),
             gas_used: self.gas_used,
             logs_bloom: self.logs_bloom,
@@ -414,15 +410,15 @@ pub fn execute_block_on(
                 return over(
                     Limit::Work,
                     execution.work_used.saturating_add(used),
-                    limits.block_work_max(),
+                    limits.resources.block_work,
                 );
             }
-            Err(PushRefusal::Code { bytes }) => return over(Limit::Code, bytes, CODE_BYTES_MAX),
+            Err(PushRefusal::Code { bytes }) => return over(Limit::Code, bytes, limits.resources.block_code_bytes),
             Err(PushRefusal::Receipts) => {
                 return over(
                     Limit::Receipts,
-                    execution.receipt_bytes as u64,
-                    RECEIPTS_BYTES_FULL as u64,
+                    execution.json_bytes as u64,
+                    limits.resources.block_json_bytes as u64,
                 );
             }
             Err(PushRefusal::Cancelled) => return Err(ExecutionError::Cancelled),
@@ -563,7 +559,11 @@ impl<'a> BlockBuilder<'a> {
 
     /// Completes the block, and returns its transactions and their results. [`execute_block`] gives the same results
     /// for these transactions.
-    pub fn finish(self) -> (Vec<RecoveredTransaction>, ExecutedBlock) {
-        (self.transactions, self.execution.finish())
+    ///
+    /// # Errors
+    ///
+    /// Fails if the block as a whole is invalid, which only a bug in execution can cause.
+    pub fn finish(self) -> Result<(Vec<RecoveredTransaction>, ExecutedBlock), ExecutionError> {
+        Ok((self.transactions, self.execution.finish()))
     }
 }

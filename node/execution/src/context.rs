@@ -3,7 +3,7 @@
 use althing_governance::SystemConfig;
 use althing_types::{Address, Genesis, GroupId, HashFn, NodeId};
 
-use crate::prices::CODE_BYTES_MAX;
+use crate::ResourceLimits;
 
 /// The limits on a block's contents (spec/ledger.md 2). They are set by the genesis and amended by governance votes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,23 +13,18 @@ pub struct BlockLimits {
     /// The maximum total size of a block's encoded transactions, in bytes.
     pub bytes: u64,
     /// The maximum gas of one transaction, which is also the header's gas limit. A block's total is bounded by work
-    /// (metered execution time) instead ([`BlockLimits::block_work_max`]).
+    /// (metered execution time) instead ([`ResourceLimits::block_work`]).
     pub gas: u64,
-    /// The timeout of the first consensus round in milliseconds, from which the limits on work (metered execution time)
-    /// are derived.
+    /// The timeout of the first consensus round in milliseconds.
     pub timeout_ms: u64,
     /// The interval between empty blocks in an idle group, in milliseconds, or 0 if there are none. It is not a limit,
     /// but contracts can read it.
     pub heartbeat_ms: u64,
     /// The number of blocks between two state snapshots, which contracts can read too.
     pub snapshot_interval: u64,
+    /// The limits on execution, which follow from the timeout.
+    pub resources: ResourceLimits,
 }
-
-/// Work (metered execution time) limits are derived from the consensus timeout, but from no less than this many
-/// milliseconds. Any group can therefore deploy a contract of the maximum size.
-const ROUND_MS_MIN: u64 = 3_000;
-/// The units of work per millisecond. One unit corresponds to 7.5 ns of processor time.
-const WORK_OF_MS: u64 = 133_333;
 
 impl BlockLimits {
     /// Returns the limits for a block under `config`, with at most `block_bytes` bytes of transactions.
@@ -41,42 +36,13 @@ impl BlockLimits {
             timeout_ms: config.timeout_ms,
             heartbeat_ms: config.heartbeat_ms,
             snapshot_interval: config.snapshot_interval,
+            resources: ResourceLimits::for_timeout(config.timeout_ms),
         }
     }
 
     /// Returns the time budget for executing a block, in milliseconds: a quarter of the consensus timeout.
     pub const fn execution_ms(&self) -> u64 {
         self.timeout_ms / 4
-    }
-
-    /// Returns the maximum total work (metered execution time) of a block, which corresponds to a quarter of the
-    /// consensus timeout (spec/ledger.md 2). A timeout below `ROUND_MS_MIN` counts as that minimum.
-    pub fn block_work_max(&self) -> u64 {
-        self.work_of_round(4)
-    }
-
-    /// Returns the maximum work (metered execution time) of one transaction: a fifth of a block's.
-    ///
-    /// It is low because a slow transaction delays the rest of its block twice: when the leader executes it, and when
-    /// the other sealers do. The limit still exceeds Ethereum's gas cap per transaction (2^24, EIP-7825).
-    pub fn transaction_work_max(&self) -> u64 {
-        self.work_of_round(20)
-    }
-
-    /// Returns the maximum work (metered execution time) of a read-only call. It corresponds to the whole consensus
-    /// timeout (at least `ROUND_MS_MIN`), because a call delays no block.
-    pub fn call_work_max(&self) -> u64 {
-        self.work_of_round(1)
-    }
-
-    /// Converts `bytes` of loaded code into work (metered execution time), such that both are the same fraction of
-    /// their limit per block.
-    pub fn work_of_code(&self, bytes: u64) -> u64 {
-        bytes.saturating_mul(self.block_work_max()) / CODE_BYTES_MAX
-    }
-
-    fn work_of_round(&self, parts: u64) -> u64 {
-        (self.timeout_ms.max(ROUND_MS_MIN) / parts).saturating_mul(WORK_OF_MS)
     }
 }
 
@@ -187,6 +153,7 @@ mod tests {
             timeout_ms: 3_000,
             heartbeat_ms: 0,
             snapshot_interval: 10_000,
+            resources: ResourceLimits::for_timeout(3_000),
         };
         let block = BlockContext {
             number: 1,

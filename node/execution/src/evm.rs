@@ -29,13 +29,13 @@ use revm::interpreter::{GasTracker, InitialAndFloorGas};
 use crate::denial::DenialReason;
 use crate::host::{CANCELLED, Host, HostContext};
 use crate::instructions::instructions;
-use crate::prices::{CODE_BYTES_MAX, SEND_CHECK_WORK};
+use crate::prices::SEND_CHECK_WORK;
 use crate::receipt::TransactionResult;
 use crate::recorder::Recorder;
 use crate::state::{ReadError, StateCache};
 use crate::system::Contracts;
 use crate::transaction::intrinsic_work;
-use crate::{BlockContext, Rules, delegation, frames, self_destruct, system};
+use crate::{BlockContext, Rules, Usage, delegation, frames, self_destruct, system};
 
 /// An EVM instance. Its journal of state changes spans a whole block, so each transaction sees the writes of the
 /// earlier ones. A recorder is attached only for tracing.
@@ -65,6 +65,7 @@ pub(crate) fn machine<'a>(
             rules.version(),
             rules.state(),
             system::system_addresses(rules.version(), rules.options()).collect(),
+            block.limits.resources,
         ));
     context.chain.ends_contracts = rules.options().fisco_semantics;
     let contracts = Contracts::new(rules, block.in_force(rules.version()));
@@ -193,8 +194,12 @@ pub(crate) fn transact(
     Ok(TransactionResult {
         result,
         revert_status: chain.denied.map_or(chain.revert_status, DenialReason::status),
-        work: chain.meter.used(),
-        memory_bytes: chain.footprint.bytes(),
+        usage: Usage {
+            work: chain.meter.used(),
+            memory_bytes: chain.footprint.peak_bytes,
+            event_bytes: chain.footprint.event_bytes,
+            ..Usage::default()
+        },
         excess: chain.meter.excess(),
     })
 }
@@ -264,7 +269,7 @@ impl<'a> Handler for FeelessHandler<'a> {
         if used > self.work.block_left {
             return Err(TransactError::BlockWork { used });
         }
-        if bytes > CODE_BYTES_MAX {
+        if bytes > evm.ctx.chain.limits.block_code_bytes {
             return Err(TransactError::BlockCode { bytes });
         }
         self_destruct::finish(evm.ctx());

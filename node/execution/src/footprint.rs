@@ -5,8 +5,7 @@
 //! ignores the block's caches, so it does not depend on a transaction's position in the block.
 
 use alloy_eips::eip2930::AccessList;
-use alloy_rlp::Encodable;
-use althing_types::codec::EVENTS_BYTES_MAX;
+use althing_types::json_size;
 use revm::JournalEntry;
 use revm::context::LocalContextTr;
 use revm::context::journal::warm_addresses::WarmAddresses;
@@ -47,8 +46,10 @@ pub(crate) struct Footprint {
     /// The number of journal entries that have been accounted for. `events` is the corresponding number of logs.
     entries: usize,
     events: usize,
-    /// The encoded size of all logs that the transaction has emitted, including those that were reverted.
-    event_bytes: usize,
+    /// The size in JSON of all logs that the transaction has emitted, including those that were reverted.
+    pub(crate) event_bytes: usize,
+    /// The most bytes that were accounted for at any time.
+    pub(crate) peak_bytes: usize,
 }
 
 impl Footprint {
@@ -94,7 +95,7 @@ impl Footprint {
         journal.get(self.entries..).unwrap_or_default()
     }
 
-    pub(crate) fn bytes(&self) -> usize {
+    fn bytes(&self) -> usize {
         let buffers = self.buffers.last().copied().unwrap_or_default();
         self.held
             .saturating_add(self.memory + self.frames * STACK_BYTES + buffers)
@@ -114,15 +115,17 @@ pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     }
     for event in journal.logs.get(count.events..).unwrap_or_default() {
         count.hold(ENTRY_BYTES + event.data.data.len());
-        count.event_bytes += event.length();
+        count.event_bytes += json_size::event(event);
     }
     count.entries = journal.journal.len();
     count.events = journal.logs.len();
     count.memory = count.memory.max(host.local.shared_memory_buffer().borrow().len());
-    let excess = if count.bytes() > host.chain.memory_bytes_max {
-        Excess::Memory
-    } else if count.event_bytes > EVENTS_BYTES_MAX {
-        Excess::Events
+    count.peak_bytes = count.peak_bytes.max(count.bytes());
+    let limits = &host.chain.limits;
+    let excess = if count.peak_bytes > limits.memory_bytes {
+        Excess::Memory(limits.memory_bytes)
+    } else if count.event_bytes > limits.event_bytes {
+        Excess::Events(limits.event_bytes)
     } else {
         return true;
     };

@@ -8,10 +8,10 @@ use althing_types::{Address, Bytes, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv, Context, Journal, TxEnv};
 use revm::interpreter::InstructionResult;
 
+use crate::ResourceLimits;
 use crate::denial::DenialReason;
 use crate::disk_reads::DiskReads;
 use crate::footprint::Footprint;
-use crate::prices::{CODE_BYTES_OF_ONE, MEMORY_BYTES_MAX};
 use crate::receipt::status;
 use crate::state::StateCache;
 use crate::tables::Handles;
@@ -75,9 +75,8 @@ pub(crate) struct HostContext<'a> {
     /// The size of all contract code loaded in this block, in bytes, above which the current transaction fails. It is
     /// the size at the transaction's start plus the allowance of one transaction.
     pub(crate) code_bytes_max: u64,
-    /// The memory limit in bytes that applies to `footprint`. It is the protocol's limit, except in speculative
-    /// execution, where it is lower.
-    pub(crate) memory_bytes_max: usize,
+    /// The limits of the block. In speculative execution, the limit on memory is lower.
+    pub(crate) limits: ResourceLimits,
     /// The cached storage slot numbers for permission checks. Neither this cache nor `outputs` needs a size limit: each
     /// entry costs about as much work as a cold access, and a transaction can afford only so many.
     pub(crate) slots: SlotCache,
@@ -91,6 +90,7 @@ impl<'a> HostContext<'a> {
         version: u32,
         state: StateKind,
         system_addresses: Vec<Address>,
+        limits: ResourceLimits,
     ) -> Self {
         Self {
             version,
@@ -118,7 +118,7 @@ impl<'a> HostContext<'a> {
             carried: Footprint::default(),
             traces_transfers: false,
             code_bytes_max: 0,
-            memory_bytes_max: MEMORY_BYTES_MAX,
+            limits,
             slots: SlotCache::default(),
             outputs: HashMap::default(),
         }
@@ -137,7 +137,7 @@ impl<'a> HostContext<'a> {
         self.meter = Meter::new(work);
         self.disk_reads = DiskReads::default();
         self.footprint = std::mem::take(&mut self.carried);
-        self.code_bytes_max = code_bytes + CODE_BYTES_OF_ONE;
+        self.code_bytes_max = code_bytes + self.limits.transaction_code_bytes;
         self.slots = SlotCache::default();
         self.outputs = HashMap::default();
     }
@@ -175,7 +175,9 @@ impl<'a> HostContext<'a> {
 /// Fails the transaction if it has loaded too much contract code. Call this after every instruction that may load code.
 pub(crate) fn check_code(host: &mut Host<'_>) {
     if host.journaled_state.database.code_bytes > host.chain.code_bytes_max {
-        host.chain.meter.exceed(Excess::Code);
+        host.chain
+            .meter
+            .exceed(Excess::Code(host.chain.limits.transaction_code_bytes));
     }
 }
 

@@ -16,7 +16,7 @@
 //! - `block`, `parallel`: verify or build a block, optionally on several threads. Start with `block`.
 //! - `sender`, `transaction`, `random_ids`: signatures, validity and replay protection.
 //! - `evm`, `frames`, `instructions`, `precompiles`, `delegation`, `self_destruct`, `host`, `evm_hash`: run one transaction.
-//! - `work`, `prices`, `footprint`: the limits on work and memory.
+//! - `resources`, `work`, `prices`, `footprint`: the limits on work and memory.
 //! - `rights`, `denial`: permission checks.
 //! - `system`: the *system contracts*, which are built in and written in Rust.
 //! - `tables`, `values`: the data types of FISCO's tables (ADR 0064).
@@ -60,6 +60,7 @@ mod random_ids;
 mod receipt;
 mod recorder;
 mod replay;
+mod resources;
 mod revert;
 mod rights;
 mod self_destruct;
@@ -87,6 +88,7 @@ pub use random_ids::{RandomId, RandomIds, block_limits, check_block_limit};
 pub use receipt::status;
 pub use recorder::{TraceTooLong, Tracer, TracerError};
 pub use replay::trace_block;
+pub use resources::{ResourceLimits, Usage};
 pub use revert::decode_revert_reason;
 pub use rights::SendPermission;
 pub use sender::{SenderError, fisco_signature, is_replay_protected, recover, signed_digest};

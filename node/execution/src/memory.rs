@@ -3,7 +3,14 @@
 use std::collections::BTreeMap;
 
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Account, Address, B256, Bytes, ChangeSet, StateError, StateReader, U256};
+use althing_types::{Account, Address, B256, Bytes, ChangeSet, StateError, StateReader, StorageFailure, U256};
+
+/// The error of asking a [`MemoryState`] for code that it does not have.
+#[derive(Debug, thiserror::Error)]
+#[error("no code has the hash {0}")]
+struct MissingCode(B256);
+
+impl StorageFailure for MissingCode {}
 
 /// The whole state of a chain after its last applied block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -76,7 +83,7 @@ impl StateReader for MemoryState {
         match self.code.get(code_hash) {
             Some(code) => Ok(code.clone()),
             None if *code_hash == EMPTY_CODE_HASH => Ok(Bytes::new()),
-            None => Err(StateError(format!("no code has the hash {code_hash}"))),
+            None => Err(MissingCode(*code_hash).into()),
         }
     }
 

@@ -1,4 +1,4 @@
-//! The work costs of operations, and the limits on memory and loaded code. Work measures execution time: one unit is
+//! The work costs of operations. Work measures execution time: one unit is
 //! 7.5 ns on the reference machine, a 2.0 GHz Skylake without SHA extensions (ADR 0043).
 //!
 //! An operation's work equals its gas unless this file defines otherwise. Refunds do not reduce work, and gas that a
@@ -80,18 +80,9 @@ pub(crate) const MANAGER_CHECK_WORK: u64 = 2_100;
 /// Output that was read from storage or from the input has always cost more than this. Untouched memory is almost free
 /// to return, and could otherwise fill every node's disk.
 pub(crate) const OUTPUT_BYTE_WORK: u64 = 8;
-/// The memory limit of a transaction, call or simulation in bytes, as counted by `footprint`. By default a node runs up
-/// to seven at once.
-pub(crate) const MEMORY_BYTES_MAX: usize = 64 << 20;
 /// The maximum gas given to the EVM, regardless of `tx_gas_limit`. An instruction allocates memory before its work
 /// (metered execution time) is counted, and this much gas pays for 32 MiB.
 pub(crate) const GAS_MAX: u64 = 1 << 31;
-/// The maximum total size of the distinct contracts that a block may load, in bytes. The limit on work (metered
-/// execution time) is not enough, because loading 256 KiB costs only 2,600 units.
-pub(crate) const CODE_BYTES_MAX: u64 = 32 << 20;
-/// The maximum size of the contracts that one transaction or call may load, in bytes. It is under a fifth of the
-/// block's limit, so that one transaction cannot fill a block.
-pub(crate) const CODE_BYTES_OF_ONE: u64 = 6 << 20;
 
 /// The kind of a transaction's first write to a storage slot, which determines its gas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

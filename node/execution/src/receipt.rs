@@ -8,6 +8,7 @@ use althing_types::codec::OUTPUT_BYTES_MAX;
 use althing_types::{B256, Bloom, Bytes, HashFn, Log, Receipt};
 use revm::context::result::{ExecutionResult, HaltReason, Output};
 
+use crate::Usage;
 use crate::prices::OUTPUT_BYTE_WORK;
 use crate::work::Excess;
 
@@ -52,8 +53,8 @@ pub(crate) struct TransactionResult {
     pub(crate) result: ExecutionResult,
     /// The FISCO status code to report if the result is a revert.
     pub(crate) revert_status: u32,
-    pub(crate) work: u64,
-    pub(crate) memory_bytes: usize,
+    /// What the execution has used. The sizes that depend on the block are still zero.
+    pub(crate) usage: Usage,
     /// The resource limit that the transaction exceeded, if any. The result is then a halt that used all gas.
     pub(crate) excess: Option<Excess>,
 }
@@ -125,9 +126,8 @@ pub(crate) fn receipt(
     TransactionResult {
         result,
         revert_status,
-        work,
+        usage,
         excess,
-        ..
     }: TransactionResult,
     gas_before: u64,
     evm_hash: HashFn,
@@ -163,7 +163,7 @@ pub(crate) fn receipt(
         }
         ExecutionResult::Halt { reason, .. } => receipt.status = halt_status(&reason),
     }
-    if receipt.output.len() > OUTPUT_BYTES_MAX || receipt.output.len() as u64 > work / OUTPUT_BYTE_WORK {
+    if receipt.output.len() > OUTPUT_BYTES_MAX || receipt.output.len() as u64 > usage.work / OUTPUT_BYTE_WORK {
         receipt.output = Bytes::new();
     }
     if let Some(excess) = excess {

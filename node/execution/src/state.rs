@@ -18,6 +18,17 @@ pub(crate) struct ReadError(#[from] pub(crate) StateError);
 
 impl DBErrorMarker for ReadError {}
 
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+struct Unexpected(String);
+
+impl althing_types::StorageFailure for Unexpected {}
+
+/// Reports a state that execution did not expect as if its store had failed.
+pub(crate) fn unexpected(message: String) -> StateError {
+    Unexpected(message).into()
+}
+
 /// How the EVM treats an earlier block's hash that `BLOCKHASH` requests but the state lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AncestorPolicy {
@@ -220,7 +231,8 @@ impl Database for StateCache<'_> {
         }
         let missing = (self.ancestors == AncestorPolicy::MayBeMissing).then_some(B256::ZERO);
         let hash = self.reader.block_hash(number)?.or(missing);
-        let hash = hash.ok_or_else(|| StateError(format!("the hash of block {number}, an ancestor, is missing")))?;
+        let hash = hash
+            .ok_or_else(|| crate::state::unexpected(format!("the hash of block {number}, an ancestor, is missing")))?;
         self.block_hashes.insert(number, hash);
         Ok(hash)
     }

@@ -274,7 +274,7 @@ pub fn check_stateless(
         return Err(InvalidReason::IntrinsicGas { found, needed });
     }
     let needed = intrinsic_work(&initial_gas(rules, &environment), &environment);
-    let accepted = limits.transaction_work_max();
+    let accepted = limits.resources.transaction_work;
     if needed > accepted {
         return Err(InvalidReason::IntrinsicWork { needed, accepted });
     }

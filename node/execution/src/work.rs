@@ -3,34 +3,32 @@
 //! Work is counted separately from gas, which keeps Ethereum's prices. Contracts cannot read it, and cannot catch the
 //! failure when it runs out.
 
-use althing_types::codec::EVENTS_BYTES_MAX;
 use althing_types::{Bytes, HashFn};
 
 use crate::evm_hash::error_output;
-use crate::prices::{CODE_BYTES_OF_ONE, MEMORY_BYTES_MAX};
 
-/// A resource limit that has been exceeded, which fails the whole transaction or call.
+/// A resource limit that has been exceeded, which fails the whole transaction or call. Each variant holds the limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum Excess {
-    /// The execution exceeded its limit on work (metered execution time). Holds that limit.
+    /// The execution exceeded its limit on work (metered execution time).
     #[error(
         "work limit exceeded: it needs more than {0} units of work, and more gas does not help; divide it, or have the committee vote for a \
          longer consensus_timeout"
     )]
     Work(u64),
     #[error(
-        "code limit exceeded: it loads more than {CODE_BYTES_OF_ONE} bytes of contracts; divide it, since no vote raises this limit"
+        "code limit exceeded: it loads more than {0} bytes of contracts; divide it, since no vote raises this limit"
     )]
-    Code,
+    Code(u64),
     #[error(
-        "memory limit exceeded: its call frames, loaded and written words, events and table rows take more than {MEMORY_BYTES_MAX} bytes; \
+        "memory limit exceeded: its call frames, loaded and written words, events and table rows take more than {0} bytes; \
          divide it, since no vote raises this limit"
     )]
-    Memory,
+    Memory(usize),
     #[error(
-        "event limit exceeded: its events take more than {EVENTS_BYTES_MAX} bytes; divide it, since no vote raises this limit"
+        "event limit exceeded: its events take more than {0} bytes in JSON; divide it, since no vote raises this limit"
     )]
-    Events,
+    Events(usize),
     /// The trace exceeded its size limit. This occurs only while tracing, and no trace is returned.
     #[error("its trace is too long")]
     Trace,

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use althing_types::{B256, StateError};
+use althing_types::{B256, StorageFailure};
 
 use crate::storage::StorageError;
 
@@ -159,11 +159,7 @@ impl LedgerError {
     }
 }
 
-impl From<LedgerError> for StateError {
-    fn from(error: LedgerError) -> Self {
-        Self(error.to_string())
-    }
-}
+impl StorageFailure for LedgerError {}
 
 impl From<LedgerError> for StorageError {
     fn from(error: LedgerError) -> Self {

@@ -8,18 +8,12 @@ pub const BLOCK_CONTENT_BYTES_MAX: usize = 7 * 1024 * 1024;
 pub const BLOCK_ENVELOPE_BYTES: usize = 64 * 1024 + 4 * BLOCK_TRANSACTIONS_MAX as usize;
 /// The maximum size of an encoded block in bytes, in any group.
 pub const BLOCK_BYTES_MAX: usize = BLOCK_CONTENT_BYTES_MAX + BLOCK_ENVELOPE_BYTES;
-/// The maximum size of the encoded events of one transaction, in bytes. A transaction that emits more fails.
-pub const EVENTS_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The maximum size of the output that a receipt keeps, in bytes.
 pub const OUTPUT_BYTES_MAX: usize = 4 * 1024 * 1024;
-/// The size of a block's encoded receipts, in bytes, above which no further transaction may follow. The limit on work
-/// is not enough, because it grows with the consensus timeout.
-pub const RECEIPTS_BYTES_FULL: usize = 32 * 1024 * 1024;
 /// The maximum size of an encoded block with its receipts and its commit certificate, in bytes. Whatever stores or
-/// transfers them together must accept this size. The last term covers the certificate, the other fields of the last
-/// receipt and the RLP prefixes.
-pub const WHOLE_BLOCK_BYTES_MAX: usize =
-    BLOCK_BYTES_MAX + RECEIPTS_BYTES_FULL + EVENTS_BYTES_MAX + OUTPUT_BYTES_MAX + 1024 * 1024;
+/// transfers them together must accept this size. An encoded receipt has less than half its size in JSON, and the last
+/// term covers the certificate and the RLP prefixes.
+pub const WHOLE_BLOCK_BYTES_MAX: usize = BLOCK_BYTES_MAX + crate::json_size::BLOCK_BYTES_MAX / 2 + 1024 * 1024;
 /// The maximum number of transactions in a block. Neither a genesis nor a vote can exceed it.
 pub const BLOCK_TRANSACTIONS_MAX: u32 = 100_000;
 /// The maximum size of a transaction in bytes. It is four times the 128 KiB of Ethereum's pools, to fit this ledger's

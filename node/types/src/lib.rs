@@ -9,7 +9,8 @@
 //! # Modules
 //!
 //! - Chain data: `block`, `transaction`, `fisco` (FISCO's transaction format), `receipt`, `certificate`, `proof`
-//!   (FISCO's Merkle trees) and `state`. `codec` has their size limits and decoding errors.
+//!   (FISCO's Merkle trees) and `state`. `codec` has their size limits and decoding errors, and `json_size` bounds
+//!   their size in JSON-RPC answers.
 //! - Consensus and membership: `identity`, `agency`, `sealers`, `fault_model` (quorums), `steps` (Aura's schedule),
 //!   `permissions` and `recovery` (restarting a group that has lost its quorum).
 //! - History: `snapshot`, `checkpoint` and `available_range` (the old blocks that a node still has).
@@ -41,6 +42,7 @@ pub mod genesis;
 pub mod halt;
 pub mod identity;
 pub mod ini_file;
+pub mod json_size;
 pub mod key_backup;
 mod lane;
 pub mod permissions;
@@ -79,7 +81,7 @@ pub use receipt::Receipt;
 pub use recovery::Recovery;
 pub use sealers::SealerSet;
 pub use snapshot::{SnapshotCommitment, Snapshots, Totals};
-pub use state::{Account, ChangeSet, StateError, StateReader};
+pub use state::{Account, ChangeSet, StateError, StateReader, StorageFailure};
 pub use steps::Steps;
 pub use transaction::{RecoveredTransaction, Transaction};
 

@@ -1,6 +1,8 @@
 //! The state types that execution and ledger share: accounts, a reader, the net changes of a block.
 
+use std::any::Any;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use crate::{Address, B256, Bytes, U256};
 
@@ -19,11 +21,39 @@ pub struct Account {
     pub code_hash: B256,
 }
 
-/// A failure to read the state, caused by corrupt or missing data or a failing disk. It halts the group, and must never
-/// be replaced by a default value.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+/// The error type of a store that holds a state, such as the ledger. Only such a store implements this trait, so no code
+/// that merely uses a state can make a [`StateError`].
+pub trait StorageFailure: std::error::Error + Any + Send + Sync {}
+
+/// A failure of the store behind a [`StateReader`], such as a failing disk or missing data. It must never be replaced by a
+/// default value.
+///
+/// It keeps the store's own error, and a node halts a group only after it has found the ledger's error in it. Execution
+/// does not depend on the ledger, so it cannot make up a reason to halt.
+#[derive(Debug, Clone, thiserror::Error)]
 #[error("read state: {0}")]
-pub struct StateError(pub String);
+pub struct StateError(Arc<dyn StorageFailure>);
+
+impl StateError {
+    /// Returns the store's error if it has the type `E`.
+    pub fn failure<E: StorageFailure>(&self) -> Option<&E> {
+        (&*self.0 as &dyn Any).downcast_ref()
+    }
+}
+
+impl<E: StorageFailure> From<E> for StateError {
+    fn from(failure: E) -> Self {
+        Self(Arc::new(failure))
+    }
+}
+
+impl PartialEq for StateError {
+    fn eq(&self, other: &Self) -> bool {
+        self.0.to_string() == other.0.to_string()
+    }
+}
+
+impl Eq for StateError {}
 
 /// Read access to the accounts, storage and code as of one block.
 pub trait StateReader: Send + Sync {

@@ -175,7 +175,7 @@ pub enum CallError {
 /// Fails if the request is invalid, the state is unreadable, or the call is cancelled.
 pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutcome, CallError> {
     let gas = allowance(context, request);
-    let work = context.block.limits.call_work_max();
+    let work = context.block.limits.resources.call_work;
     let outcome = with_machine(context, |machine, _| {
         machine.ctx.chain.may_always_deploy = true;
         run_on(machine, context, request, request.access_list.clone(), gas, work)
@@ -226,7 +226,7 @@ fn run(
     access_list: AccessList,
     gas: u64,
 ) -> Result<(TransactionResult, EvmState), CallError> {
-    let work = context.block.limits.transaction_work_max();
+    let work = context.block.limits.resources.transaction_work;
     with_machine(context, |machine, _| {
         let outcome = run_on(machine, context, request, access_list, gas, work)?;
         Ok((outcome, machine.ctx.journaled_state.finalize()))

@@ -15,7 +15,7 @@ pub fn trace_call(
     bytes_max: usize,
 ) -> Result<Result<GethTrace, TraceTooLong>, CallError> {
     let gas = allowance(context, request);
-    let work = context.block.limits.call_work_max();
+    let work = context.block.limits.resources.call_work;
     with_machine(context, |machine, state| {
         machine.ctx.chain.may_always_deploy = true;
         machine.inspector = Some(Recorder::new(tracer, Room::new(bytes_max), &machine.ctx));

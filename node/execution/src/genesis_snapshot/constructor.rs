@@ -49,6 +49,7 @@ pub fn run_constructor(
             timeout_ms: TIMEOUT_MS_DEFAULT,
             heartbeat_ms: 0,
             snapshot_interval: SNAPSHOT_INTERVAL_DEFAULT,
+            resources: crate::ResourceLimits::for_timeout(TIMEOUT_MS_DEFAULT),
         },
     };
     let never = AtomicBool::new(false);
@@ -62,7 +63,7 @@ pub fn run_constructor(
         chain_id: None,
         ..TxEnv::default()
     };
-    let work = WorkBounds::alone(block.limits.call_work_max());
+    let work = WorkBounds::alone(block.limits.resources.call_work);
     let outcome =
         transact(&mut machine, transaction, Purpose::Call, work).map_err(|error| failed(&format!("{error:?}")))?;
     if !outcome.result.is_success() {

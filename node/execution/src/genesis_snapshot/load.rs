@@ -211,7 +211,7 @@ fn account<'h>(host: &'h mut Host<'_>, address: Address) -> Result<&'h mut Journ
     let journal = &mut host.journaled_state;
     journal.load_account(address).map_err(|error| error.0)?;
     journal.touch_account(address);
-    let lost = || StateError(format!("the account {address} is not in the journal"));
+    let lost = || crate::state::unexpected(format!("the account {address} is not in the journal"));
     journal.inner.state.get_mut(&address).ok_or_else(lost)
 }
 

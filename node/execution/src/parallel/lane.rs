@@ -75,7 +75,7 @@ impl Task<'_> {
         let cache = StateCache::new(&view, AncestorPolicy::MustExist);
         let environment = self.rules.block_env(self.block);
         let mut machine = machine(self.rules, self.block, environment, cache, self.cancel);
-        machine.ctx.chain.memory_bytes_max = MEMORY_BYTES_MAX;
+        machine.ctx.chain.limits.memory_bytes = MEMORY_BYTES_MAX.min(self.block.limits.resources.memory_bytes);
         let mut lane = Lane::default();
         let mut hashes = BloomHashes::default();
         let mut work_of_runs = 0;
@@ -99,7 +99,12 @@ impl Task<'_> {
                     time: now.saturating_sub(std::mem::replace(&mut last, now)),
                 };
                 work_of_runs += run.work;
-                lane.work = work_of_runs + self.block.limits.work_of_code(host.journaled_state.database.code_bytes);
+                lane.work = work_of_runs
+                    + self
+                        .block
+                        .limits
+                        .resources
+                        .work_of_code(host.journaled_state.database.code_bytes);
                 lane.runs.push((*index, run));
             }
         }
@@ -133,15 +138,13 @@ impl Task<'_> {
         let state = &mut journal.inner.state;
         let cache = &mut journal.database;
         let speculation = outcome.ok().filter(|_| has_work_left).and_then(|result| {
-            let work = result.work;
             let known = &mut *view.known();
             let speculation = Box::new(Speculation {
                 words: known.words_used(state)?,
                 accounts: known.accounts_used(state)?,
                 values: cache.values.drain().collect(),
-                memory_bytes: result.memory_bytes,
+                usage: result.usage,
                 receipt: receipt(transaction_type, result, 0, self.rules.evm_hash(), hashes),
-                work,
             });
             known.assume(&speculation);
             Some(speculation)
@@ -260,7 +263,7 @@ impl View<'_> {
         let account = plain(account).filter(|account| account.code_hash == old.code_hash);
         account
             .map(Some)
-            .ok_or_else(|| StateError("its code has changed in this block".to_owned()))
+            .ok_or_else(|| crate::state::unexpected("its code has changed in this block".to_owned()))
     }
 
     fn word_of_block(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {

@@ -98,8 +98,9 @@ impl<'a> Speculator<'a> {
             unused: Vec::new(),
             adopted_work: 0,
             credit: limits
-                .transaction_work_max()
-                .min(limits.block_work_max() / threads as u64),
+                .resources
+                .transaction_work
+                .min(limits.resources.block_work / threads as u64),
             size: WINDOW_FIRST * threads,
             pause: 0,
             next_pause: 0,
@@ -126,7 +127,7 @@ impl<'a> Speculator<'a> {
         let threads = self.workers.threads();
         let limits = &progress.block.limits;
         let mean = (progress.work / progress.transactions as u64).max(1);
-        let work_left = limits.block_work_max().saturating_sub(progress.work);
+        let work_left = limits.resources.block_work.saturating_sub(progress.work);
         let budget = self.credit.min(work_left);
         // Half of the budget is left for transactions above the mean.
         let affordable = (budget / mean).div_ceil(2) * threads as u64;

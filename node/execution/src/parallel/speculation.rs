@@ -10,8 +10,8 @@ use revm::bytecode::Bytecode;
 use revm::context::{Journal, JournalTr};
 use revm::state::{Account as JournalAccount, AccountStatus, EvmState, EvmStorageSlot};
 
-use crate::prices::{CODE_BYTES_MAX, CODE_BYTES_OF_ONE};
 use crate::state::{StateCache, info_of};
+use crate::{ResourceLimits, Usage};
 
 /// The empty account, which represents one that does not exist. Transactions cannot distinguish the two (EIP-161).
 pub(super) const NO_ACCOUNT: Account = Account {
@@ -68,8 +68,7 @@ pub(crate) struct Speculation {
     pub(super) values: Vec<(B256, Bytes)>,
     /// The receipt, with its cumulative gas computed as if the transaction were the first in its block.
     pub(super) receipt: Receipt,
-    pub(super) work: u64,
-    pub(super) memory_bytes: usize,
+    pub(super) usage: Usage,
 }
 
 /// Converts an account in revm's journal to an `Account`. Returns `None` if it is marked as created or self-destructed.
@@ -84,11 +83,16 @@ pub(super) fn plain(account: &JournalAccount) -> Option<Account> {
 impl Speculation {
     /// Applies this speculative result to the block's journal, and returns its receipt, work (metered execution time)
     /// and memory use. Returns `None` and changes nothing if serial execution might give a different result.
-    pub(crate) fn adopt(self, journal: &mut Journal<StateCache<'_>>, work_left: u64) -> Option<(Receipt, u64, usize)> {
+    pub(crate) fn adopt(
+        self,
+        journal: &mut Journal<StateCache<'_>>,
+        limits: &ResourceLimits,
+        work_left: u64,
+    ) -> Option<(Receipt, Usage)> {
         let state = &mut journal.inner.state;
         let cache = &mut journal.database;
         let id = journal.inner.transaction_id;
-        if self.work > work_left || !self.reads_hold(state) || !self.code_fits(cache) {
+        if self.usage.work > work_left || !self.reads_hold(state) || !self.code_fits(cache, limits) {
             return None;
         }
         for used in self.accounts {
@@ -124,7 +128,7 @@ impl Speculation {
         cache.values.extend(self.values);
         // Committing makes the accessed accounts and slots cold for the next transaction.
         journal.commit_tx();
-        Some((self.receipt, self.work, self.memory_bytes))
+        Some((self.receipt, self.usage))
     }
 
     /// Returns whether every value that the speculation read is still current.
@@ -148,12 +152,12 @@ impl Speculation {
 
     /// Returns whether the code that the transaction loaded is within the transaction's and the block's limits. Only
     /// code that is new to the block counts, which was unknown during speculation.
-    fn code_fits(&self, cache: &StateCache<'_>) -> bool {
+    fn code_fits(&self, cache: &StateCache<'_>, limits: &ResourceLimits) -> bool {
         let loaded = self.accounts.iter().filter_map(|used| {
             let bytes = used.code.as_ref()?.original_byte_slice().len() as u64;
             (!cache.has_code(&used.after.code_hash)).then_some((used.after.code_hash, bytes))
         });
         let bytes: u64 = loaded.collect::<B256Map<_>>().values().sum();
-        bytes <= CODE_BYTES_OF_ONE && cache.code_bytes + bytes <= CODE_BYTES_MAX
+        bytes <= limits.transaction_code_bytes && cache.code_bytes + bytes <= limits.block_code_bytes
     }
 }

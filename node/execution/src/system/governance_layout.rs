@@ -41,13 +41,14 @@ pub(super) fn load<E: From<StateError>>(
     let length = usize::try_from(length)
         .ok()
         .filter(|length| *length <= GovernanceLimits::BYTES);
-    let length = length.ok_or_else(|| StateError("the governance state has an impossible length".to_owned()))?;
+    let length =
+        length.ok_or_else(|| crate::state::unexpected("the governance state has an impossible length".to_owned()))?;
     let mut bytes = Vec::with_capacity(length.next_multiple_of(32));
     for index in 0..length.div_ceil(32) {
         bytes.extend_from_slice(&read(slot(index))?.to_be_bytes::<32>());
     }
     bytes.truncate(length);
-    let found = Governance::decode(&bytes).map_err(|error| StateError(error.to_string()))?;
+    let found = Governance::decode(&bytes).map_err(|error| crate::state::unexpected(error.to_string()))?;
     Ok(Some(found))
 }
 

@@ -78,7 +78,8 @@ impl<'k> Rows<'k> {
 
     fn decode<'p>(&self, stored: &'p [u8]) -> Result<Page<'p>, StateError> {
         let table = || String::from_utf8_lossy(self.table);
-        Page::decode(stored).ok_or_else(|| StateError(format!("a page of the table {} is malformed", table())))
+        Page::decode(stored)
+            .ok_or_else(|| crate::state::unexpected(format!("a page of the table {} is malformed", table())))
     }
 
     /// Returns the first row of the page that begins at `place`.

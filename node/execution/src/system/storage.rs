@@ -269,8 +269,8 @@ pub(super) fn prepaid(
     };
     write(&mut storage).map_err(|error| match error {
         ContractError::State(error) => error,
-        ContractError::Halt(result) => StateError(format!("a prepaid write has failed: {result:?}")),
-        ContractError::Exception(why) => StateError(format!("a prepaid write has failed: {why}")),
+        ContractError::Halt(result) => crate::state::unexpected(format!("a prepaid write has failed: {result:?}")),
+        ContractError::Exception(why) => crate::state::unexpected(format!("a prepaid write has failed: {why}")),
     })
 }
 

@@ -210,7 +210,7 @@ fn gas_is_refunded_only_for_an_account_that_exists() {
     let gas: Vec<u64> = executed.receipts.iter().map(|receipt| receipt.gas_used).collect();
     // A refund is at most a fifth.
     assert_eq!(gas, [21_000, 46_000, 36_800]);
-    assert_eq!(executed.work, [21_000, 67_000, 67_000]);
+    assert_eq!(each(&executed, |usage| usage.work), [21_000, 67_000, 67_000]);
 }
 
 #[test]
@@ -220,7 +220,7 @@ fn list_beyond_the_work_limit_is_invalid() {
     assert_eq!(check_stateless(&rules(), &LIMITS, &ids(), &of(434).transaction), Ok(()));
     let reason = InvalidReason::IntrinsicWork {
         needed: 21_000 + 46_000 * 435,
-        accepted: LIMITS.transaction_work_max(),
+        accepted: LIMITS.resources.transaction_work,
     };
     let refused = check_stateless(&rules(), &LIMITS, &ids(), &of(435).transaction);
     assert_eq!(refused, Err(reason.clone()));
@@ -243,7 +243,7 @@ fn delegation_is_undone_when_its_transaction_does_not_fit() {
     }
     let write = Tx::call(sender(21), 0, owner(), words(&[1, 2])).make();
     builder.try_push(&write).unwrap();
-    let (transactions, built) = builder.finish();
+    let (transactions, built) = builder.finish().unwrap();
     assert_eq!(built.changes.storage.len(), 1, "the old delegate ran");
     let verified = execute_block(&rules(), &chain.state, &NONE_USED, &block, &transactions, &NEVER);
     assert_eq!(verified, Ok(built));

@@ -141,7 +141,7 @@ fn build(
             outcomes.push(builder.try_push(recovered).unwrap());
         }
     }
-    (outcomes, builder.finish())
+    (outcomes, builder.finish().unwrap())
 }
 
 /// Makes random blocks, each on the state after the last.
@@ -545,7 +545,10 @@ fn memory_count_is_the_same_wherever_a_transaction_stands() {
     let transactions: Vec<_> = (0..).zip([100, 100, 4_000, 100, 100, 100]).map(call).collect();
     let (executed, report) = verify(&workers(2), &state, &transactions).unwrap();
     assert!(executed.receipts.iter().all(|receipt| receipt.succeeded()));
-    assert_eq!(executed.memory_bytes, [executed.memory_bytes[0]; 6]);
+    assert_eq!(
+        each(&executed, |usage| usage.memory_bytes),
+        [executed.usage[0].memory_bytes; 6]
+    );
     assert!(report.adopted > 0, "{report:?}");
 }
 
@@ -558,8 +561,8 @@ fn failed_precompiled_contract_has_the_work_of_its_turn() {
     transactions[1] = call.gas(GAS).make();
     let (executed, _) = verify(&workers(16), &state_with(&[(place(1), COUNTER)]), &transactions).unwrap();
     let intrinsic = 21_000 + 16 * 386_000;
-    let lane = LIMITS.block_work_max() / 16;
-    assert!(intrinsic < lane && lane < executed.work[1]);
+    let lane = LIMITS.resources.block_work / 16;
+    assert!(intrinsic < lane && lane < executed.usage[1].work);
 }
 
 #[test]
@@ -635,11 +638,7 @@ fn failed_read_counts_only_in_its_turn_and_the_flag_stops_all() {
         executed.map(|(executed, report)| (executed, report.discarded))
     };
     let fails_if = |fails: bool| {
-        if fails {
-            Err(StateError("gone".to_owned()))
-        } else {
-            Ok(())
-        }
+        if fails { Err(StateError::from(DiskGone)) } else { Ok(()) }
     };
     let (expected, _) = run(&state, &NEVER).unwrap();
     let has_failed = AtomicBool::new(false);

@@ -275,7 +275,7 @@ impl Assembler {
         let (report, (transactions, mut executed), exclusions) = budget.run(&*self.clock, |last_start, is_over| {
             let mut builder = BlockBuilder::new(&rules, &state, &used, &context, is_over).with_workers(workers);
             let exclusions = fill(&mut builder, &state, first, offered, &*self.clock, last_start);
-            exclusions.map(|exclusions| (builder.report(), builder.finish(), exclusions))
+            exclusions.and_then(|exclusions| Ok((builder.report(), builder.finish()?, exclusions)))
         })?;
         drop(used);
         state.add_to(&mut executed.changes);

@@ -23,7 +23,7 @@ impl Cost {
     pub fn new(time: u64, work: u64, bytes: usize, limits: &BlockLimits) -> Self {
         let parts = [
             (time, limits.execution_ms().saturating_mul(1000)),
-            (work, limits.block_work_max()),
+            (work, limits.resources.block_work),
             (bytes as u64, limits.bytes),
             (1, limits.transactions.into()),
         ];
@@ -42,8 +42,10 @@ pub fn costs_of(
     seconds: f64,
     limits: &BlockLimits,
 ) -> Vec<(Address, Cost)> {
-    let used = executed.work.iter().zip(&executed.code_bytes);
-    let work = used.map(|(work, code)| limits.work_of_code(*code).max(*work));
+    let work = executed
+        .usage
+        .iter()
+        .map(|usage| limits.resources.work_of_code(usage.code_bytes).max(usage.work));
     let micros_of_work = seconds * 1e6 / work.clone().sum::<u64>().max(1) as f64;
     let costs = block.transactions.iter().zip(work).map(|(transaction, work)| {
         let time = (work as f64 * micros_of_work) as u64;
@@ -65,10 +67,11 @@ mod tests {
             timeout_ms: 3_000,
             heartbeat_ms: 0,
             snapshot_interval: 10_000,
+            resources: althing_execution::ResourceLimits::for_timeout(3_000),
         };
         let room = |time, work, bytes| Cost::new(time, work, bytes, &limits).room;
         assert_eq!(room(10, 21_000, 100), BLOCK / 1000, "one of a thousand");
-        assert_eq!(room(10, limits.transaction_work_max(), 100), BLOCK / 5);
+        assert_eq!(room(10, limits.resources.transaction_work, 100), BLOCK / 5);
         assert_eq!(room(10, 21_000, 1 << 20), BLOCK / 4);
         assert_eq!(room(375_000, 21_000, 100), BLOCK / 2);
     }

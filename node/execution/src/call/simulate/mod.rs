@@ -18,7 +18,6 @@ use self::state::SimulatedState;
 use super::{CallContext, CallError, CallOutcome, allowance, block_env, call_error, environment, outcome};
 use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
 use crate::footprint::Footprint;
-use crate::prices::CODE_BYTES_MAX;
 use crate::state::{AncestorPolicy, StateCache};
 use crate::work::Excess;
 use crate::{BlockContext, InvalidReason, Rules, transfers};
@@ -111,7 +110,7 @@ pub fn simulate(
     let mut state = SimulatedState::new(context.state);
     let mut parent = Parent::of(context, base_height).map_err(CallError::State)?;
     let mut budget = Budget {
-        work: context.block.limits.call_work_max(),
+        work: context.block.limits.resources.call_work,
         code_bytes: 0,
         result_bytes: 0,
         footprint: Footprint::default(),
@@ -210,7 +209,7 @@ struct Parent {
 impl Parent {
     fn of(context: &CallContext<'_>, number: u64) -> Result<Self, StateError> {
         let known = context.state.block_hash(number)?.zip(context.state.block_ms(number)?);
-        let (hash, unix_ms) = known.ok_or_else(|| StateError(format!("block {number} is missing")))?;
+        let (hash, unix_ms) = known.ok_or_else(|| crate::state::unexpected(format!("block {number} is missing")))?;
         let timestamp = unix_ms / 1000;
         Ok(Self {
             number,
@@ -296,17 +295,19 @@ impl<'a> BlockRun<'a> {
         let transaction = assembly::transaction(self.context.rules, call, call.nonce.unwrap_or(next_nonce), &asked);
         let transaction = transaction.map_err(|reason| refused(CallRefusal::Invalid(reason)))?;
 
-        let own = limits.transaction_work_max();
+        let own = limits.resources.transaction_work;
         let is_held = self.validation && own < self.budget.work;
         let work = WorkBounds::alone(if is_held { own } else { self.budget.work });
         let too_much = |what: &str, most| SimulationError::Limit(format!("more than {most} {what}"));
-        let out_of_work = || too_much("units of work, which are those of a call", limits.call_work_max());
+        let out_of_work = || too_much("units of work, which are those of a call", limits.resources.call_work);
         self.machine.ctx.chain.carried = self.budget.footprint.clone();
         self.machine.ctx.chain.may_always_deploy = true;
         let result = match transact(&mut self.machine, asked, Purpose::Call, work) {
             Ok(result) => result,
             Err(TransactError::IntrinsicWork { .. }) if !is_held => return Err(out_of_work()),
-            Err(TransactError::BlockCode { .. }) => return Err(too_much("bytes of loaded code", CODE_BYTES_MAX)),
+            Err(TransactError::BlockCode { .. }) => {
+                return Err(too_much("bytes of loaded code", limits.resources.block_code_bytes));
+            }
             Err(error) => {
                 return Err(match call_error(error, &self.context, &self.machine.ctx.tx) {
                     CallError::Invalid(reason) => refused(CallRefusal::Invalid(reason)),
@@ -316,7 +317,7 @@ impl<'a> BlockRun<'a> {
         };
         match result.excess {
             // Memory is counted across all calls, so the whole simulation fails.
-            Some(excess @ Excess::Memory) => return Err(SimulationError::Limit(excess.to_string())),
+            Some(excess @ Excess::Memory(_)) => return Err(SimulationError::Limit(excess.to_string())),
             Some(_) if is_held => {}
             Some(Excess::Work(_)) => return Err(out_of_work()),
             // Exceeding any limit uses up all the remaining work.
@@ -328,7 +329,7 @@ impl<'a> BlockRun<'a> {
         let gas = result.result.gas();
         let gas_spent = gas.total_gas_spent().max(gas_used);
         self.gas_used += gas_used;
-        self.budget.work -= result.work;
+        self.budget.work -= result.usage.work;
         self.budget.footprint = self.machine.ctx.chain.footprint.carried();
         self.budget.code_bytes = self.machine.ctx.journaled_state.database.code_bytes;
         self.budget.result_bytes += result_bytes(&result.result);

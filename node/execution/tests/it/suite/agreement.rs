@@ -106,7 +106,7 @@ fn build(
             *nonce += 1;
         }
     }
-    builder.finish()
+    builder.finish().unwrap()
 }
 
 /// A receipt without its place in the block.
@@ -129,7 +129,7 @@ proptest! {
         let (transactions, built) = build(&state, &context, &attempts);
         let verified = execute_block(&rules(), &state, &NONE_USED, &context, &transactions, &NEVER).unwrap();
         prop_assert_eq!(&built, &verified);
-        prop_assert!(built.work.iter().sum::<u64>() <= LIMITS.block_work_max());
+        prop_assert!(built.usage.iter().map(|usage| usage.work).sum::<u64>() <= LIMITS.resources.block_work);
     }
 
     #[test]
@@ -143,7 +143,7 @@ proptest! {
         for (index, (transaction, receipt)) in transactions.iter().zip(&together.receipts).enumerate() {
             let executed = execute(&step, std::slice::from_ref(transaction)).unwrap();
             prop_assert_eq!(&executed.receipts[0], &without_position(receipt));
-            prop_assert_eq!((executed.work[0], executed.memory_bytes[0]), (together.work[index], together.memory_bytes[index]));
+            prop_assert_eq!((executed.usage[0].work, executed.usage[0].memory_bytes), (together.usage[index].work, together.usage[index].memory_bytes));
             step.apply(&executed.changes);
         }
         prop_assert_eq!(step, after);

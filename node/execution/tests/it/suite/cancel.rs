@@ -85,7 +85,7 @@ fn a_builder_that_ran_out_of_time_keeps_what_was_done_before() {
     assert!(matches!(builder.try_push(&good), Ok(PushOutcome::Included { .. })));
     assert_eq!(builder.try_push(&endless), Ok(PushOutcome::Full(Limit::Time)));
     assert_eq!(builder.try_push(&endless), Ok(PushOutcome::Full(Limit::Time)));
-    let (transactions, executed) = builder.finish();
+    let (transactions, executed) = builder.finish().unwrap();
     assert_eq!(transactions, [good]);
     assert_eq!(executed, execute(&state, &transactions).unwrap());
 }

@@ -19,11 +19,7 @@ impl FailingState<'_> {
     fn read<T>(&self, value: Result<T, StateError>) -> Result<T, StateError> {
         let left = self.reads_left.load(Ordering::Relaxed);
         self.reads_left.store(left.saturating_sub(1), Ordering::Relaxed);
-        if left == 0 {
-            Err(StateError("the disk is gone".to_owned()))
-        } else {
-            value
-        }
+        if left == 0 { Err(DiskGone.into()) } else { value }
     }
 }
 
@@ -62,7 +58,7 @@ fn whichever_read_fails_the_block_has_no_result() {
             reads_left: AtomicUsize::new(reads),
         };
         match execute_block(&rules(), &failing, &NONE_USED, &context(1), &block, &NEVER) {
-            Err(ExecutionError::State(error)) => assert!(error.0.contains("the disk is gone")),
+            Err(ExecutionError::State(error)) => assert!(error.failure::<DiskGone>().is_some()),
             Ok(executed) => {
                 assert_eq!(executed, good);
                 break;
@@ -80,7 +76,7 @@ fn a_missing_ancestor_hash_halts_a_block_and_is_zero_for_a_call() {
     let block = [Tx::call(sender(1), 0, place(3), words(&[5])).make()];
     let error = execute_block(&rules(), &state, &NONE_USED, &context(9), &block, &NEVER).unwrap_err();
     assert!(
-        matches!(&error, ExecutionError::State(e) if e.0.contains("the hash of block 5")),
+        matches!(&error, ExecutionError::State(e) if e.to_string().contains("the hash of block 5")),
         "{error}"
     );
     state.set_block(5, B256::repeat_byte(5), 0);

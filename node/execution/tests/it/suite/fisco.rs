@@ -235,7 +235,7 @@ fn builder_skips_used_randomids_and_uses_none_when_full() {
     assert!(matches!(builder.try_push(&same_id), Ok(PushOutcome::Included { .. })));
     let refused = PushOutcome::Skipped(InvalidReason::RandomIdUsed(U256::from(5)));
     assert_eq!(builder.try_push(&small), Ok(refused));
-    let (transactions, built) = builder.finish();
+    let (transactions, built) = builder.finish().unwrap();
     assert_eq!(
         execute_block(&rules, &state, &NONE_USED, &context, &transactions, &NEVER),
         Ok(built)
@@ -402,7 +402,7 @@ proptest! {
             };
             builder.try_push(&offered).unwrap();
         }
-        let (transactions, built) = builder.finish();
+        let (transactions, built) = builder.finish().unwrap();
         let mut ids: Vec<_> = used.clone();
         for recovered in &transactions {
             if let Some(fisco) = recovered.transaction.fisco() {

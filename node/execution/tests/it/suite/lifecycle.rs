@@ -66,7 +66,7 @@ fn status_pays_for_reading_an_account_from_the_disk() {
     let [existing, absent] = [place(2), place(99)].map(|target| {
         let (found, _, executed) = chain.call(sender(200), LIFE_CYCLE, getStatusCall { target }.abi_encode());
         assert_eq!(found, status::OK);
-        executed.work[0] as i64 - executed.gas_used as i64
+        executed.usage[0].work as i64 - executed.gas_used as i64
     });
     assert_eq!(existing - absent, 5_900);
 }

@@ -8,7 +8,8 @@ use althing_execution::{
     execute_block_on, status,
 };
 
-use althing_types::codec::{EVENTS_BYTES_MAX, OUTPUT_BYTES_MAX};
+use althing_types::codec::OUTPUT_BYTES_MAX;
+use althing_types::json_size::EVENTS_BYTES_MAX;
 use althing_types::{Address, RecoveredTransaction};
 
 use super::support::*;
@@ -56,7 +57,7 @@ fn builder_and_verifier_hold_a_block_to_the_same_limits() {
         assert!(matches!(builder.try_push(&block[0]), Ok(PushOutcome::Included { .. })));
         assert!(matches!(builder.try_push(&block[1]), Ok(PushOutcome::Included { .. })));
         assert_eq!(builder.try_push(&block[2]), Ok(PushOutcome::Full(limit)));
-        let (transactions, executed) = builder.finish();
+        let (transactions, executed) = builder.finish().unwrap();
         assert_eq!(transactions, block[..2]);
         assert_eq!(
             Ok(executed),
@@ -81,9 +82,12 @@ fn fifth(nonce: u64) -> RecoveredTransaction {
 #[test]
 fn block_is_over_its_limit_when_its_work_is() {
     let block: Vec<_> = (0..6).map(fifth).collect();
-    let one = LIMITS.transaction_work_max();
-    let accepted = LIMITS.block_work_max();
-    assert_eq!(execute(&state_with(&[]), &block[..5]).unwrap().work, [one; 5]);
+    let one = LIMITS.resources.transaction_work;
+    let accepted = LIMITS.resources.block_work;
+    assert_eq!(
+        each(&execute(&state_with(&[]), &block[..5]).unwrap(), |usage| usage.work),
+        [one; 5]
+    );
     let limit = Limit::Work;
     let found = 6 * one;
     assert_eq!(
@@ -126,8 +130,11 @@ fn code_is_counted_again_when_its_first_user_was_left_out() {
     }
     assert_eq!(builder.try_push(&call(2, &[1])), Ok(PushOutcome::Full(Limit::Work)));
     builder.try_push(&call(3, &[])).unwrap();
-    let (transactions, built) = builder.finish();
-    assert_eq!(built.code_bytes, [0, 0, 0, 0, 0, code.len() as u64]);
+    let (transactions, built) = builder.finish().unwrap();
+    assert_eq!(
+        each(&built, |usage| usage.code_bytes),
+        [0, 0, 0, 0, 0, code.len() as u64]
+    );
     assert_eq!(
         Ok(built),
         execute_block(&rules, &state, &NONE_USED, &context, &transactions, &NEVER)
@@ -140,7 +147,7 @@ const RETURNER: &[u8] = &hex!("5f355ff3");
 /// Returns a block with the longest consensus timeout, whose work pays for very large receipts.
 fn slow_block() -> BlockContext {
     limited(BlockLimits {
-        timeout_ms: 60_000,
+        resources: althing_execution::ResourceLimits::for_timeout(60_000),
         ..LIMITS
     })
 }
@@ -154,25 +161,25 @@ fn call_with(from: u8, number: usize) -> RecoveredTransaction {
 #[test]
 fn block_is_full_once_its_receipts_exceed_their_limit() {
     let state = state_with(&[(place(1), RETURNER)]);
-    let block: Vec<_> = (1..=9).map(|from| call_with(from, OUTPUT_BYTES_MAX)).collect();
+    let block: Vec<_> = (1..=5).map(|from| call_with(from, OUTPUT_BYTES_MAX)).collect();
     let rules = rules();
     let context = slow_block();
     let workers = Workers::new(2, Duration::default).unwrap().eager();
     for workers in [None, Some(&workers)] {
         let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER).with_workers(workers);
-        for index in 0..8 {
+        for index in 0..4 {
             builder.speculate(block[index..].iter());
             assert!(matches!(
                 builder.try_push(&block[index]),
                 Ok(PushOutcome::Included { .. })
             ));
         }
-        assert_eq!(builder.try_push(&block[8]), Ok(PushOutcome::Full(Limit::Receipts)));
+        assert_eq!(builder.try_push(&block[4]), Ok(PushOutcome::Full(Limit::Receipts)));
         let verify =
             |count: usize| execute_block_on(workers, &rules, &state, &NONE_USED, &context, &block[..count], &NEVER);
-        assert!(verify(8).unwrap().0 == builder.finish().1);
+        assert!(verify(4).unwrap().0 == builder.finish().unwrap().1);
         assert!(matches!(
-            verify(9),
+            verify(5),
             Err(ExecutionError::OverLimit {
                 limit: Limit::Receipts,
                 ..
@@ -193,8 +200,8 @@ fn receipt_omits_an_output_above_the_limit() {
 fn transaction_fails_when_its_events_exceed_their_limit() {
     // It emits two events, each with as many bytes as the first word of its input says.
     let state = state_with(&[(place(1), &hex!("5f355fa0 5f355fa0"))]);
-    let half = EVENTS_BYTES_MAX / 2;
-    let block = [call_with(1, half - 100), call_with(2, half)];
+    let half = EVENTS_BYTES_MAX / 4;
+    let block = [call_with(1, half - 200), call_with(2, half)];
     let executed = execute_block(&rules(), &state, &NONE_USED, &slow_block(), &block, &NEVER).unwrap();
     assert_eq!(executed.receipts[0].logs.len(), 2);
     let failed = &executed.receipts[1];

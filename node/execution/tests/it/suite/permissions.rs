@@ -181,7 +181,7 @@ fn a_list_that_changes_within_a_block_runs_alike_in_parallel() {
     assert_eq!(parallel.unwrap().0, serial);
     let passed = serial.receipts.iter().filter(|receipt| receipt.succeeded());
     assert_eq!(passed.count(), 30 + 2 + 49);
-    assert_eq!(serial.work[0], 21_000 + 2_100);
+    assert_eq!(serial.usage[0].work, 21_000 + 2_100);
 }
 
 #[test]

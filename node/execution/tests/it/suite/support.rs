@@ -121,7 +121,20 @@ pub(crate) const LIMITS: BlockLimits = BlockLimits {
     timeout_ms: 3_000,
     heartbeat_ms: 0,
     snapshot_interval: 10_000,
+    resources: althing_execution::ResourceLimits::for_timeout(3_000),
 };
+
+/// Returns one figure of each transaction's usage.
+pub(crate) fn each<T>(executed: &ExecutedBlock, figure: impl Fn(&althing_execution::Usage) -> T) -> Vec<T> {
+    executed.usage.iter().map(figure).collect()
+}
+
+/// The error of a store that a test has made fail.
+#[derive(Debug, thiserror::Error)]
+#[error("the disk is gone")]
+pub(crate) struct DiskGone;
+
+impl althing_types::StorageFailure for DiskGone {}
 
 pub(crate) fn ids() -> ChainIds {
     ChainIds {

@@ -22,7 +22,7 @@ fn run(code: &[u8], to: Address, gas: u64) -> ExecutedBlock {
 /// The gas and the work of a successful transaction, beside the base.
 fn meters(executed: &ExecutedBlock) -> (u64, u64) {
     assert_eq!(executed.receipts[0].status, status::OK);
-    (executed.gas_used - 21_000, executed.work[0] - 21_000)
+    (executed.gas_used - 21_000, executed.usage[0].work - 21_000)
 }
 
 fn meters_of(code: &[u8]) -> (u64, u64) {
@@ -129,8 +129,8 @@ fn no_frame_catches_the_end_of_work() {
     let executed = with_gas(GAS);
     assert_exceeded(&executed.receipts[0], "work");
     assert_eq!(
-        (executed.gas_used, executed.work[0]),
-        (GAS, LIMITS.transaction_work_max())
+        (executed.gas_used, executed.usage[0].work),
+        (GAS, LIMITS.resources.transaction_work)
     );
     assert!(executed.changes.storage.is_empty());
     assert_eq!(executed.changes.accounts[&sender(1)].unwrap().nonce, 1);
@@ -148,7 +148,10 @@ fn forfeited_gas_takes_no_room_in_a_block() {
     let state = state_with(&[(place(1), &[0xfe])]);
     let burn = |nonce| Tx::call(sender(1), nonce, place(1), vec![]).gas(GAS).make();
     let executed = execute(&state, &(0..10).map(burn).collect::<Vec<_>>()).unwrap();
-    assert_eq!((executed.gas_used, executed.work), (10 * GAS, vec![21_000; 10]));
+    assert_eq!(
+        (executed.gas_used, each(&executed, |usage| usage.work)),
+        (10 * GAS, vec![21_000; 10])
+    );
 }
 
 #[test]
@@ -163,7 +166,7 @@ fn list_beyond_the_work_limit_makes_a_transaction_invalid() {
     let long = recovered(long.into_signed(no_signature()).into(), sender(1));
     let reason = InvalidReason::IntrinsicWork {
         needed: 21_000 + (2_400 + 5_900) * 10_000,
-        accepted: LIMITS.transaction_work_max(),
+        accepted: LIMITS.resources.transaction_work,
     };
     assert_eq!(
         check_stateless(&rules(), &LIMITS, &ids(), &long.transaction),
@@ -186,10 +189,10 @@ fn only_reads_that_may_reach_the_disk_cost_more_work_than_gas() {
         let calls = [0, 1].map(|nonce| Tx::call(sender(1), nonce, place(1), vec![]).make());
         let executed = execute(&state, &calls).unwrap();
         assert_eq!(
-            executed.work[0], executed.work[1],
+            executed.usage[0].work, executed.usage[1].work,
             "the position in the block must not matter"
         );
-        executed.work[0] - executed.receipts[0].gas_used
+        executed.usage[0].work - executed.receipts[0].gas_used
     };
     let loads = |slots: &[u8]| surcharge(&slots.iter().flat_map(|slot| [0x60, *slot, 0x54]).collect::<Vec<_>>());
     assert_eq!(
@@ -290,7 +293,7 @@ fn a_transaction_writes_no_more_words_than_a_node_can_remember() {
     let write = |times: &[u8; 3]| [&[0x62][..], times, &hex!("5b80805d60019003806004570000")].concat();
     // Work ends a transaction earlier, unless the group has voted for longer rounds.
     let mut block = context(1);
-    block.limits.timeout_ms = 9_000;
+    block.limits.resources = althing_execution::ResourceLimits::for_timeout(9_000);
     for (times, expected) in [([3, 0xf0, 0], status::OK), ([4, 0, 1], status::OUT_OF_GAS)] {
         let state = state_with(&[(place(1), &write(&times))]);
         let writes = [Tx::call(sender(1), 0, place(1), vec![]).gas(55_000_000).make()];
@@ -334,7 +337,7 @@ fn transaction_fails_when_it_loads_too_much_code() {
         let next = &executed.receipts[1];
         assert_exceeded(failed, "code");
         assert_eq!((next.status, executed.changes.storage.len()), (status::OK, 1));
-        assert_eq!(executed.code_bytes[1] >> 18, 23);
+        assert_eq!(executed.usage[1].code_bytes >> 18, 23);
     }
 }
 
@@ -410,6 +413,9 @@ fn work_of_a_write_depends_on_the_form_of_state() {
         .unwrap();
         let gas: Vec<_> = executed.receipts.iter().map(|receipt| receipt.gas_used).collect();
         assert_eq!(gas, [base + 19_900, base + 2_800]);
-        assert_eq!(executed.work, work.map(|change| base + 100 + change));
+        assert_eq!(
+            each(&executed, |usage| usage.work),
+            work.map(|change| base + 100 + change)
+        );
     }
 }

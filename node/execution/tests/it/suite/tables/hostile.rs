@@ -101,7 +101,7 @@ fn reading_a_large_row_counts_even_when_gas_runs_out() {
     )
     .unwrap();
     assert_eq!(executed.receipts[0].status, status::OUT_OF_GAS);
-    assert!(executed.work[0] > 400_000);
+    assert!(executed.usage[0].work > 400_000);
 }
 
 #[test]

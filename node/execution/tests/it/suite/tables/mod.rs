@@ -221,7 +221,7 @@ impl Tables {
     fn work(&mut self, (to, input): Step) -> u64 {
         let (status, _, executed) = self.chain.call(self.signer, to, input);
         assert_eq!(status, status::OK);
-        executed.work[0]
+        executed.usage[0].work
     }
 
     /// A read-only call, which has the work of a whole round.

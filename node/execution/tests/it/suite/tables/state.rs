@@ -43,7 +43,7 @@ fn block_stores_only_the_values_that_its_words_name() {
     let block = steps.map(|(to, input)| (sender(9), Some(to), input));
     let executed = tables.chain.block(&block);
     assert!(executed.receipts.iter().all(|receipt| receipt.output[..] == word(1)));
-    let changes = executed.changes;
+    let changes = &executed.changes;
     let values: Vec<_> = changes.code.iter().collect();
     let [(hash, value)] = values[..] else {
         panic!("{values:?}")
@@ -54,7 +54,11 @@ fn block_stores_only_the_values_that_its_words_name() {
         words.map(|(_, word)| *word).collect::<Vec<_>>(),
         [U256::from_be_bytes(hash.0)]
     );
-    assert_eq!(executed.code_bytes, [1, 0, 0, 0], "only the stub is loaded code");
+    assert_eq!(
+        each(&executed, |usage| usage.code_bytes),
+        [1, 0, 0, 0],
+        "only the stub is loaded code"
+    );
 }
 
 #[test]
