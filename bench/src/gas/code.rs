@@ -1,6 +1,6 @@
 //! Programs that do one thing until their gas is gone.
 
-use alloy_primitives::{Bytes, U256, hex, uint};
+use alloy_primitives::{Address, Bytes, U256, hex, uint};
 
 /// The code of the contract that has most of the ledger's words, in slots as scattered as those of a mapping. It
 /// delegates to the address in its input: PUSH0 four times, PUSH0, CALLDATALOAD, GAS, DELEGATECALL, STOP.
@@ -18,6 +18,23 @@ pub(super) struct Case {
     pub(super) is_scattered: bool,
     /// It ends when less gas than this is left.
     pub(super) left: u64,
+    /// The call of a built-in contract that it repeats, if any. It is also measured in ways that fail.
+    pub(super) repeated_call: Option<RepeatedCall>,
+}
+
+/// A call whose input is at the start of the memory.
+pub(super) struct RepeatedCall {
+    /// The code that runs once, and puts the input into memory.
+    pub(super) setup: Vec<u8>,
+    /// The code that runs before each call.
+    pub(super) before: Vec<u8>,
+    pub(super) to: Address,
+    pub(super) input_bytes: usize,
+}
+
+/// Returns the instruction that pushes `number`. It always has five bytes.
+pub(super) fn push(number: usize) -> Vec<u8> {
+    [&[0x63][..], &u32::try_from(number).unwrap_or(u32::MAX).to_be_bytes()].concat()
 }
 
 /// Opcodes that are named here.
@@ -48,6 +65,16 @@ impl Case {
             reads_words: false,
             is_scattered: false,
             left: u32::from_be_bytes(left).into(),
+            repeated_call: None,
+        }
+    }
+
+    /// Repeats a call. `making` is the code that makes it, and checks that it ends as expected.
+    pub(super) fn calling(name: &str, call: RepeatedCall, making: &[u8]) -> Self {
+        let case = Self::new(name, &call.setup, &[&call.before, making].concat());
+        Self {
+            repeated_call: Some(call),
+            ..case
         }
     }
 

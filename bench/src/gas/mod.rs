@@ -2,6 +2,7 @@
 //! a block's share of a round (spec/ledger.md 2), or one client slows the group with it.
 
 mod code;
+mod failures;
 pub(crate) mod parallel;
 mod precompiles;
 mod privacy;
@@ -63,15 +64,20 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
             .as_ref()
             .is_none_or(|name| case.name.contains(name.as_str()))
     };
-    let cases: Vec<Case> = code::cases()
+    let succeeding: Vec<Case> = code::cases()
         .into_iter()
         .chain(precompiles::cases()?)
         .chain(precompiles::system_cases(&sealer()?)?)
         .chain(privacy::cases()?)
         .chain(rights::cases())
         .chain(tables::cases())
-        .filter(named)
         .collect();
+    let failing: Vec<Case> = succeeding
+        .iter()
+        .flat_map(failures::variants)
+        .chain(failures::cases())
+        .collect();
+    let cases: Vec<Case> = succeeding.into_iter().chain(failing).filter(named).collect();
     ensure!(
         !cases.is_empty(),
         "no operation has that in its name; without --operation all are run"
@@ -100,7 +106,7 @@ pub(crate) fn run(settings: &Settings) -> anyhow::Result<()> {
             let execution = report::milliseconds(execution);
             let root = report::milliseconds(root);
             report::line(&format!(
-                "gas         {state:<8}{:<28}{execution:>11}{root:>11}{waited:>11} waiting{sign}",
+                "gas         {state:<8}{:<48}{execution:>11}{root:>11}{waited:>11} waiting{sign}",
                 case.name
             ))?;
         }

@@ -1,11 +1,11 @@
-//! Calls of precompiled contracts, with valid input: invalid input costs a caller all the gas it gives.
+//! Calls of precompiled contracts, with valid input. `failures` derives calls that fail from them.
 
-use alloy_primitives::{B256, U256, hex, keccak256};
+use alloy_primitives::{Address, B256, U256, hex, keccak256};
 use althing_crypto::{Signer, SmSuite, StandardSuite, Suite};
 use althing_execution::alive_call;
 use althing_types::NodeId;
 
-use super::code::Case;
+use super::code::{Case, RepeatedCall};
 
 /// The generators of the curves, as EIP-196, EIP-197 and EIP-2537 write them.
 const BN_G1: [u8; 64] = {
@@ -60,7 +60,13 @@ fn called_after(edit: &[u8], name: &str, address: u16, input: &[u8]) -> Case {
     let body = [
         0x5f, 0x5f, 0x61, length[0], length[1], 0x5f, 0x61, high, low, 0x5a, 0xfa, 0x15, 0x5f, 0x57,
     ];
-    Case::new(name, &setup, &body)
+    let call = RepeatedCall {
+        setup,
+        before: Vec::new(),
+        to: Address::left_padding_from(&[high, low]),
+        input_bytes: input.len(),
+    };
+    Case::calling(name, call, &body)
 }
 
 pub(super) fn cases() -> anyhow::Result<Vec<Case>> {

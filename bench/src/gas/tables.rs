@@ -13,7 +13,7 @@ use althing_governance::fisco_abi::{
 use althing_types::{ChangeSet, Genesis, StateReader};
 use anyhow::ensure;
 
-use super::code::Case;
+use super::code::{Case, RepeatedCall, push};
 use super::{SENDER, context, transaction};
 
 /// More than a transaction can read.
@@ -124,10 +124,6 @@ pub(super) fn add_rows(genesis: &Genesis, rules: &Rules, changes: &mut ChangeSet
     Ok(())
 }
 
-fn push(number: usize) -> Vec<u8> {
-    [&[0x63][..], &u32::try_from(number).unwrap_or(u32::MAX).to_be_bytes()].concat()
-}
-
 /// Code that puts an input into memory, which must be zero there.
 fn store(at: usize, input: &[u8]) -> Vec<u8> {
     let words = input
@@ -174,8 +170,17 @@ fn case(name: &str, setup: &[Step], repeated: &Step, counted: Option<usize>, che
     }
     // DUP1, MLOAD, PUSH1 1, ADD, SWAP1, MSTORE
     let count = |argument| [&push(start_of(&repeated.1, argument))[..], &hex!("80516001019052")].concat();
-    let body = [&counted.map(count).unwrap_or_default(), &call(0, repeated), check].concat();
-    Case::new(&format!("tables: {name}"), &code, &body)
+    let repeated_call = RepeatedCall {
+        setup: code,
+        before: counted.map(count).unwrap_or_default(),
+        to: repeated.0,
+        input_bytes: repeated.1.len(),
+    };
+    Case::calling(
+        &format!("tables: {name}"),
+        repeated_call,
+        &[&call(0, repeated), check].concat(),
+    )
 }
 
 pub(super) fn cases() -> Vec<Case> {
@@ -201,6 +206,7 @@ pub(super) fn cases() -> Vec<Case> {
     let insert_row = step(handle(1), Table::insertCall::new(("new".into(), handle(2))));
     let small = [set("a", "x".into())];
     let large = [set("a", "\0".repeat(32 << 10))];
+    let too_long = on("t", &["a", "b"].map(|field| set(field, "\0".repeat(500 << 10))));
     let (t, kv) = (
         on("t", &[]),
         [open(KV_TABLE_FACTORY, "t"), new_entry.clone(), small[0].clone()],
@@ -277,7 +283,21 @@ pub(super) fn cases() -> Vec<Case> {
         plain("update of 500 rows", &on("t", &small), update_rows("many")),
         plain("select, 338 fields", &on("wide", &[]), select_rows("k")),
         plain("insert", &t, insert_row.clone()),
-        plain("insert, 32 KiB", &on("t", &large), insert_row),
+        plain("insert, 32 KiB", &on("t", &large), insert_row.clone()),
+        plain(
+            "insert, 200 KiB",
+            &on("t", &[set("a", "\0".repeat(200 << 10))]),
+            insert_row.clone(),
+        ),
+        case("insert, row too long", &too_long, &insert_row, None, FAILS),
+        case("update, row too long", &too_long, &update_rows("large"), None, FAILS),
+        case(
+            "insert, unknown field",
+            &on("t", &[set("c", "x".into())]),
+            &insert_row,
+            None,
+            FAILS,
+        ),
         counting("update of new keys", &on("t", &small), update_rows(&counter()), 0),
         plain("update, 338 fields", &on("wide", &[]), update_rows("k")),
         counting(
