@@ -6,20 +6,21 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use althing_types::json_size;
+use alloy_primitives::U512;
 use althing_types::{
-    Bloom, Bytes, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader,
+    Bloom, Bytes, ChangeSet, FiscoTransaction, Receipt, RecoveredTransaction, StateError, StateReader, U256, json_size,
 };
-use revm::context::JournalTr;
 
-use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
+use crate::evm::{Machine, Purpose, TransactError, begin, machine, transact};
+use crate::executed::Executed;
 use crate::genesis_snapshot::{Chunk, Gate, Treatment};
+use crate::host::effects;
 use crate::parallel::{ParallelReport, Progress, Speculator, Workers};
 use crate::random_ids::{RandomId, RandomIds, check_block_limit};
-use crate::receipt::{BloomHashes, receipt, status};
+use crate::receipt::{BloomHashes, status};
 use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::{check_group, environment, intrinsic_gas, reason};
-use crate::{BlockContext, InvalidReason, Limit, Rules, Usage};
+use crate::{BlockContext, InvalidReason, Limit, ResourceLimits, Rules, Usage};
 
 /// The result of executing a block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -51,13 +52,19 @@ pub enum ExecutionError {
     #[error("the block is invalid: {found} {limit}, at most {accepted} are accepted")]
     OverLimit {
         limit: Limit,
-        /// The block's total of the limited resource. For work (metered execution time), it is the total up to the
-        /// transaction that exceeded the limit. For receipts, it is the total before that transaction.
+        /// The block's total of the limited resource. If that is known only from execution, it is the total up to the
+        /// transaction that exceeded the limit.
         found: u64,
         /// The maximum that the exceeded block limit allows.
         accepted: u64,
     },
-    /// The state could not be read. This is a local fault, which halts the group on this node.
+    /// The block is invalid because it raises the total of all balances. Only a bug in execution can cause this.
+    #[error("the block is invalid: it creates {amount} wei")]
+    CoinsCreated {
+        /// The rise in wei, beyond the balances that the block loads from the genesis snapshot.
+        amount: U256,
+    },
+    /// The state could not be read.
     #[error(transparent)]
     State(#[from] StateError),
     /// The caller set the cancellation flag.
@@ -81,9 +88,10 @@ struct Execution<'a> {
     gate: Option<Gate>,
     receipts: Vec<Receipt>,
     usage: Vec<Usage>,
-    work_used: u64,
-    /// The total size of the transactions and receipts in JSON.
-    json_bytes: usize,
+    /// The sums of `usage` that the block's limits apply to.
+    totals: Totals,
+    /// The sum of the balances that the block has loaded from the genesis snapshot, in wei.
+    loaded_coins: U256,
     gas_used: u64,
     logs_bloom: Bloom,
     bloom_hashes: BloomHashes,
@@ -96,10 +104,39 @@ struct Execution<'a> {
 /// The reason why a transaction was not added to the block being executed. The block is left unchanged.
 enum PushRefusal {
     Invalid(InvalidReason),
-    Work { used: u64 },
-    Code { bytes: u64 },
-    Receipts,
+    /// With the transaction, the block would have `found` of a resource of which `accepted` are allowed.
+    Full {
+        limit: Limit,
+        found: u64,
+        accepted: u64,
+    },
     Cancelled,
+}
+
+/// What a block's transactions have used together.
+#[derive(Clone, Copy, Default)]
+struct Totals {
+    work: u64,
+    code_bytes: u64,
+    json_bytes: u64,
+}
+
+impl Totals {
+    /// Returns the totals with one more transaction, or the limit that they would exceed.
+    fn with(self, usage: &Usage, limits: &ResourceLimits) -> Result<Self, PushRefusal> {
+        let within = |limit, found: u64, accepted: u64| {
+            if found > accepted {
+                return Err(PushRefusal::Full { limit, found, accepted });
+            }
+            Ok(found)
+        };
+        let json_bytes = self.json_bytes + usage.json_bytes as u64;
+        Ok(Self {
+            work: within(Limit::Work, self.work.saturating_add(usage.work), limits.block_work)?,
+            code_bytes: within(Limit::Code, self.code_bytes + usage.code_bytes, limits.block_code_bytes)?,
+            json_bytes: within(Limit::Json, json_bytes, limits.block_json_bytes as u64)?,
+        })
+    }
 }
 
 impl<'a> Execution<'a> {
@@ -120,20 +157,13 @@ impl<'a> Execution<'a> {
             gate: None,
             receipts: Vec::new(),
             usage: Vec::new(),
-            work_used: 0,
-            json_bytes: 0,
+            totals: Totals::default(),
+            loaded_coins: U256::ZERO,
             gas_used: 0,
             logs_bloom: Bloom::ZERO,
             bloom_hashes: BloomHashes::default(),
             speculator: None,
             time_ahead: Duration::ZERO,
-        }
-    }
-
-    fn work_bounds(&self) -> WorkBounds {
-        WorkBounds {
-            own: self.block.limits.resources.transaction_work,
-            block_left: self.block.limits.resources.block_work.saturating_sub(self.work_used),
         }
     }
 
@@ -148,21 +178,21 @@ impl<'a> Execution<'a> {
                 block: &self.block,
                 machine: &self.machine,
                 transactions: self.receipts.len(),
-                work: self.work_used,
+                work: self.totals.work,
             };
             speculator.speculate(&progress, upcoming);
         }
     }
 
-    /// Applies a transaction's speculative result to the journal if that result is still valid, and returns its
-    /// receipt, work (metered execution time) and memory use. Returns `None` if the transaction must be executed
-    /// normally.
-    fn adopt(&mut self, recovered: &RecoveredTransaction, work_left: u64) -> Option<(Receipt, Usage)> {
+    /// Returns a transaction's speculative result if that is still valid, or `None` if it must be executed normally.
+    fn adopt(&mut self, recovered: &RecoveredTransaction) -> Option<Executed> {
         let host = &mut self.machine.ctx;
         let adopted;
         (adopted, self.time_ahead) = self.speculator.as_mut()?.turn(recovered, |speculation| {
-            let speculation = Some(speculation).filter(|_| !host.chain.cancel.load(Ordering::Relaxed))?;
-            speculation.adopt(&mut host.journaled_state, &host.chain.limits, work_left)
+            if host.chain.cancel.load(Ordering::Relaxed) {
+                return None;
+            }
+            speculation.validate(&mut host.journaled_state.database)
         });
         adopted
     }
@@ -171,34 +201,34 @@ impl<'a> Execution<'a> {
         self.speculator.as_ref().map(Speculator::report).unwrap_or_default()
     }
 
-    /// Records the receipt, work (metered execution time) and memory use of a transaction whose effects are already in
-    /// the journal. `loaded` is the number of code bytes that the block had loaded before it.
+    /// Adds an executed transaction to the block if it fits. Nothing else changes the block's state.
     fn include(
         &mut self,
         recovered: &RecoveredTransaction,
-        (mut receipt, mut usage): (Receipt, Usage),
         random_id: Option<RandomId>,
-        loaded: u64,
-    ) {
+        executed: Executed,
+    ) -> Result<(), PushRefusal> {
+        let mut receipt = executed.receipt;
+        let state = &mut self.machine.ctx.journaled_state.database;
+        let usage = Usage {
+            code_bytes: state.unpaid_code_bytes(&executed.effects),
+            json_bytes: json_size::transaction(&recovered.transaction) + json_size::receipt(&receipt),
+            ..executed.usage
+        };
+        self.totals = self.totals.with(&usage, &self.block.limits.resources)?;
+        state.commit(executed.effects);
         self.random_ids.extend(random_id);
-        usage.code_bytes = self.machine.ctx.journaled_state.database.code_bytes - loaded;
-        usage.json_bytes = json_size::transaction(&recovered.transaction) + json_size::receipt(&receipt);
         self.usage.push(usage);
-        self.work_used += usage.work;
-        self.json_bytes += usage.json_bytes;
         self.gas_used += receipt.gas_used;
         receipt.cumulative_gas_used = self.gas_used;
         self.logs_bloom.accrue_bloom(&receipt.logs_bloom);
         self.receipts.push(receipt);
+        Ok(())
     }
 
     /// Executes a transaction and adds it to the block. The inner error rejects only this transaction; the outer error
     /// aborts the block.
     fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), PushRefusal>, ExecutionError> {
-        // Only the earlier receipts count, so no transaction has to be undone, and any receipt fits into an empty block.
-        if self.json_bytes > self.block.limits.resources.block_json_bytes {
-            return Ok(Err(PushRefusal::Receipts));
-        }
         let (purpose, random_id) = match recovered.transaction.fisco() {
             None => (Purpose::Transaction, None),
             Some(fisco) => match self.check_fisco(fisco, recovered) {
@@ -218,55 +248,30 @@ impl<'a> Execution<'a> {
             Ok(Treatment::Skip) => return self.load(None, recovered, random_id),
             Err(reason) => return Ok(Err(PushRefusal::Invalid(reason))),
         }
-        let work = self.work_bounds();
-        let loaded = self.machine.ctx.journaled_state.database.code_bytes;
-        if let Some(adopted) = self.adopt(recovered, work.block_left) {
-            self.include(recovered, adopted, random_id, loaded);
-            return Ok(Ok(()));
+        if let Some(adopted) = self.adopt(recovered) {
+            return Ok(self.include(recovered, random_id, adopted));
         }
-        let transaction = environment(recovered, &self.block.limits);
-        let transaction_type = transaction.tx_type;
+        let limits = &self.block.limits;
+        let transaction = environment(recovered, limits);
         self.machine.precompiles.is_first_transaction = self.receipts.is_empty();
-        let outcome = transact(&mut self.machine, transaction, purpose, work);
-        if outcome.is_err() {
-            // Voters never run a rejected transaction, so the code that it loaded must be counted again for the next
-            // one.
-            let journal = &mut self.machine.ctx.journaled_state;
-            journal.database.unload_code(loaded, &mut journal.inner.state);
-        }
-        match outcome {
+        match transact(
+            &mut self.machine,
+            transaction,
+            purpose,
+            limits.resources.transaction_work,
+        ) {
             Ok(result) => {
-                let usage = result.usage;
-                let evm_hash = self.rules.evm_hash();
-                let receipt = receipt(
-                    transaction_type,
-                    result,
-                    self.gas_used,
-                    evm_hash,
-                    &mut self.bloom_hashes,
-                );
-                self.include(recovered, (receipt, usage), random_id, loaded);
-                Ok(Ok(()))
+                let executed = Executed::of(&mut self.machine.ctx, result, &mut self.bloom_hashes);
+                Ok(self.include(recovered, random_id, executed))
             }
             Err(TransactError::Invalid(error)) => {
-                let gas = self.block.limits.gas;
-                let chain_id = self.block.ids.evm;
-                Ok(Err(PushRefusal::Invalid(reason(
-                    error,
-                    &self.machine.ctx.tx,
-                    &self.rules,
-                    gas,
-                    chain_id,
-                ))))
+                let reason = reason(error, &self.machine.ctx.tx, &self.rules, limits.gas, self.block.ids.evm);
+                Ok(Err(PushRefusal::Invalid(reason)))
             }
             Err(TransactError::IntrinsicWork { needed, accepted }) => {
-                Ok(Err(PushRefusal::Invalid(InvalidReason::IntrinsicWork {
-                    needed,
-                    accepted,
-                })))
+                let reason = InvalidReason::IntrinsicWork { needed, accepted };
+                Ok(Err(PushRefusal::Invalid(reason)))
             }
-            Err(TransactError::BlockWork { used }) => Ok(Err(PushRefusal::Work { used })),
-            Err(TransactError::BlockCode { bytes }) => Ok(Err(PushRefusal::Code { bytes })),
             Err(TransactError::Cancelled) => Ok(Err(PushRefusal::Cancelled)),
             Err(TransactError::State(error)) => Err(error.into()),
             Err(TransactError::Internal(why)) => Err(ExecutionError::Internal(why)),
@@ -274,7 +279,7 @@ impl<'a> Execution<'a> {
     }
 
     /// Includes a transaction without executing it, and loads its chunk of the genesis snapshot if it has one. Only the block's
-    /// limit on work applies, since nobody can divide a chunk.
+    /// limits apply, since nobody can divide a chunk.
     fn load(
         &mut self,
         chunk: Option<Chunk>,
@@ -283,49 +288,40 @@ impl<'a> Execution<'a> {
     ) -> Result<Result<(), PushRefusal>, ExecutionError> {
         let gas_used = intrinsic_gas(&self.rules, &recovered.transaction);
         let work = chunk.as_ref().map_or(gas_used, |chunk| chunk.work(self.rules.state()));
-        let work_left = self.work_bounds().block_left;
+        let coins = chunk.as_ref().map_or(U256::ZERO, Chunk::coins);
         let host = &mut self.machine.ctx;
         if host.chain.cancel.load(Ordering::Relaxed) {
             return Ok(Err(PushRefusal::Cancelled));
         }
-        if let Some(chunk) = &chunk
-            && chunk.is_loaded(host)?
+        begin(host, environment(recovered, &self.block.limits), work);
+        if let Some(chunk) = chunk
+            && let Err(reason) = chunk.apply(host)?
         {
-            return Ok(Err(PushRefusal::Invalid(InvalidReason::ChunkLoaded)));
-        }
-        if work > work_left {
-            return Ok(Err(PushRefusal::Work { used: work }));
-        }
-        // A tracer reads the transaction from here.
-        host.tx = environment(recovered, &self.block.limits);
-        host.chain.reset(work, host.journaled_state.database.code_bytes);
-        if let Some(chunk) = chunk {
-            chunk.apply(host)?;
+            return Ok(Err(PushRefusal::Invalid(reason)));
         }
         let receipt = Receipt {
             transaction_type: host.tx.tx_type,
             status: status::OK,
             gas_used,
-            cumulative_gas_used: 0,
+            cumulative_gas_used: gas_used,
             logs: Vec::new(),
             logs_bloom: Bloom::ZERO,
             contract: Bytes::new(),
             output: Bytes::new(),
         };
-        let loaded = host.journaled_state.database.code_bytes;
-        self.include(
-            recovered,
-            (
-                receipt,
-                Usage {
-                    work,
-                    ..Usage::default()
-                },
-            ),
-            random_id,
-            loaded,
-        );
-        Ok(Ok(()))
+        let executed = Executed {
+            receipt,
+            usage: Usage {
+                work,
+                ..Usage::default()
+            },
+            effects: effects(host),
+        };
+        let included = self.include(recovered, random_id, executed);
+        if included.is_ok() {
+            self.loaded_coins += coins;
+        }
+        Ok(included)
     }
 
     /// Checks the replay protection that a FISCO transaction has in place of an account nonce: its chain and group ids,
@@ -346,15 +342,21 @@ impl<'a> Execution<'a> {
         }
     }
 
-    fn finish(mut self) -> ExecutedBlock {
-        let state = self.machine.ctx.journaled_state.finalize();
-        ExecutedBlock {
+    /// Completes the block, and fails if it has created coins.
+    fn finish(self) -> Result<ExecutedBlock, ExecutionError> {
+        let state = &self.machine.ctx.journaled_state.database;
+        let created = state.coins_created().saturating_sub(U512::from(self.loaded_coins));
+        if !created.is_zero() {
+            let amount = created.saturating_to();
+            return Err(ExecutionError::CoinsCreated { amount });
+        }
+        Ok(ExecutedBlock {
             receipts: self.receipts,
             usage: self.usage,
-            changes: self.machine.ctx.journaled_state.database.changes(state),
+            changes: state.changes(),
             gas_used: self.gas_used,
             logs_bloom: self.logs_bloom,
-        }
+        })
     }
 }
 
@@ -363,7 +365,8 @@ impl<'a> Execution<'a> {
 ///
 /// # Errors
 ///
-/// Fails if any transaction is invalid, the block exceeds a limit, the state is unreadable, or `cancel` is set.
+/// Fails if any transaction is invalid, the block exceeds a limit or creates coins, the state is unreadable, or
+/// `cancel` is set.
 pub fn execute_block(
     rules: &Rules,
     state: &dyn StateReader,
@@ -406,26 +409,12 @@ pub fn execute_block_on(
         match execution.push(recovered)? {
             Ok(()) => {}
             Err(PushRefusal::Invalid(reason)) => return Err(ExecutionError::InvalidTransaction { index, reason }),
-            Err(PushRefusal::Work { used }) => {
-                return over(
-                    Limit::Work,
-                    execution.work_used.saturating_add(used),
-                    limits.resources.block_work,
-                );
-            }
-            Err(PushRefusal::Code { bytes }) => return over(Limit::Code, bytes, limits.resources.block_code_bytes),
-            Err(PushRefusal::Receipts) => {
-                return over(
-                    Limit::Receipts,
-                    execution.json_bytes as u64,
-                    limits.resources.block_json_bytes as u64,
-                );
-            }
+            Err(PushRefusal::Full { limit, found, accepted }) => return over(limit, found, accepted),
             Err(PushRefusal::Cancelled) => return Err(ExecutionError::Cancelled),
         }
     }
     let report = execution.report();
-    Ok((execution.finish(), report))
+    Ok((execution.finish()?, report))
 }
 
 fn size(recovered: &RecoveredTransaction) -> u64 {
@@ -535,9 +524,7 @@ impl<'a> BlockBuilder<'a> {
                 }
             }
             Err(PushRefusal::Invalid(reason)) => PushOutcome::Skipped(reason),
-            Err(PushRefusal::Work { .. }) => PushOutcome::Full(Limit::Work),
-            Err(PushRefusal::Code { .. }) => PushOutcome::Full(Limit::Code),
-            Err(PushRefusal::Receipts) => PushOutcome::Full(Limit::Receipts),
+            Err(PushRefusal::Full { limit, .. }) => PushOutcome::Full(limit),
             Err(PushRefusal::Cancelled) => PushOutcome::Full(Limit::Time),
         })
     }
@@ -564,6 +551,6 @@ impl<'a> BlockBuilder<'a> {
     ///
     /// Fails if the block as a whole is invalid, which only a bug in execution can cause.
     pub fn finish(self) -> Result<(Vec<RecoveredTransaction>, ExecutedBlock), ExecutionError> {
-        Ok((self.transactions, self.execution.finish()))
+        Ok((self.transactions, self.execution.finish()?))
     }
 }

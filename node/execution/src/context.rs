@@ -61,9 +61,9 @@ pub enum Limit {
     /// The limit on the total size of the contract code that a block loads.
     #[error("bytes of loaded code")]
     Code,
-    /// The limit on the total size of the receipts that precede a transaction in its block.
-    #[error("bytes of receipts before a transaction")]
-    Receipts,
+    /// The limit on the total size of a block's transactions and receipts in JSON.
+    #[error("bytes of transactions and receipts in JSON")]
+    Json,
     /// The time limit for building the block, which the caller signals with the cancellation flag.
     #[error("time")]
     Time,

@@ -28,8 +28,7 @@ pub(crate) fn count(host: &mut Host<'_>) -> bool {
     let mut work = 0;
     for entry in host.chain.footprint.unsettled(&journal.journal) {
         work += match entry {
-            // An address that is warm from the start has this entry only if the block had loaded it before.
-            JournalEntry::AccountWarmed { address } if !journal.warm_addresses.is_warm(address) => {
+            JournalEntry::AccountWarmed { address } => {
                 let exists = journal.state.get(address).is_some_and(|it| !it.info.is_empty());
                 u64::from(exists) * DISK_READ_WORK
             }

@@ -1,9 +1,10 @@
-//! Sets up the EVM (revm) and runs single transactions on it. One instance executes a whole block.
+//! Sets up the EVM (revm) and runs single transactions on it. One instance executes a whole block, and each
+//! transaction starts with an empty journal.
 //!
 //! Execution differs from Ethereum's in five ways:
 //!
 //! - No fees are charged, refunded or paid, whatever price was offered (spec/ledger.md 5).
-//! - A block is limited by work instead of gas (`work`), and a transaction that turns out not to fit is undone.
+//! - A block is limited by work instead of gas (`work`), and a transaction that turns out not to fit is left out.
 //! - Execution can be cancelled. The flag is checked before a transaction, on every call frame and on every `JUMPDEST`.
 //!   Code without these is bounded by its length, and a precompiled contract by its work.
 //! - Permissions are checked for each transaction and call frame (`rights`), and for authorisations
@@ -32,13 +33,13 @@ use crate::instructions::instructions;
 use crate::prices::SEND_CHECK_WORK;
 use crate::receipt::TransactionResult;
 use crate::recorder::Recorder;
-use crate::state::{ReadError, StateCache};
+use crate::state::{Pending, ReadError, StateCache};
 use crate::system::Contracts;
 use crate::transaction::intrinsic_work;
 use crate::{BlockContext, Rules, Usage, delegation, frames, self_destruct, system};
 
-/// An EVM instance. Its journal of state changes spans a whole block, so each transaction sees the writes of the
-/// earlier ones. A recorder is attached only for tracing.
+/// An EVM instance. Its journal holds the accounts and slots of the last transaction, and its database the state of
+/// the block so far. A recorder is attached only for tracing.
 pub(crate) type Machine<'a> = Evm<
     Host<'a>,
     Option<Box<Recorder>>,
@@ -79,13 +80,6 @@ pub(crate) enum TransactError {
     Invalid(InvalidTransaction),
     /// The transaction's data, access list and authorisations alone exceed its limit on work (metered execution time).
     IntrinsicWork { needed: u64, accepted: u64 },
-    /// The transaction used more work (metered execution time) than the block has left.
-    BlockWork { used: u64 },
-    /// The transaction would take the block over its limit on loaded contract code.
-    BlockCode {
-        /// The bytes of code that the block would load, including this transaction's.
-        bytes: u64,
-    },
     /// The state could not be read.
     State(StateError),
     /// The caller set the cancellation flag.
@@ -144,40 +138,31 @@ pub(crate) enum Purpose {
     FiscoCall,
 }
 
-/// The limits on a transaction's work (its metered execution time).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct WorkBounds {
-    /// The transaction's own limit on work (metered execution time). If it exceeds this, it fails but still gets a
-    /// receipt.
-    pub(crate) own: u64,
-    /// The work (metered execution time) that remains in the block. A transaction that uses more is undone and left
-    /// out.
-    pub(crate) block_left: u64,
+/// Prepares the host for `transaction`, which may use `work` units of work. Whatever the previous transaction left in
+/// the journal is dropped.
+pub(crate) fn begin(host: &mut Host<'_>, transaction: TxEnv, work: u64) {
+    let journal = &mut host.journaled_state;
+    journal.commit_tx();
+    journal.inner.state.clear();
+    journal.database.pending = Pending::default();
+    host.tx = transaction;
+    host.error = Ok(());
+    host.chain.reset(work);
 }
 
-impl WorkBounds {
-    /// Returns the limits for an execution outside a block, to which only its `own` limit on work (metered execution
-    /// time) applies.
-    pub(crate) const fn alone(own: u64) -> Self {
-        Self { own, block_left: own }
-    }
-}
-
-/// Runs one transaction or call. On success, its effects are in the EVM's journal; after an error, they have been
-/// undone.
+/// Runs one transaction or call, which fails if it needs more than `work` units of work. Its changes stay in the journal,
+/// from which [`crate::host::effects`] extracts them. The block's state does not change.
 pub(crate) fn transact(
     machine: &mut Machine<'_>,
     transaction: TxEnv,
     purpose: Purpose,
-    work: WorkBounds,
+    work: u64,
 ) -> Result<TransactionResult, TransactError> {
     if machine.ctx.chain.cancel.load(Ordering::Relaxed) {
         return Err(TransactError::Cancelled);
     }
     let host = &mut machine.ctx;
-    host.tx = transaction;
-    host.error = Ok(());
-    host.chain.reset(work.own, host.journaled_state.database.code_bytes);
+    begin(host, transaction, work);
     host.chain.footprint.hold_listed(&host.tx.access_list);
     host.chain.is_fisco = matches!(purpose, Purpose::WithoutNonce | Purpose::FiscoCall);
     host.chain.has_write_rules = system::any_write_rules(host).map_err(TransactError::State)?;
@@ -190,6 +175,10 @@ pub(crate) fn transact(
         machine: std::marker::PhantomData,
     };
     let result = handler.run(machine)?;
+    if let Some(height) = machine.ctx.journaled_state.database.pending.missing_ancestor {
+        let why = format!("the hash of block {height}, an ancestor, is missing");
+        return Err(TransactError::Internal(why));
+    }
     let chain = &machine.ctx.chain;
     Ok(TransactionResult {
         result,
@@ -207,7 +196,8 @@ pub(crate) fn transact(
 /// A revm transaction handler that charges no fees and enforces the limits on work (metered execution time).
 struct FeelessHandler<'a> {
     purpose: Purpose,
-    work: WorkBounds,
+    /// The transaction's limit on work.
+    work: u64,
     machine: std::marker::PhantomData<Machine<'a>>,
 }
 
@@ -224,7 +214,7 @@ impl<'a> Handler for FeelessHandler<'a> {
         // Count the intrinsic work before processing the access list and the authorisations, which it pays for.
         let check = u64::from(evm.ctx.chain.checks_sender) * SEND_CHECK_WORK;
         let needed = intrinsic_work(gas, &evm.ctx.tx) + check;
-        let accepted = self.work.own;
+        let accepted = self.work;
         if !evm.ctx.chain.meter.count(needed) {
             return Err(TransactError::IntrinsicWork { needed, accepted });
         }
@@ -263,15 +253,6 @@ impl<'a> Handler for FeelessHandler<'a> {
         gas: ResultGas,
     ) -> Result<ExecutionResult, TransactError> {
         take_error::<TransactError, _>(evm.ctx().error())?;
-        // Check the block's limits before committing, while `run` can still undo the transaction on an error.
-        let used = evm.ctx.chain.meter.used();
-        let bytes = evm.ctx.journaled_state.database.code_bytes;
-        if used > self.work.block_left {
-            return Err(TransactError::BlockWork { used });
-        }
-        if bytes > evm.ctx.chain.limits.block_code_bytes {
-            return Err(TransactError::BlockCode { bytes });
-        }
         self_destruct::finish(evm.ctx());
         let result = post_execution::output(evm.ctx(), result, gas);
         evm.ctx().journal_mut().commit_tx();
@@ -300,6 +281,9 @@ fn admit_without_nonce(evm: &mut Machine<'_>) -> Result<(), TransactError> {
     let info = &caller.account().info;
     let nonce_is_checked = false;
     pre_execution::validate_account_nonce_and_code(info, 0, cfg.is_eip3607_disabled(), !nonce_is_checked)?;
+    if transaction.kind().is_create() && info.nonce == u64::MAX {
+        return Err(InvalidTransaction::NonceOverflowInTransaction.into());
+    }
     check_balance(transaction, info.balance)
 }
 

@@ -8,7 +8,6 @@ use alloy_eips::eip2930::AccessList;
 use althing_types::json_size;
 use revm::JournalEntry;
 use revm::context::LocalContextTr;
-use revm::context::journal::warm_addresses::WarmAddresses;
 use revm::handler::EthFrame;
 use revm::interpreter::FrameInput;
 use revm::interpreter::interpreter_types::ReturnData;
@@ -111,7 +110,7 @@ pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     let count = &mut host.chain.footprint;
     let journal = &host.journaled_state.inner;
     for entry in count.unsettled(&journal.journal) {
-        count.hold(entry_bytes(entry, &journal.warm_addresses));
+        count.hold(entry_bytes(entry));
     }
     for event in journal.logs.get(count.events..).unwrap_or_default() {
         count.hold(ENTRY_BYTES + event.data.data.len());
@@ -133,16 +132,11 @@ pub(crate) fn settle(host: &mut Host<'_>) -> bool {
     false
 }
 
-/// Returns the memory counted for a journal entry. Entries whose existence depends on earlier transactions of the block
-/// count as zero, because nodes could otherwise disagree on a result.
-fn entry_bytes(entry: &JournalEntry, warm: &WarmAddresses) -> usize {
+/// Returns the memory counted for a journal entry.
+const fn entry_bytes(entry: &JournalEntry) -> usize {
     match entry {
-        // An address that is warm from the start has this entry only if the block had loaded it before.
-        JournalEntry::AccountWarmed { address } if warm.is_warm(address) => 0,
         JournalEntry::AccountWarmed { .. } => ACCOUNT_BYTES,
         JournalEntry::StorageWarmed { .. } => SLOT_BYTES,
-        // Only the first transaction of a block that touches an account has this entry.
-        JournalEntry::AccountTouched { .. } => 0,
         _ => ENTRY_BYTES,
     }
 }

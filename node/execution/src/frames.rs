@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 
 use althing_types::Bytes;
 use revm::context::{Cfg as _, ContextTr, JournalTr};
+use revm::context_interface::context::take_error;
 use revm::context_interface::journaled_state::account::JournaledAccountTr;
 use revm::handler::instructions::EthInstructions;
 use revm::handler::{EthFrame, EvmTr, FrameData, FrameInitOrResult, FrameResult, ItemOrResult};
@@ -23,9 +24,38 @@ use crate::recorder::StepObserver;
 use crate::{disk_reads, prices, rights, system, transfers};
 
 /// Runs a transaction's top-level call frame and all nested frames, and returns the top-level result.
+///
+/// This is the one place where a failed transaction is reverted. Other code only records an exceeded limit in the meter,
+/// and may do so at any time, even after the last frame has returned.
 pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult, TransactError> {
+    let journal = evm.ctx.journal_mut();
+    let checkpoint = journal.checkpoint();
+    // This only restores the journal's call depth, which tracers read. The checkpoint can still be reverted.
+    journal.checkpoint_commit();
+    let mut result = run_frames(evm, first)?;
+    let host = &mut evm.ctx;
+    check_code(host);
+    settle(host);
+    if host.chain.meter.excess().is_some() {
+        let gas_limit = result.gas().limit();
+        *result.interpreter_result_mut() = InterpreterResult::new_oog(gas_limit, 0);
+    }
+    if !result.interpreter_result().is_ok() {
+        host.journal_mut().checkpoint_revert(checkpoint);
+        if let FrameResult::Create(creation) = &mut result {
+            creation.address = None;
+            // A call raises the sender's nonce before the checkpoint, but a creation does so only as its frame starts.
+            let sender = host.tx.caller;
+            host.journal_mut().load_account_mut(sender)?.data.bump_nonce();
+        }
+    }
+    record_end(evm, &result);
+    Ok(result)
+}
+
+/// Runs frames until the top-level one ends, and returns its result.
+fn run_frames(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult, TransactError> {
     if let Some(result) = begin(evm, first)? {
-        record_end(evm, &result);
         return Ok(result);
     }
     loop {
@@ -35,6 +65,9 @@ pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult
         let result = match resume(evm)? {
             ItemOrResult::Result(result) => {
                 finish_creation(evm, &result)?;
+                if evm.frame_stack.get().depth == 0 {
+                    return Ok(result);
+                }
                 result
             }
             ItemOrResult::Item(inner) => match begin(evm, inner)? {
@@ -43,9 +76,7 @@ pub(crate) fn run(evm: &mut Machine<'_>, first: FrameInit) -> Result<FrameResult
             },
         };
         record_end(evm, &result);
-        if let Some(last) = evm.frame_return_result(result)? {
-            return Ok(last);
-        }
+        evm.frame_return_result(result)?;
     }
 }
 
@@ -62,8 +93,7 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
         recorder.begin(&mut evm.ctx, &frame.frame_input);
     }
     let depth = frame.depth;
-    let is_first = depth == 0;
-    let in_constructor = !is_first && matches!(evm.frame_stack.get().data, FrameData::Create(_));
+    let in_constructor = depth > 0 && matches!(evm.frame_stack.get().data, FrameData::Create(_));
     let Some(denied) = rights::check_frame(&mut evm.ctx, &mut frame, in_constructor).map_err(TransactError::State)?
     else {
         if let FrameInput::Create(inputs) = &mut frame.frame_input {
@@ -77,12 +107,11 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
             }
             ItemOrResult::Item(_) => None,
         };
+        // A system contract leaves a failed read here, because revm would pass it on as text.
+        take_error::<TransactError, _>(&mut evm.ctx.error)?;
         transfers::record(&mut evm.ctx, transfer, result.as_ref());
         return Ok(result);
     };
-    if is_first {
-        count_creation(evm)?;
-    }
     Ok(Some(rights::refusal_result(frame, evm.ctx.chain.refuse(denied, depth))))
 }
 
@@ -182,16 +211,6 @@ fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
         host.chain.meter.count(bytes as u64 * prices::CODE_BYTE_WORK);
         host.chain.footprint.hold(bytes);
     }
-}
-
-/// Increments the sender's nonce if a transaction that failed a permission check is a contract creation. The EVM would
-/// do so when starting the frame, which never happens.
-fn count_creation(evm: &mut Machine<'_>) -> Result<(), TransactError> {
-    if evm.ctx.tx.kind.is_create() {
-        let caller = evm.ctx.tx.caller;
-        evm.ctx.journal_mut().load_account_mut(caller)?.data.bump_nonce();
-    }
-    Ok(())
 }
 
 /// Computes a new contract's address with the group's hash function, because revm would always use Keccak-256. Also

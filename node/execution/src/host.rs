@@ -11,6 +11,7 @@ use revm::interpreter::InstructionResult;
 use crate::ResourceLimits;
 use crate::denial::DenialReason;
 use crate::disk_reads::DiskReads;
+use crate::effects::Effects;
 use crate::footprint::Footprint;
 use crate::receipt::status;
 use crate::state::StateCache;
@@ -72,9 +73,6 @@ pub(crate) struct HostContext<'a> {
     pub(crate) carried: Footprint,
     /// Whether value transfers are recorded as synthetic logs (see `transfers`). Only simulations enable this.
     pub(crate) traces_transfers: bool,
-    /// The size of all contract code loaded in this block, in bytes, above which the current transaction fails. It is
-    /// the size at the transaction's start plus the allowance of one transaction.
-    pub(crate) code_bytes_max: u64,
     /// The limits of the block. In speculative execution, the limit on memory is lower.
     pub(crate) limits: ResourceLimits,
     /// The cached storage slot numbers for permission checks. Neither this cache nor `outputs` needs a size limit: each
@@ -117,16 +115,14 @@ impl<'a> HostContext<'a> {
             footprint: Footprint::default(),
             carried: Footprint::default(),
             traces_transfers: false,
-            code_bytes_max: 0,
             limits,
             slots: SlotCache::default(),
             outputs: HashMap::default(),
         }
     }
 
-    /// Resets the per-transaction state. `work` is the next transaction's limit on work (metered execution time), and
-    /// `code_bytes` the size of the code that the block has loaded so far.
-    pub(crate) fn reset(&mut self, work: u64, code_bytes: u64) {
+    /// Resets the per-transaction state. `work` is the next transaction's limit on work (metered execution time).
+    pub(crate) fn reset(&mut self, work: u64) {
         self.denied = None;
         self.refused = None;
         self.read_only = None;
@@ -137,7 +133,6 @@ impl<'a> HostContext<'a> {
         self.meter = Meter::new(work);
         self.disk_reads = DiskReads::default();
         self.footprint = std::mem::take(&mut self.carried);
-        self.code_bytes_max = code_bytes + self.limits.transaction_code_bytes;
         self.slots = SlotCache::default();
         self.outputs = HashMap::default();
     }
@@ -174,11 +169,16 @@ impl<'a> HostContext<'a> {
 
 /// Fails the transaction if it has loaded too much contract code. Call this after every instruction that may load code.
 pub(crate) fn check_code(host: &mut Host<'_>) {
-    if host.journaled_state.database.code_bytes > host.chain.code_bytes_max {
-        host.chain
-            .meter
-            .exceed(Excess::Code(host.chain.limits.transaction_code_bytes));
+    let limit = host.chain.limits.transaction_code_bytes;
+    if host.journaled_state.database.pending.code_bytes > limit {
+        host.chain.meter.exceed(Excess::Code(limit));
     }
+}
+
+/// Returns the effects of the transaction that has just run.
+pub(crate) fn effects(host: &mut Host<'_>) -> Effects {
+    let journal = &mut host.journaled_state;
+    journal.database.effects(&journal.inner.state)
 }
 
 /// A cache of the storage slot numbers that permission checks use. Deriving one requires hashing, which costs more than

@@ -20,7 +20,7 @@
 //! - `rights`, `denial`: permission checks.
 //! - `system`: the *system contracts*, which are built in and written in Rust.
 //! - `tables`, `values`: the data types of FISCO's tables (ADR 0064).
-//! - `state`, `receipt`, `revert`: state access and results.
+//! - `state`, `effects`, `executed`, `receipt`, `revert`: the block's state so far, and a transaction's results.
 //! - `call`, `transfers`, `recorder`, `replay`: read-only calls, simulations and traces.
 //! - `protocol`, `versions`, `context`: the rules of each protocol version, and the block environment.
 //! - `genesis`, `stubs`: the initial state, and the accounts that protocol upgrades add.
@@ -32,10 +32,14 @@
 //! - A result depends only on the rules, the parent's state, the randomids of earlier blocks, the block context and the
 //!   transactions. It never depends on threads, time, hash map order or the caller. Leaders and voters run the same
 //!   code, and speculative results are validated in block order.
-//! - A [`StateError`](althing_types::StateError) aborts the execution and is never replaced by a default value.
+//! - A [`StateError`](althing_types::StateError) aborts the execution and is never replaced by a default value. Only
+//!   the store behind a state makes one. Whatever a contract, a limit or an imported state causes fails a transaction.
+//! - A transaction changes the block's state only when the block commits its effects, and a failed one changes only
+//!   nonces and delegations.
 //! - This crate uses no clock, disk, socket or runtime of its own. The caller can cancel an execution with a flag,
 //!   which is checked before every transaction, call frame and jump.
-//! - There are no fees, so balances change only through value transfers (spec/ledger.md 5).
+//! - There are no fees, so balances change only through value transfers (spec/ledger.md 5). A block that raises
+//!   their total is invalid, unless it loads them from the genesis snapshot.
 
 mod block;
 mod call;
@@ -43,8 +47,10 @@ mod context;
 mod delegation;
 mod denial;
 mod disk_reads;
+mod effects;
 mod evm;
 mod evm_hash;
+mod executed;
 mod footprint;
 mod frames;
 mod genesis;
@@ -94,9 +100,9 @@ pub use rights::SendPermission;
 pub use sender::{SenderError, fisco_signature, is_replay_protected, recover, signed_digest};
 pub use stubs::Stubbed;
 pub use system::{
-    CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG, alive_call, alive_digest,
-    calls_recover, carried_recovery, changed_governance, check_recovery, governance, governance_from_slots,
-    recover_call, recovery_signers, system_addresses,
+    CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, GovernanceStateError, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG,
+    alive_call, alive_digest, calls_recover, carried_recovery, changed_governance, check_recovery, governance,
+    governance_from_slots, recover_call, recovery_signers, system_addresses,
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};
 pub use values::VALUE_ACCOUNTS;

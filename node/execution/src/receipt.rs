@@ -118,7 +118,7 @@ fn cached_hash<K: AsRef<[u8]> + Eq + Hash, S: BuildHasher>(known: &mut HashMap<K
     hash
 }
 
-/// Builds a transaction's receipt. `gas_before` is the gas used by the earlier transactions of its block.
+/// Builds a transaction's receipt, as if it were the first in its block.
 ///
 /// A successful creation has an empty output, because its code is stored in the state.
 pub(crate) fn receipt(
@@ -129,7 +129,6 @@ pub(crate) fn receipt(
         usage,
         excess,
     }: TransactionResult,
-    gas_before: u64,
     evm_hash: HashFn,
     hashes: &mut BloomHashes,
 ) -> Receipt {
@@ -138,7 +137,7 @@ pub(crate) fn receipt(
         transaction_type,
         status: status::OK,
         gas_used,
-        cumulative_gas_used: gas_before + gas_used,
+        cumulative_gas_used: gas_used,
         logs: Vec::new(),
         logs_bloom: Bloom::ZERO,
         contract: Bytes::new(),
@@ -167,7 +166,6 @@ pub(crate) fn receipt(
         receipt.output = Bytes::new();
     }
     if let Some(excess) = excess {
-        receipt.status = status::OUT_OF_GAS;
         receipt.output = excess.output(evm_hash);
     }
     receipt

@@ -40,7 +40,8 @@ pub(crate) fn instruction<'a>(context: InstructionContext<'_, Host<'a>, EthInter
     result
 }
 
-/// Removes the code of the contracts that the transaction has destroyed. Nothing may undo the transaction afterwards.
+/// Removes the code of the contracts that the transaction has destroyed. No revert may follow, because
+/// the journal has no entry for this.
 pub(crate) fn finish(host: &mut Host<'_>) {
     for contract in std::mem::take(&mut host.chain.destructed) {
         let journal = &mut host.journaled_state;
@@ -51,7 +52,6 @@ pub(crate) fn finish(host: &mut Host<'_>) {
             account.info.code_hash = EMPTY_CODE_HASH;
             account.info.code = Some(Bytecode::default());
             account.info.nonce = account.info.nonce.max(1);
-            account.mark_touch();
         }
     }
 }

@@ -1,7 +1,10 @@
-//! Gives the EVM access to the parent block's state. Every value read is remembered, so that the block's net changes
-//! can be computed at the end.
+//! The state of a partly executed block: the parent's state, overlaid with the effects of the block's transactions so far.
+//!
+//! Each transaction runs on an empty journal of revm's and only reads from here. Its [`Effects`] are committed once the block
+//! has accepted it. A transaction that is left out has therefore changed nothing, and there is nothing to undo.
 
-use alloy_primitives::map::{AddressMap, Entry, HashMap};
+use alloy_primitives::U512;
+use alloy_primitives::map::{AddressMap, B256Map, B256Set, Entry, HashMap};
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, ChangeSet, StateError, StateReader, U256};
 use revm::Database;
@@ -9,6 +12,7 @@ use revm::bytecode::Bytecode;
 use revm::database_interface::DBErrorMarker;
 use revm::state::{AccountInfo, EvmState};
 
+use crate::effects::Effects;
 use crate::values::VALUE_ACCOUNTS;
 
 /// A [`StateError`] as revm's database error.
@@ -17,17 +21,6 @@ use crate::values::VALUE_ACCOUNTS;
 pub(crate) struct ReadError(#[from] pub(crate) StateError);
 
 impl DBErrorMarker for ReadError {}
-
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-struct Unexpected(String);
-
-impl althing_types::StorageFailure for Unexpected {}
-
-/// Reports a state that execution did not expect as if its store had failed.
-pub(crate) fn unexpected(message: String) -> StateError {
-    Unexpected(message).into()
-}
 
 /// How the EVM treats an earlier block's hash that `BLOCKHASH` requests but the state lacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,23 +31,55 @@ pub(crate) enum AncestorPolicy {
     MayBeMissing,
 }
 
-/// The EVM's view of the parent block's state. It remembers the values read, so that the block's net changes can be
-/// computed against them. The EVM journal caches reads for the whole block, so each key is read once.
+/// An account or slot that the block has accessed.
+#[derive(Clone, Copy)]
+struct Cached<T> {
+    /// The value in the parent's state.
+    parent: T,
+    /// The value after the block's transactions so far.
+    current: T,
+}
+
+impl<T: Copy> Cached<T> {
+    const fn unchanged(value: T) -> Self {
+        Self {
+            parent: value,
+            current: value,
+        }
+    }
+}
+
+/// What the running transaction has done outside revm's journal.
+#[derive(Default)]
+pub(crate) struct Pending {
+    /// The code that it loaded and the block had not, by hash.
+    code: B256Map<Bytecode>,
+    /// The total size of `code`, in bytes.
+    pub(crate) code_bytes: u64,
+    /// The byte strings, such as table rows, that it has written, by hash.
+    pub(crate) values: B256Map<Bytes>,
+    /// The height of an ancestor whose hash it asked for in vain, although the hash must exist.
+    pub(crate) missing_ancestor: Option<u64>,
+}
+
+/// The state after the transactions that a block has committed so far. Each account and slot is read from the parent's
+/// state only once.
 pub(crate) struct StateCache<'a> {
     pub(crate) reader: &'a dyn StateReader,
     ancestors: AncestorPolicy,
-    pub(crate) accounts: AddressMap<Option<Account>>,
-    pub(crate) slots: HashMap<(Address, U256), U256>,
-    /// The loaded code by hash, each with the value of `code_bytes` just after it was loaded, so that loads can be
-    /// undone.
-    code: HashMap<B256, (Bytecode, u64)>,
-    /// The byte strings, such as table rows, that this block has written, by hash. It includes reverted and replaced
-    /// ones; only those that a slot finally refers to are stored.
-    pub(crate) values: HashMap<B256, Bytes>,
+    accounts: AddressMap<Cached<Option<Account>>>,
+    slots: HashMap<(Address, U256), Cached<U256>>,
+    /// All code that was read or created, prepared for the interpreter. As a mere cache, it affects no result.
+    code: B256Map<Bytecode>,
+    /// The hashes of the code that committed transactions have loaded or created. Using it again is free.
+    paid_code: B256Set,
+    /// The total size of the code that was read from the parent's state, in bytes, also for dropped transactions.
+    pub(crate) read_code_bytes: u64,
+    /// The byte strings, such as table rows, that committed transactions have stored, by hash.
+    values: B256Map<Bytes>,
     /// A cache of up to 256 ancestor hashes, because the 20 gas of `BLOCKHASH` do not pay for a database read.
     block_hashes: HashMap<u64, B256>,
-    /// The total size of the contract code loaded so far, in bytes.
-    pub(crate) code_bytes: u64,
+    pub(crate) pending: Pending,
 }
 
 impl<'a> StateCache<'a> {
@@ -64,123 +89,67 @@ impl<'a> StateCache<'a> {
             ancestors,
             accounts: AddressMap::default(),
             slots: HashMap::default(),
-            code: HashMap::default(),
-            values: HashMap::default(),
+            code: B256Map::default(),
+            paid_code: B256Set::default(),
+            read_code_bytes: 0,
+            values: B256Map::default(),
             block_hashes: HashMap::default(),
-            code_bytes: 0,
+            pending: Pending::default(),
         }
     }
 
-    /// Returns the net changes from the parent's state to `state`, omitting values that end up unchanged
-    /// (spec/ledger.md 2). Code is listed once per hash, whenever an account has received it.
-    pub(crate) fn changes(&self, state: EvmState) -> ChangeSet {
-        let mut changes = ChangeSet::default();
-        let mut storage = Vec::with_capacity(self.slots.len());
-        for (address, account) in state {
-            if !account.is_touched() && !account.is_selfdestructed_locally() {
-                continue;
-            }
-            let old = self.accounts.get(&address).copied().flatten();
-            // An account is deleted if it is empty (EIP-161), or was destroyed by the last transaction that touched it.
-            let gone = account.is_empty() || account.is_selfdestructed_locally();
-            let new = (!gone).then_some(Account {
-                nonce: account.info.nonce,
-                balance: account.info.balance,
-                code_hash: account.info.code_hash,
-            });
-            if new != old {
-                changes.accounts.insert(address, new);
-            }
-            let code_hash = new.map_or(EMPTY_CODE_HASH, |new| new.code_hash);
-            if code_hash != EMPTY_CODE_HASH && old.is_none_or(|old| old.code_hash != code_hash) {
-                let code = account
-                    .info
-                    .code
-                    .as_ref()
-                    .map(Bytecode::original_bytes)
-                    .unwrap_or_default();
-                changes.code.insert(code_hash, code);
-            }
-            self.storage_changes(address, &account.storage, gone, &mut storage);
-        }
-        for (_, word) in storage
-            .iter()
-            .filter(|((address, _), _)| VALUE_ACCOUNTS.contains(address))
-        {
-            changes.code.extend(
-                self.values
-                    .get(&B256::from(*word))
-                    .map(|value| (B256::from(*word), value.clone())),
-            );
-        }
-        // Sorted and built at once, which is faster than key by key.
-        changes.storage = storage.into_iter().collect();
-        changes
-    }
-
-    fn storage_changes(
-        &self,
-        address: Address,
-        storage: &revm::state::EvmStorage,
-        gone: bool,
-        changes: &mut Vec<((Address, U256), U256)>,
-    ) {
-        for (slot, value) in storage {
-            let key = (address, *slot);
-            // A slot the EVM never asked for belongs to an account created in this block: it was zero.
-            let old = self.slots.get(&key).copied().unwrap_or_default();
-            let new = if gone { U256::ZERO } else { value.present_value };
-            if new != old {
-                changes.push((key, new));
-            }
-        }
-    }
-}
-
-impl StateCache<'_> {
-    /// Undoes all loading of code since `code_bytes` had the value `bytes`, both in this cache and in the journal's
-    /// accounts.
-    pub(crate) fn unload_code(&mut self, bytes: u64, journal: &mut EvmState) {
-        if self.code_bytes == bytes {
-            return;
-        }
-        self.code_bytes = bytes;
-        self.code.retain(|_, (_, loaded)| *loaded <= bytes);
-        for (address, account) in journal {
-            // Code that this block created was never loaded.
-            let old = self.accounts.get(address).copied().flatten();
-            if old.is_some_and(|old| old.code_hash != EMPTY_CODE_HASH && !self.code.contains_key(&old.code_hash)) {
-                account.info.code = None;
-            }
-        }
-    }
-
-    pub(crate) fn has_code(&self, hash: &B256) -> bool {
-        self.code.contains_key(hash)
-    }
-
-    /// Caches code from the parent's state and adds its size to `code_bytes`, unless it is already loaded.
-    pub(crate) fn add_code(&mut self, hash: B256, code: Bytecode) {
-        self.code.entry(hash).or_insert_with(|| {
-            self.code_bytes += code.original_byte_slice().len() as u64;
-            (code, self.code_bytes)
-        });
-    }
-
-    /// Returns the value of a storage slot in the parent block's state, and caches it.
-    pub(crate) fn parent_storage(&mut self, address: Address, slot: U256) -> Result<U256, StateError> {
-        Ok(match self.slots.entry((address, slot)) {
-            Entry::Occupied(known) => *known.get(),
-            Entry::Vacant(new) => *new.insert(self.reader.storage(&address, &slot)?),
+    /// Returns the current value of an account, and caches it.
+    pub(crate) fn account(&mut self, address: Address) -> Result<Option<Account>, StateError> {
+        Ok(match self.accounts.entry(address) {
+            Entry::Occupied(known) => known.get().current,
+            Entry::Vacant(new) => new.insert(Cached::unchanged(self.reader.account(&address)?)).current,
         })
     }
 
-    /// Returns the byte string, such as a table row, with this hash. Reading it is charged per byte, so it does not
-    /// count towards the limit on loaded code.
-    pub(crate) fn value(&self, hash: &B256) -> Result<Bytes, StateError> {
-        self.values
-            .get(hash)
-            .map_or_else(|| self.reader.code(hash), |value| Ok(value.clone()))
+    /// Returns the current value of a slot, and caches it.
+    pub(crate) fn slot(&mut self, address: Address, slot: U256) -> Result<U256, StateError> {
+        Ok(match self.slots.entry((address, slot)) {
+            Entry::Occupied(known) => known.get().current,
+            Entry::Vacant(new) => {
+                new.insert(Cached::unchanged(self.reader.storage(&address, &slot)?))
+                    .current
+            }
+        })
+    }
+
+    /// Returns the current value of an account, or `None` if the block has not accessed it.
+    pub(crate) fn cached_account(&self, address: &Address) -> Option<Option<Account>> {
+        self.accounts.get(address).map(|known| known.current)
+    }
+
+    /// Returns the current value of a slot, or `None` if the block has not accessed it.
+    pub(crate) fn cached_slot(&self, key: &(Address, U256)) -> Option<U256> {
+        self.slots.get(key).map(|known| known.current)
+    }
+
+    /// Caches an account that another thread has read from the parent's state, unless it is cached already.
+    pub(crate) fn remember_account(&mut self, address: Address, parent: Option<Account>) {
+        self.accounts.entry(address).or_insert(Cached::unchanged(parent));
+    }
+
+    /// Caches a slot that another thread has read from the parent's state, unless it is cached already.
+    pub(crate) fn remember_slot(&mut self, key: (Address, U256), parent: U256) {
+        self.slots.entry(key).or_insert(Cached::unchanged(parent));
+    }
+
+    /// Forgets all accounts and slots, so that the next transaction reads them again. Nothing may have been committed.
+    pub(crate) fn forget_reads(&mut self) {
+        self.accounts.clear();
+        self.slots.clear();
+    }
+
+    /// Returns the contract code or byte string, such as a table row, with this hash. It does not count as loaded code.
+    pub(crate) fn bytes(&self, hash: &B256) -> Result<Bytes, StateError> {
+        let value = self.pending.values.get(hash).or_else(|| self.values.get(hash));
+        let known = value
+            .cloned()
+            .or_else(|| self.code.get(hash).map(Bytecode::original_bytes));
+        known.map_or_else(|| self.reader.code(hash), Ok)
     }
 
     /// Returns the hash and the time (in milliseconds since 1970) of an earlier block, or `None` if there is no such
@@ -188,52 +157,164 @@ impl StateCache<'_> {
     pub(crate) fn ancestor(&self, height: u64) -> Result<Option<(B256, u64)>, StateError> {
         Ok(self.reader.block_hash(height)?.zip(self.reader.block_ms(height)?))
     }
+
+    /// Returns the effects of the transaction that has just run on `journal`.
+    pub(crate) fn effects(&mut self, journal: &EvmState) -> Effects {
+        let pending = std::mem::take(&mut self.pending);
+        let before = |address: &Address| self.cached_account(address).flatten();
+        Effects::of(journal, before, &pending.values, pending.code)
+    }
+
+    /// Returns the size in bytes of the code that a transaction loaded and no committed transaction has.
+    pub(crate) fn unpaid_code_bytes(&self, effects: &Effects) -> u64 {
+        let loaded = effects.loaded_code.iter();
+        let unpaid = loaded.filter(|(hash, _)| !self.paid_code.contains(*hash));
+        unpaid.map(|(_, code)| size(code)).sum()
+    }
+
+    /// Applies a transaction's effects. Every account and slot that it read must be cached.
+    pub(crate) fn commit(&mut self, effects: Effects) {
+        for (address, account) in effects.accounts {
+            self.accounts.entry(address).or_insert(Cached::unchanged(None)).current = account;
+        }
+        for (key, word) in effects.slots {
+            // The EVM does not read the slots of a contract that it is creating. They were zero.
+            self.slots.entry(key).or_insert(Cached::unchanged(U256::ZERO)).current = word;
+        }
+        for (hash, code) in effects.loaded_code.into_iter().chain(effects.new_code) {
+            self.paid_code.insert(hash);
+            self.code.entry(hash).or_insert(code);
+        }
+        self.values.extend(effects.values);
+    }
+
+    /// Returns by how many wei the committed transactions have raised the total of all balances, or zero if they have
+    /// not.
+    pub(crate) fn coins_created(&self) -> U512 {
+        let balance = |account: Option<Account>| account.map_or(U512::ZERO, |account| U512::from(account.balance));
+        let changed = || self.accounts.values().filter(|known| known.current != known.parent);
+        let before: U512 = changed().map(|known| balance(known.parent)).sum();
+        let after: U512 = changed().map(|known| balance(known.current)).sum();
+        after.saturating_sub(before)
+    }
+
+    /// Returns the net changes against the parent's state, omitting values that end up unchanged (spec/ledger.md 2).
+    /// Code is listed once per hash, whenever an account has received it.
+    pub(crate) fn changes(&self) -> ChangeSet {
+        let mut changes = ChangeSet::default();
+        let code_hash = |account: Option<Account>| account.map_or(EMPTY_CODE_HASH, |account| account.code_hash);
+        for (address, known) in self.accounts.iter().filter(|(_, known)| known.current != known.parent) {
+            changes.accounts.insert(*address, known.current);
+            let hash = code_hash(known.current);
+            if hash != code_hash(known.parent)
+                && let Some(code) = self.code.get(&hash)
+            {
+                changes.code.insert(hash, code.original_bytes());
+            }
+        }
+        let slots = self.slots.iter().filter(|(_, known)| known.current != known.parent);
+        // Collecting sorts the slots and builds the map at once, which is faster than inserting them one by one.
+        changes.storage = slots.map(|(key, known)| (*key, known.current)).collect();
+        for account in VALUE_ACCOUNTS {
+            for (_, word) in changes.storage.range((account, U256::ZERO)..=(account, U256::MAX)) {
+                let hash = B256::from(*word);
+                changes
+                    .code
+                    .extend(self.values.get(&hash).map(|value| (hash, value.clone())));
+            }
+        }
+        changes
+    }
 }
 
-/// Converts an account to revm's representation, without loading its code.
-pub(crate) const fn info_of(account: Account) -> AccountInfo {
-    AccountInfo {
-        balance: account.balance,
-        nonce: account.nonce,
-        code_hash: account.code_hash,
-        account_id: None,
-        code: None,
-    }
+fn size(code: &Bytecode) -> u64 {
+    code.original_byte_slice().len() as u64
+}
+
+/// Prepares stored code for the interpreter, as a delegation (EIP-7702) or a contract. Only an imported state or a call's
+/// overrides can hold code that merely begins like a delegation.
+pub(crate) fn bytecode(bytes: Bytes) -> Bytecode {
+    Bytecode::new_raw_checked(bytes.clone()).unwrap_or_else(|_| Bytecode::new_legacy(bytes))
 }
 
 impl Database for StateCache<'_> {
     type Error = ReadError;
 
     fn basic(&mut self, address: Address) -> Result<Option<AccountInfo>, ReadError> {
-        let account = self.reader.account(&address)?;
-        self.accounts.insert(address, account);
-        Ok(account.map(info_of))
+        Ok(self.account(address)?.map(|account| AccountInfo {
+            balance: account.balance,
+            nonce: account.nonce,
+            code_hash: account.code_hash,
+            account_id: None,
+            code: None,
+        }))
     }
 
-    fn code_by_hash(&mut self, code_hash: B256) -> Result<Bytecode, ReadError> {
-        if let Some((known, _)) = self.code.get(&code_hash) {
-            return Ok(known.clone());
+    fn code_by_hash(&mut self, hash: B256) -> Result<Bytecode, ReadError> {
+        let code = match self.code.entry(hash) {
+            Entry::Occupied(known) => known.get().clone(),
+            Entry::Vacant(new) => {
+                let code = bytecode(self.reader.code(&hash)?);
+                self.read_code_bytes += size(&code);
+                new.insert(code).clone()
+            }
+        };
+        if !self.paid_code.contains(&hash) && self.pending.code.insert(hash, code.clone()).is_none() {
+            self.pending.code_bytes += size(&code);
         }
-        let bytes = self.reader.code(&code_hash)?;
-        // A delegation (EIP-7702) or a contract. Only a genesis or a call's overrides can hold code that merely begins like a delegation.
-        let code = Bytecode::new_raw_checked(bytes.clone()).unwrap_or_else(|_| Bytecode::new_legacy(bytes));
-        self.add_code(code_hash, code.clone());
         Ok(code)
     }
 
     fn storage(&mut self, address: Address, index: U256) -> Result<U256, ReadError> {
-        Ok(self.parent_storage(address, index)?)
+        Ok(self.slot(address, index)?)
     }
 
     fn block_hash(&mut self, number: u64) -> Result<B256, ReadError> {
         if let Some(known) = self.block_hashes.get(&number) {
             return Ok(*known);
         }
-        let missing = (self.ancestors == AncestorPolicy::MayBeMissing).then_some(B256::ZERO);
-        let hash = self.reader.block_hash(number)?.or(missing);
-        let hash = hash
-            .ok_or_else(|| crate::state::unexpected(format!("the hash of block {number}, an ancestor, is missing")))?;
+        let found = self.reader.block_hash(number)?;
+        if found.is_none() && self.ancestors == AncestorPolicy::MustExist {
+            // `evm::transact` then discards the transaction's result.
+            self.pending.missing_ancestor = Some(number);
+            return Ok(B256::ZERO);
+        }
+        let hash = found.unwrap_or_default();
         self.block_hashes.insert(number, hash);
         Ok(hash)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::memory::MemoryState;
+
+    #[test]
+    fn only_a_rise_of_the_total_counts_as_created_coins() {
+        let holding = |balance| {
+            Some(Account {
+                nonce: 1,
+                balance,
+                code_hash: EMPTY_CODE_HASH,
+            })
+        };
+        let [first, second] = [1, 2].map(Address::repeat_byte);
+        let parent = MemoryState::new(&ChangeSet {
+            accounts: [(first, holding(U256::MAX))].into(),
+            ..ChangeSet::default()
+        });
+        let created = |left, received| {
+            let mut state = StateCache::new(&parent, AncestorPolicy::MustExist);
+            state.account(first).unwrap();
+            state.commit(Effects {
+                accounts: vec![(first, holding(left)), (second, holding(received))],
+                ..Effects::default()
+            });
+            state.coins_created()
+        };
+        assert_eq!(created(U256::MAX - U256::ONE, U256::ONE), U512::ZERO);
+        assert_eq!(created(U256::ZERO, U256::ONE), U512::ZERO, "coins may be burned");
+        assert_eq!(created(U256::MAX, U256::ONE), U512::ONE, "the total does not wrap");
     }
 }

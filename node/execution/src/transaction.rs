@@ -126,6 +126,11 @@ pub enum InvalidReason {
     Loading(Progress),
     #[error("this chunk of the snapshot is already loaded")]
     ChunkLoaded,
+    /// With this chunk of the genesis snapshot, the sum of all balances would overflow.
+    #[error(
+        "the balances of the snapshot add up to more than 2^256 - 1; make a snapshot with lower balances, and declare a new Group with it"
+    )]
+    SnapshotOverflow,
     /// The EVM rejected the transaction for another reason, given as its message.
     #[error("{0}")]
     Other(String),

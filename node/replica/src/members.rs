@@ -7,10 +7,10 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use althing_execution::governance;
+use althing_execution::{GovernanceStateError, governance};
 use althing_governance::Governance;
 use althing_ledger::Ledger;
-use althing_types::{NodeId, StateError};
+use althing_types::NodeId;
 use arc_swap::ArcSwap;
 
 /// The group's sealers and observers as of the latest block. Clones share the same set.
@@ -24,7 +24,7 @@ pub(crate) struct Members {
 
 impl Members {
     /// Reads the members from the state after the head.
-    pub(crate) fn of(ledger: &Ledger, own: NodeId, allow_free_node: bool) -> Result<Self, StateError> {
+    pub(crate) fn of(ledger: &Ledger, own: NodeId, allow_free_node: bool) -> Result<Self, GovernanceStateError> {
         let found = governance(&ledger.state_latest())?;
         let sealers = || ledger.head().next_sealers.as_slice().iter().copied().collect();
         let members = found.map_or_else(sealers, |found| members(&found));

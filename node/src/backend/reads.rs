@@ -8,7 +8,7 @@ use althing_types::query::{
     AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionLocation, TransactionPage, TransactionQuery,
 };
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Address, B256, Bytes, Part, Receipt, StateError, StateReader, U256};
+use althing_types::{Address, B256, Bytes, Part, Receipt, StateReader, U256};
 
 pub(super) fn error(error: LedgerError) -> BackendError {
     match error {
@@ -24,7 +24,7 @@ pub(super) fn error(error: LedgerError) -> BackendError {
     }
 }
 
-pub(super) fn state_error(error: StateError) -> BackendError {
+pub(super) fn state_error(error: impl std::error::Error) -> BackendError {
     BackendError::Internal(error.to_string())
 }
 

@@ -23,7 +23,7 @@ pub use estimate::{GasEstimate, estimate_gas};
 use overrides::OverriddenState;
 pub use trace::trace_call;
 
-use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
+use crate::evm::{Machine, Purpose, TransactError, machine, transact};
 use crate::prices::GAS_MAX;
 use crate::receipt::{TransactionResult, halt_status, status};
 use crate::state::{AncestorPolicy, StateCache};
@@ -259,8 +259,7 @@ fn run_on(
         Purpose::Call
     };
     let transaction = environment(context, request, access_list, gas);
-    transact(machine, transaction, purpose, WorkBounds::alone(work))
-        .map_err(|error| call_error(error, context, &machine.ctx.tx))
+    transact(machine, transaction, purpose, work).map_err(|error| call_error(error, context, &machine.ctx.tx))
 }
 
 fn environment(context: &CallContext<'_>, request: &CallRequest, access_list: AccessList, gas: u64) -> TxEnv {
@@ -302,9 +301,6 @@ fn call_error(error: TransactError, context: &CallContext<'_>, transaction: &TxE
         TransactError::State(error) => error.into(),
         TransactError::IntrinsicWork { needed, accepted } => InvalidReason::IntrinsicWork { needed, accepted }.into(),
         TransactError::Cancelled => CallError::Cancelled,
-        TransactError::BlockWork { .. } | TransactError::BlockCode { .. } => {
-            CallError::Internal("a call filled a block".to_owned())
-        }
         TransactError::Internal(why) => CallError::Internal(why),
     }
 }

@@ -6,10 +6,11 @@ use std::sync::atomic::AtomicBool;
 use althing_crypto::StandardSuite;
 use althing_types::genesis::{EvmHash, GAS_LIMIT_DEFAULT, SNAPSHOT_INTERVAL_DEFAULT, TIMEOUT_MS_DEFAULT};
 use althing_types::{Address, Bytes, ChangeSet, GroupId, StateReader};
-use revm::context::{JournalTr, TxEnv};
+use revm::context::TxEnv;
 use revm::primitives::TxKind;
 
-use crate::evm::{Purpose, WorkBounds, machine, transact};
+use crate::evm::{Purpose, machine, transact};
+use crate::host::effects;
 use crate::state::{AncestorPolicy, StateCache};
 use crate::{BlockContext, BlockLimits, ChainIds, Rules, decode_revert_reason};
 
@@ -63,7 +64,7 @@ pub fn run_constructor(
         chain_id: None,
         ..TxEnv::default()
     };
-    let work = WorkBounds::alone(block.limits.resources.call_work);
+    let work = block.limits.resources.call_work;
     let outcome =
         transact(&mut machine, transaction, Purpose::Call, work).map_err(|error| failed(&format!("{error:?}")))?;
     if !outcome.result.is_success() {
@@ -75,8 +76,10 @@ pub fn run_constructor(
                 .escape_debug(),
         ));
     }
-    let journal = machine.ctx.journaled_state.finalize();
-    let mut changes = machine.ctx.journaled_state.database.changes(journal);
+    let effects = effects(&mut machine.ctx);
+    let state = &mut machine.ctx.journaled_state.database;
+    state.commit(effects);
+    let mut changes = state.changes();
     // The creation has only raised the nonce of its sender.
     changes.accounts.remove(&Address::ZERO);
     Ok(changes)

@@ -212,7 +212,9 @@ impl Entry {
                 check_address(address, true).map_err(|fault| EntryError::Account(*address, fault))
             }
             Self::Page(stored) => {
-                Page::decode(stored).ok_or(EntryError::Malformed)?;
+                Page::decode(stored)
+                    .filter(Page::has_whole_rows)
+                    .ok_or(EntryError::Malformed)?;
                 check_size(stored)
             }
             Self::ContractWriters { contract, accounts } => {

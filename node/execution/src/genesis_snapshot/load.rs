@@ -4,16 +4,16 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::CRUD;
 use althing_types::genesis::StateKind;
 use althing_types::{Address, B256, Bytes, RecoveredTransaction, StateError, StateReader, U256};
-use revm::bytecode::Bytecode;
 use revm::context::JournalTr;
-use revm::state::Account as JournalAccount;
+use revm::context_interface::journaled_state::account::JournaledAccountTr;
 
 use super::entry::{Entry, Expected, page_slot};
-use super::progress::{LOADER, PROGRESS_SLOT, Progress, mark, missing_chunks};
+use super::progress::{COINS_SLOT, LOADER, PROGRESS_SLOT, Progress, mark};
 use super::tree::{leaf, proven_hash};
 use crate::evm_hash::code_hash;
 use crate::host::Host;
 use crate::prices::{WordChange, hash_work};
+use crate::state::bytecode;
 use crate::system::{self, WriterList};
 use crate::transaction::of_envelope;
 use crate::{InvalidReason, Rules};
@@ -64,10 +64,8 @@ impl Gate {
         recovered: &RecoveredTransaction,
     ) -> Result<Result<bool, InvalidReason>, StateError> {
         Ok(match self.check(recovered) {
-            Ok(Treatment::Load(chunk)) if missing_chunks(state, std::iter::once(chunk.index), 1)?.is_empty() => {
-                Err(InvalidReason::ChunkLoaded)
-            }
-            checked => checked.map(|treatment| matches!(treatment, Treatment::Load(_))),
+            Ok(Treatment::Load(chunk)) => chunk.check(|slot| state.storage(&LOADER, &slot))?.map(|_| true),
+            checked => checked.map(|_| false),
         })
     }
 
@@ -102,6 +100,8 @@ pub(crate) struct Chunk {
     count: u64,
     bytes: usize,
     entries: Vec<Entry>,
+    /// The sum of the entries' balances, in wei.
+    coins: U256,
 }
 
 impl Chunk {
@@ -130,7 +130,14 @@ impl Chunk {
                 entry => entries.push(entry),
             }
         }
+        let mut coins = U256::ZERO;
+        for entry in &entries {
+            if let Entry::Account { balance, .. } = entry {
+                coins = coins.checked_add(*balance).ok_or(InvalidReason::SnapshotOverflow)?;
+            }
+        }
         Ok(Self {
+            coins,
             index: call.index,
             count: call.count,
             bytes: input.len(),
@@ -147,17 +154,36 @@ impl Chunk {
             + 2 * hash_work(self.bytes)
     }
 
-    /// Returns whether the block so far, or an earlier one, has loaded this chunk.
-    pub(crate) fn is_loaded(&self, host: &mut Host<'_>) -> Result<bool, StateError> {
-        let (slot, bit) = mark(self.index);
-        Ok(!(system::peek(host, LOADER, slot)? & bit).is_zero())
+    /// Returns the sum of the chunk's balances, in wei.
+    pub(crate) const fn coins(&self) -> U256 {
+        self.coins
     }
 
-    /// Writes the chunk's entries to the journal, as one transaction.
-    pub(crate) fn apply(self, host: &mut Host<'_>) -> Result<(), StateError> {
+    /// Checks that the chunk can be added to a state whose slots of [`LOADER`] `read` returns. Returns the sum of all
+    /// balances with the chunk's.
+    fn check(
+        &self,
+        mut read: impl FnMut(U256) -> Result<U256, StateError>,
+    ) -> Result<Result<U256, InvalidReason>, StateError> {
+        let (slot, bit) = mark(self.index);
+        if !(read(slot)? & bit).is_zero() {
+            return Ok(Err(InvalidReason::ChunkLoaded));
+        }
+        // With a total that fits, no transfer can ever overflow a balance.
+        let total = read(COINS_SLOT)?.checked_add(self.coins);
+        Ok(total.ok_or(InvalidReason::SnapshotOverflow))
+    }
+
+    /// Writes the chunk's entries to the journal. The inner error is the reason why the block cannot have the chunk.
+    pub(crate) fn apply(self, host: &mut Host<'_>) -> Result<Result<(), InvalidReason>, StateError> {
+        let total = match self.check(|slot| system::peek(host, LOADER, slot))? {
+            Ok(total) => total,
+            Err(reason) => return Ok(Err(reason)),
+        };
         for entry in self.entries {
             apply_entry(host, entry)?;
         }
+        write_slot(host, LOADER, COINS_SLOT, total)?;
         let (slot, bit) = mark(self.index);
         let marks = system::peek(host, LOADER, slot)?;
         write_slot(host, LOADER, slot, marks | bit)?;
@@ -168,8 +194,7 @@ impl Chunk {
             PROGRESS_SLOT,
             U256::from_limbs([loaded, self.count, 0, 0]),
         )?;
-        host.journaled_state.commit_tx();
-        Ok(())
+        Ok(Ok(()))
     }
 }
 
@@ -182,14 +207,18 @@ fn apply_entry(host: &mut Host<'_>, entry: Entry) -> Result<(), StateError> {
             code,
         } => {
             let hash = code_hash(host.chain.hash, &code);
-            let info = &mut account(host, address)?.info;
-            info.balance = balance;
-            // A balance at the address of a predeployed contract does not remove that.
-            if !code.is_empty() || info.is_empty_code_hash() {
-                info.nonce = nonce;
-                info.code_hash = hash;
-                info.code =
-                    Some(Bytecode::new_raw_checked(code.clone()).unwrap_or_else(|_| Bytecode::new_legacy(code)));
+            let mut account = host
+                .journaled_state
+                .load_account_mut(address)
+                .map_err(|error| error.0)?
+                .data;
+            account.set_balance(balance);
+            if !code.is_empty() {
+                account.set_nonce(nonce);
+                account.set_code(hash, bytecode(code));
+            } else if account.account().info.is_empty_code_hash() {
+                // A predeployed contract at this address stays, and so does the nonce that `write_slot` has given.
+                account.set_nonce(nonce.max(account.nonce()));
             }
             Ok(())
         }
@@ -197,7 +226,7 @@ fn apply_entry(host: &mut Host<'_>, entry: Entry) -> Result<(), StateError> {
         Entry::Page(stored) => {
             let hash = (host.chain.hash)(&stored);
             write_slot(host, CRUD, page_slot(&stored), hash.into())?;
-            host.journaled_state.database.values.insert(hash, stored);
+            host.journaled_state.database.pending.values.insert(hash, stored);
             Ok(())
         }
         Entry::ContractWriters { contract, accounts } => WriterList::Contract(contract).add(host, &accounts),
@@ -206,23 +235,14 @@ fn apply_entry(host: &mut Host<'_>, entry: Entry) -> Result<(), StateError> {
     }
 }
 
-/// Returns an account of the journal for writing. The change cannot be undone, and a chunk never fails halfway.
-fn account<'h>(host: &'h mut Host<'_>, address: Address) -> Result<&'h mut JournalAccount, StateError> {
-    let journal = &mut host.journaled_state;
-    journal.load_account(address).map_err(|error| error.0)?;
-    journal.touch_account(address);
-    let lost = || crate::state::unexpected(format!("the account {address} is not in the journal"));
-    journal.inner.state.get_mut(&address).ok_or_else(lost)
-}
-
 fn write_slot(host: &mut Host<'_>, address: Address, slot: U256, value: U256) -> Result<(), StateError> {
-    let info = &mut account(host, address)?.info;
-    // An empty account would lose its slots at the end of the block. Its own entry, from a later chunk, replaces this nonce.
-    if info.is_empty() {
-        info.nonce = 1;
+    let journal = &mut host.journaled_state;
+    let mut account = journal.load_account_mut(address).map_err(|error| error.0)?.data;
+    // An account with slots needs code or a nonce. Otherwise it could be deleted, or a contract be created at its address,
+    // and the slots would stay behind.
+    if account.nonce() == 0 && account.account().info.is_empty_code_hash() {
+        account.set_nonce(1);
     }
-    host.journaled_state
-        .sstore(address, slot, value)
-        .map_err(|error| error.0)?;
+    journal.sstore(address, slot, value).map_err(|error| error.0)?;
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! Records which chunks of a genesis snapshot a state has.
 //!
 //! The account [`LOADER`] records the progress. Its slot 0 has the numbers of loaded and of all chunks, and slot `1 + n / 256`
-//! has one bit for each loaded chunk `n`.
+//! has one bit for each loaded chunk `n`. Its last slot has the sum of the balances that are loaded.
 
 use alloy_primitives::address;
 use althing_types::{Address, StateError, StateReader, U256};
@@ -9,6 +9,7 @@ use althing_types::{Address, StateError, StateReader, U256};
 /// The address to which the chunks of a genesis snapshot are sent.
 pub const LOADER: Address = address!("0000000000000000000000000000000000001101");
 pub(super) const PROGRESS_SLOT: U256 = U256::ZERO;
+pub(super) const COINS_SLOT: U256 = U256::MAX;
 
 /// How much of a genesis snapshot a state has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -30,7 +30,7 @@ pub(super) fn batches(
     let mut candidates = Vec::with_capacity(window.len());
     for (index, recovered) in window.iter().enumerate() {
         let transaction = &recovered.transaction;
-        // Skip creations and delegations, because a speculative result that changes code is never used.
+        // Skip creations and delegations, which are rare, and which the transactions after them often depend on.
         let Some(to) = transaction.to().filter(|_| transaction.authorizations().is_empty()) else {
             continue;
         };

@@ -5,14 +5,15 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use alloy_primitives::map::{AddressMap, Entry, HashMap};
+use alloy_primitives::map::{AddressMap, B256Map, HashMap};
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, B256, Bytes, RecoveredTransaction, StateError, StateReader, U256};
-use revm::state::EvmState;
 
-use super::speculation::{AccountUse, NO_ACCOUNT, Seen, Speculation, WordUse, plain};
-use crate::evm::{Machine, Purpose, WorkBounds, machine, transact};
-use crate::receipt::{BloomHashes, receipt};
+use super::speculation::{Reads, Seen, Speculation};
+use crate::effects::Effects;
+use crate::evm::{Machine, Purpose, machine, transact};
+use crate::executed::Executed;
+use crate::receipt::BloomHashes;
 use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::environment;
 use crate::{BlockContext, Rules};
@@ -31,7 +32,6 @@ const WORK_LEFT_MIN: u64 = 1_000;
 pub(super) struct Task<'t> {
     pub(super) rules: &'t Rules,
     pub(super) block: &'t BlockContext,
-    pub(super) journal: &'t EvmState,
     pub(super) cache: &'t StateCache<'t>,
     pub(super) cancel: &'t AtomicBool,
     pub(super) clock: fn() -> Duration,
@@ -57,8 +57,8 @@ pub(super) struct Lane {
 
 /// The result and cost of executing one transaction speculatively.
 pub(super) struct Run {
-    /// The recorded reads and writes. `None` if the execution had an error, exceeded a limit, or has effects that only
-    /// serial execution supports. It is boxed because it is large and is moved several times.
+    /// The recorded reads and writes. `None` if the execution had an error or exceeded a limit. It is boxed
+    /// because it is large and is moved several times.
     pub(super) speculation: Option<Box<Speculation>>,
     pub(super) lane: usize,
     pub(super) work: u64,
@@ -70,7 +70,7 @@ impl Task<'_> {
         let began = (self.clock)();
         let view = View {
             task: self,
-            known: Mutex::default(),
+            batch: Mutex::default(),
         };
         let cache = StateCache::new(&view, AncestorPolicy::MustExist);
         let environment = self.rules.block_env(self.block);
@@ -84,7 +84,7 @@ impl Task<'_> {
         while goes_on(&lane)
             && let Some(batch) = self.batches.get(self.next_batch.fetch_add(1, Ordering::Relaxed))
         {
-            view.known().clear();
+            *view.batch() = Batch::default();
             for index in batch {
                 if !goes_on(&lane) {
                     break;
@@ -104,7 +104,7 @@ impl Task<'_> {
                         .block
                         .limits
                         .resources
-                        .work_of_code(host.journaled_state.database.code_bytes);
+                        .work_of_code(host.journaled_state.database.read_code_bytes);
                 lane.runs.push((*index, run));
             }
         }
@@ -131,176 +131,109 @@ impl Task<'_> {
             None => Purpose::WithoutNonce,
         };
         let transaction = environment(recovered, &self.block.limits);
-        let transaction_type = transaction.tx_type;
-        let outcome = transact(machine, transaction, purpose, WorkBounds::alone(work));
-        let has_work_left = machine.ctx.chain.meter.left() >= WORK_LEFT_MIN;
-        let journal = &mut machine.ctx.journaled_state;
-        let state = &mut journal.inner.state;
-        let cache = &mut journal.database;
-        let speculation = outcome.ok().filter(|_| has_work_left).and_then(|result| {
-            let known = &mut *view.known();
-            let speculation = Box::new(Speculation {
-                words: known.words_used(state)?,
-                accounts: known.accounts_used(state)?,
-                values: cache.values.drain().collect(),
-                usage: result.usage,
-                receipt: receipt(transaction_type, result, 0, self.rules.evm_hash(), hashes),
-            });
-            known.assume(&speculation);
-            Some(speculation)
-        });
-        view.known().words_read.clear();
-        state.clear();
-        cache.accounts.clear();
-        cache.slots.clear();
-        cache.values.clear();
-        speculation
-    }
-}
-
-/// The accounts, slots and table rows that a batch of transactions has read or written so far.
-#[derive(Default)]
-struct Known {
-    accounts: AddressMap<Seen<Option<Account>>>,
-    /// The slots that earlier transactions of the batch have changed.
-    words_written: HashMap<(Address, U256), U256>,
-    /// The slots that the current transaction has read. Each is listed once, because the EVM's cache answers repeated
-    /// reads. `words_used` relies on that.
-    words_read: Vec<((Address, U256), Seen<U256>)>,
-    values: HashMap<B256, Bytes>,
-}
-
-impl Known {
-    fn clear(&mut self) {
-        self.accounts.clear();
-        self.words_written.clear();
-        self.values.clear();
-    }
-
-    /// Returns the storage slots that a transaction accessed. Returns `None` if a slot was used without being read from
-    /// the state, which happens in a contract creation, even a reverted one.
-    fn words_used(&self, state: &EvmState) -> Option<Vec<WordUse>> {
-        let used = |&(key, seen): &((Address, U256), Seen<U256>)| {
-            let loaded = state.get(&key.0).and_then(|account| account.storage.get(&key.1));
-            let after = loaded.map(|word| word.present_value);
-            WordUse { key, seen, after }
+        let outcome = transact(machine, transaction, purpose, work);
+        let host = &mut machine.ctx;
+        let executed = match outcome {
+            Ok(result) if host.chain.meter.left() >= WORK_LEFT_MIN => Some(Executed::of(host, result, hashes)),
+            _ => None,
         };
-        let words: Vec<WordUse> = self.words_read.iter().map(used).collect();
-        let loaded: usize = state.values().map(|account| account.storage.len()).sum();
-        (loaded == words.iter().filter(|word| word.after.is_some()).count()).then_some(words)
+        host.journaled_state.database.forget_reads();
+        let batch = &mut *view.batch();
+        let reads = std::mem::take(&mut batch.reads);
+        let executed = executed?;
+        batch.assume(&executed.effects);
+        Some(Box::new(Speculation { reads, executed }))
     }
+}
 
-    /// Returns the accounts that a transaction accessed, or `None` if it created or destroyed one, or changed its code.
-    fn accounts_used(&self, state: &mut EvmState) -> Option<Vec<AccountUse>> {
-        let mut accounts = Vec::with_capacity(state.len());
-        for (address, account) in state {
-            let seen = *self.accounts.get(address)?;
-            let after = plain(account).filter(|after| after.code_hash == seen.value.unwrap_or(NO_ACCOUNT).code_hash)?;
-            accounts.push(AccountUse {
-                address: *address,
-                seen,
-                after,
-                is_touched: account.is_touched(),
-                code: account.info.code.take().filter(|_| after.code_hash != EMPTY_CODE_HASH),
-            });
-        }
-        Some(accounts)
-    }
+/// What the transactions of a batch are assumed to write, and what the running one has read.
+#[derive(Default)]
+struct Batch {
+    accounts: AddressMap<Option<Account>>,
+    slots: HashMap<(Address, U256), U256>,
+    /// New contract code and table rows, by hash.
+    bytes: B256Map<Bytes>,
+    reads: Reads,
+}
 
+impl Batch {
     /// Makes a transaction's writes visible to the later transactions of its batch.
-    fn assume(&mut self, speculation: &Speculation) {
-        for account in &speculation.accounts {
-            if account.after != account.seen.value.unwrap_or(NO_ACCOUNT) {
-                self.accounts
-                    .insert(account.address, Seen::assumed(Some(account.after)));
-            }
-        }
-        for word in &speculation.words {
-            if let Some(after) = word.after.filter(|after| *after != word.seen.value) {
-                self.words_written.insert(word.key, after);
-            }
-        }
-        self.values.extend(speculation.values.iter().cloned());
+    fn assume(&mut self, effects: &Effects) {
+        self.accounts.extend(effects.accounts.iter().copied());
+        self.slots.extend(effects.slots.iter().copied());
+        self.bytes.extend(effects.values.iter().cloned());
+        let new_code = effects.new_code.iter();
+        self.bytes
+            .extend(new_code.map(|(hash, code)| (*hash, code.original_bytes())));
     }
 }
 
 /// The state that a speculative execution sees: the writes of earlier transactions in its batch (a sequence run on one
-/// thread), then the block's changes so far, then the parent's state.
+/// thread), then the block's changes so far, then the parent's state. It records every read.
 struct View<'t> {
     task: &'t Task<'t>,
-    /// The values that the current batch of speculatively executed transactions has read or written. Only one thread
-    /// uses this lock.
-    known: Mutex<Known>,
+    /// Only one thread uses this lock.
+    batch: Mutex<Batch>,
 }
 
 impl View<'_> {
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    fn batch(&self) -> MutexGuard<'_, Batch> {
+        self.batch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Assumes, for a speculative execution, that the sender's nonce is `nonce`, because its earlier transactions may
     /// run on other threads. Like every other read, the assumption is validated before the result is used.
     fn assume_nonce(&self, sender: Address, nonce: u64) {
-        if let Ok(account) = self.account(&sender).map(|account| account.unwrap_or(NO_ACCOUNT))
-            && account.nonce != nonce
-        {
-            let assumed = Seen::assumed(Some(Account { nonce, ..account }));
-            self.known().accounts.insert(sender, assumed);
-        }
-    }
-
-    /// Reads an account as the block has left it so far.
-    ///
-    /// Fails, which abandons the speculation, if the block has created or destroyed the account or changed its code.
-    /// Only serial execution implements the rules for these cases: new code is exempt from the limit on loaded code,
-    /// and a new contract's storage starts empty.
-    fn account_of_block(&self, address: &Address) -> Result<Option<Account>, StateError> {
-        let Task { journal, cache, .. } = self.task;
-        let Some(account) = journal.get(address) else {
-            return cache.reader.account(address);
+        let mut batch = self.batch();
+        let Ok(seen) = self.seen_account(&batch, &sender) else {
+            return;
         };
-        let old = cache.accounts.get(address).copied().flatten().unwrap_or(NO_ACCOUNT);
-        let account = plain(account).filter(|account| account.code_hash == old.code_hash);
-        account
-            .map(Some)
-            .ok_or_else(|| crate::state::unexpected("its code has changed in this block".to_owned()))
+        let account = seen.value.unwrap_or(Account {
+            nonce: 0,
+            balance: U256::ZERO,
+            code_hash: EMPTY_CODE_HASH,
+        });
+        if account.nonce != nonce {
+            batch.accounts.insert(sender, Some(Account { nonce, ..account }));
+        }
     }
 
-    fn word_of_block(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
-        let Task { journal, cache, .. } = self.task;
-        let loaded = journal.get(address).and_then(|account| account.storage.get(slot));
-        let known = loaded.map(|word| word.present_value);
-        match known.or_else(|| cache.slots.get(&(*address, *slot)).copied()) {
-            Some(word) => Ok(word),
-            None => cache.reader.storage(address, slot),
-        }
+    fn seen_account(&self, batch: &Batch, address: &Address) -> Result<Seen<Option<Account>>, StateError> {
+        let cache = self.task.cache;
+        Ok(match (batch.accounts.get(address), cache.cached_account(address)) {
+            (Some(account), _) => Seen::assumed(*account),
+            (None, Some(account)) => Seen::found(account),
+            (None, None) => Seen::found(cache.reader.account(address)?),
+        })
     }
 }
 
 impl StateReader for View<'_> {
     fn account(&self, address: &Address) -> Result<Option<Account>, StateError> {
-        Ok(match self.known().accounts.entry(*address) {
-            Entry::Occupied(known) => known.get().value,
-            Entry::Vacant(new) => new.insert(Seen::found(self.account_of_block(address)?)).value,
-        })
+        let mut batch = self.batch();
+        let seen = self.seen_account(&batch, address)?;
+        batch.reads.accounts.push((*address, seen));
+        Ok(seen.value)
     }
 
     fn storage(&self, address: &Address, slot: &U256) -> Result<U256, StateError> {
         let key = (*address, *slot);
-        let mut known = self.known();
-        let seen = match known.words_written.get(&key) {
-            Some(word) => Seen::assumed(*word),
-            None => Seen::found(self.word_of_block(address, slot)?),
+        let cache = self.task.cache;
+        let mut batch = self.batch();
+        let seen = match (batch.slots.get(&key), cache.cached_slot(&key)) {
+            (Some(word), _) => Seen::assumed(*word),
+            (None, Some(word)) => Seen::found(word),
+            (None, None) => Seen::found(cache.reader.storage(address, slot)?),
         };
-        known.words_read.push((key, seen));
+        batch.reads.slots.push((key, seen));
         Ok(seen.value)
     }
 
     /// Returns the code or table row with this hash. The read needs no conflict check: the hash determines the
     /// contents, and the account or slot that holds the hash is checked.
     fn code(&self, hash: &B256) -> Result<Bytes, StateError> {
-        let written = self.known().values.get(hash).cloned();
-        written.map_or_else(|| self.task.cache.value(hash), Ok)
+        let written = self.batch().bytes.get(hash).cloned();
+        written.map_or_else(|| self.task.cache.bytes(hash), Ok)
     }
 
     fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {

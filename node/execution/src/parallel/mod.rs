@@ -143,7 +143,6 @@ impl<'a> Speculator<'a> {
         let task = Task {
             rules: progress.rules,
             block: progress.block,
-            journal: &journal.inner.state,
             cache: &journal.database,
             cancel: progress.machine.ctx.chain.cancel,
             clock: self.workers.clock,

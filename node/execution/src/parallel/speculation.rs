@@ -1,24 +1,9 @@
-//! Validates the result of a speculatively executed transaction, and applies it to the block's journal.
-//!
-//! The journal must end up exactly as if the transaction had run on it. This includes slots that were only read,
-//! because the end of a block clears the loaded slots of an empty account.
+//! Validates the result of a speculatively executed transaction against the block's current state.
 
-use alloy_primitives::map::B256Map;
-use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Account, Address, B256, Bytes, Receipt, U256};
-use revm::bytecode::Bytecode;
-use revm::context::{Journal, JournalTr};
-use revm::state::{Account as JournalAccount, AccountStatus, EvmState, EvmStorageSlot};
+use althing_types::{Account, Address, U256};
 
-use crate::state::{StateCache, info_of};
-use crate::{ResourceLimits, Usage};
-
-/// The empty account, which represents one that does not exist. Transactions cannot distinguish the two (EIP-161).
-pub(super) const NO_ACCOUNT: Account = Account {
-    nonce: 0,
-    balance: U256::ZERO,
-    code_hash: EMPTY_CODE_HASH,
-};
+use crate::executed::Executed;
+use crate::state::StateCache;
 
 /// A state value that a transaction read during speculative execution.
 #[derive(Clone, Copy)]
@@ -29,7 +14,7 @@ pub(super) struct Seen<T> {
     is_assumed: bool,
 }
 
-impl<T> Seen<T> {
+impl<T: PartialEq> Seen<T> {
     pub(super) const fn found(value: T) -> Self {
         let is_assumed = false;
         Self { value, is_assumed }
@@ -39,125 +24,44 @@ impl<T> Seen<T> {
         let is_assumed = true;
         Self { value, is_assumed }
     }
+
+    /// Returns whether the value is still current. `cached` is `None` if the block has not accessed it. It then still
+    /// has the parent's value, so the read is valid unless it was a prediction.
+    fn is_current(&self, cached: Option<T>) -> bool {
+        cached.map_or(!self.is_assumed, |current| current == self.value)
+    }
 }
 
-/// An account as a speculatively executed transaction read it and left it.
-pub(super) struct AccountUse {
-    pub(super) address: Address,
-    pub(super) seen: Seen<Option<Account>>,
-    /// The account after the transaction. Its code hash is always unchanged.
-    pub(super) after: Account,
-    pub(super) is_touched: bool,
-    /// The account's code, if the transaction loaded it. It always comes from the parent block's state.
-    pub(super) code: Option<Bytecode>,
+/// All accounts and slots that one speculatively executed transaction has read.
+#[derive(Default)]
+pub(super) struct Reads {
+    pub(super) accounts: Vec<(Address, Seen<Option<Account>>)>,
+    pub(super) slots: Vec<((Address, U256), Seen<U256>)>,
 }
 
-/// A storage slot as a speculatively executed transaction read it and left it.
-pub(super) struct WordUse {
-    pub(super) key: (Address, U256),
-    pub(super) seen: Seen<U256>,
-    /// The slot's value after the transaction. `None` if only a permission check read it, because those reads bypass
-    /// the journal.
-    pub(super) after: Option<U256>,
-}
-
-/// The reads, writes and receipt of a speculatively executed transaction.
+/// The reads and the result of a speculatively executed transaction.
 pub(crate) struct Speculation {
-    pub(super) accounts: Vec<AccountUse>,
-    pub(super) words: Vec<WordUse>,
-    pub(super) values: Vec<(B256, Bytes)>,
-    /// The receipt, with its cumulative gas computed as if the transaction were the first in its block.
-    pub(super) receipt: Receipt,
-    pub(super) usage: Usage,
-}
-
-/// Converts an account in revm's journal to an `Account`. Returns `None` if it is marked as created or self-destructed.
-pub(super) fn plain(account: &JournalAccount) -> Option<Account> {
-    (!account.is_created() && !account.is_selfdestructed()).then_some(Account {
-        nonce: account.info.nonce,
-        balance: account.info.balance,
-        code_hash: account.info.code_hash,
-    })
+    pub(super) reads: Reads,
+    pub(super) executed: Executed,
 }
 
 impl Speculation {
-    /// Applies this speculative result to the block's journal, and returns its receipt, work (metered execution time)
-    /// and memory use. Returns `None` and changes nothing if serial execution might give a different result.
-    pub(crate) fn adopt(
-        self,
-        journal: &mut Journal<StateCache<'_>>,
-        limits: &ResourceLimits,
-        work_left: u64,
-    ) -> Option<(Receipt, Usage)> {
-        let state = &mut journal.inner.state;
-        let cache = &mut journal.database;
-        let id = journal.inner.transaction_id;
-        if self.usage.work > work_left || !self.reads_hold(state) || !self.code_fits(cache, limits) {
+    /// Returns the result if everything that the transaction read is still current, in which case serial execution would
+    /// give the same. The reads are then cached, as if the transaction had run on `cache`.
+    pub(crate) fn validate(self, cache: &mut StateCache<'_>) -> Option<Executed> {
+        let Reads { accounts, slots } = self.reads;
+        let are_accounts_current = accounts
+            .iter()
+            .all(|(address, seen)| seen.is_current(cache.cached_account(address)));
+        if !are_accounts_current || !slots.iter().all(|(key, seen)| seen.is_current(cache.cached_slot(key))) {
             return None;
         }
-        for used in self.accounts {
-            let account = state.entry(used.address).or_insert_with(|| {
-                cache.accounts.insert(used.address, used.seen.value);
-                let mut account = JournalAccount::new_not_existing(id);
-                if let Some(old) = used.seen.value {
-                    account.info = info_of(old);
-                    account.status = AccountStatus::empty();
-                }
-                account
-            });
-            account.info.nonce = used.after.nonce;
-            account.info.balance = used.after.balance;
-            if used.is_touched {
-                account.mark_touch();
-            }
-            if let Some(code) = used.code {
-                cache.add_code(used.after.code_hash, code);
-            }
+        for (address, seen) in accounts {
+            cache.remember_account(address, seen.value);
         }
-        for WordUse { key, seen, after } in self.words {
-            if let Some(after) = after
-                && let Some(account) = state.get_mut(&key.0)
-            {
-                let word = account.storage.entry(key.1).or_insert_with(|| {
-                    cache.slots.insert(key, seen.value);
-                    EvmStorageSlot::new(seen.value, id)
-                });
-                word.present_value = after;
-            }
+        for (key, seen) in slots {
+            cache.remember_slot(key, seen.value);
         }
-        cache.values.extend(self.values);
-        // Committing makes the accessed accounts and slots cold for the next transaction.
-        journal.commit_tx();
-        Some((self.receipt, self.usage))
-    }
-
-    /// Returns whether every value that the speculation read is still current.
-    ///
-    /// `state` holds the accounts and slots that the block has accessed. One that it lacks still has the parent block's
-    /// value, so the read is valid unless it was a prediction of another transaction's write.
-    fn reads_hold(&self, state: &EvmState) -> bool {
-        let account_holds = |used: &AccountUse| match state.get(&used.address) {
-            Some(account) => plain(account) == Some(used.seen.value.unwrap_or(NO_ACCOUNT)),
-            None => !used.seen.is_assumed,
-        };
-        let word_holds = |WordUse { key, seen, .. }: &WordUse| match state
-            .get(&key.0)
-            .and_then(|account| account.storage.get(&key.1))
-        {
-            Some(word) => word.present_value == seen.value,
-            None => !seen.is_assumed,
-        };
-        self.accounts.iter().all(account_holds) && self.words.iter().all(word_holds)
-    }
-
-    /// Returns whether the code that the transaction loaded is within the transaction's and the block's limits. Only
-    /// code that is new to the block counts, which was unknown during speculation.
-    fn code_fits(&self, cache: &StateCache<'_>, limits: &ResourceLimits) -> bool {
-        let loaded = self.accounts.iter().filter_map(|used| {
-            let bytes = used.code.as_ref()?.original_byte_slice().len() as u64;
-            (!cache.has_code(&used.after.code_hash)).then_some((used.after.code_hash, bytes))
-        });
-        let bytes: u64 = loaded.collect::<B256Map<_>>().values().sum();
-        bytes <= limits.transaction_code_bytes && cache.code_bytes + bytes <= limits.block_code_bytes
+        Some(self.executed)
     }
 }

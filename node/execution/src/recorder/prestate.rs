@@ -1,12 +1,12 @@
-//! Implements geth's `prestateTracer`. The EVM's journal spans a whole block, so the entries of one transaction are
-//! extracted from it and passed to revm-inspectors.
+//! Implements geth's `prestateTracer`. The accounts and slots in the transaction's journal are passed to
+//! revm-inspectors.
 
 use alloy_rpc_types_trace::geth::{PreStateConfig, PreStateFrame};
 use althing_types::{Bytes, StateError, StateReader};
 use revm::bytecode::Bytecode;
 use revm::context::result::{ExecutionResult, ResultAndState, ResultGas};
 use revm::database::InMemoryDB;
-use revm::state::{Account, AccountInfo, EvmState, TransactionId};
+use revm::state::{Account, AccountInfo, EvmState};
 use revm_inspectors::tracing::GethTraceBuilder;
 
 use super::room::{Room, hex};
@@ -20,17 +20,11 @@ const SLOT_BYTES: usize = 280;
 /// The state of `prestateTracer` for one transaction.
 pub(super) struct Prestate {
     config: PreStateConfig,
-    /// The journal's id of the traced transaction. The journal tags each account and slot with the last transaction
-    /// that loaded it.
-    transaction: TransactionId,
 }
 
 impl Prestate {
-    pub(super) const fn new(config: PreStateConfig, host: &Host<'_>) -> Self {
-        Self {
-            config,
-            transaction: host.journaled_state.inner.transaction_id,
-        }
+    pub(super) const fn new(config: PreStateConfig, _: &Host<'_>) -> Self {
+        Self { config }
     }
 
     /// Builds the trace of the accounts that the transaction accessed. The result is incomplete if it exhausts the size
@@ -38,25 +32,24 @@ impl Prestate {
     pub(super) fn finish(
         self,
         host: &Host<'_>,
-        state: &dyn StateReader,
+        _: &dyn StateReader,
         room: &mut Room,
     ) -> Result<PreStateFrame, StateError> {
         let mut before = InMemoryDB::default();
         let mut after = EvmState::default();
-        let journal = host.journaled_state.inner.state.iter();
-        for (address, account) in journal.filter(|(_, account)| account.transaction_id == self.transaction) {
+        for (address, account) in &host.journaled_state.inner.state {
             let mut old = account.original_info();
-            let new = self.own_part(account);
+            let new = self.shown_part(account);
             let is_unchanged = old == new.info && new.storage.is_empty() && !new.is_selfdestructed();
             if self.config.is_diff_mode() && is_unchanged {
                 continue;
             }
             let mut bytes = ACCOUNT_BYTES + new.storage.len() * SLOT_BYTES;
             if self.config.code_enabled() {
-                // Bypass the block's cache, which would count this code as loaded and so affect the limits of later
-                // transactions.
                 if old.code.is_none() && !old.is_empty_code_hash() {
-                    old.code = Some(Bytecode::new_legacy(state.code(&old.code_hash)?));
+                    old.code = Some(Bytecode::new_legacy(
+                        host.journaled_state.database.bytes(&old.code_hash)?,
+                    ));
                 }
                 let length = |info: &AccountInfo| info.code.as_ref().map_or(0, Bytecode::len);
                 bytes += hex(length(&old).max(length(&new.info)));
@@ -95,13 +88,14 @@ impl Prestate {
         Ok(frame)
     }
 
-    /// Returns a copy of `account` with only the slots and status flags that belong to the traced transaction.
-    fn own_part(&self, account: &Account) -> Account {
+    /// Returns a copy of `account` with only the slots and status flags that the trace shows.
+    fn shown_part(&self, account: &Account) -> Account {
         let mut own = Account::from(account.info.clone());
         if self.config.storage_enabled() {
-            let slots = account.storage.iter().filter(|(_, slot)| {
-                slot.transaction_id == self.transaction && (slot.is_changed() || !self.config.is_diff_mode())
-            });
+            let slots = account
+                .storage
+                .iter()
+                .filter(|(_, slot)| slot.is_changed() || !self.config.is_diff_mode());
             own.storage = slots.map(|(key, slot)| (*key, slot.clone())).collect();
         }
         if account.is_created_locally() {

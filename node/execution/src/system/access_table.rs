@@ -13,7 +13,7 @@ use althing_types::{Address, U256};
 
 use super::addresses::PERMISSION;
 use super::budget::ContractError;
-use super::storage::{Storage, StorageReader, account_in, number_in, slot_of};
+use super::storage::{Storage, StorageReader, StorageWriter, account_in, number_in, slot_of};
 
 /// The slot that counts the contracts with a list of permitted writers. While it is zero, a permission check reads
 /// nothing else.
@@ -136,7 +136,7 @@ impl Table {
     }
 
     /// Adds `account` to the list, with effect from the next block. It must not be listed already.
-    pub(super) fn insert(self, storage: &mut Storage<'_, '_>, account: Address) -> Result<(), ContractError> {
+    pub(super) fn insert<W: StorageWriter>(self, storage: &mut W, account: Address) -> Result<(), W::Error> {
         let head = self.head(storage)?;
         let since = storage.height().saturating_add(1);
         if head.rows == 0 && self.is_contract {

@@ -11,7 +11,7 @@ use super::access_table::Table;
 use super::addresses::CHAIN_GOVERNANCE;
 use super::budget::ContractError;
 use super::permits::VotedPermits;
-use super::storage::{Storage, StorageReader, slot_of};
+use super::storage::{Storage, StorageReader, StorageWriter, slot_of};
 
 /// The slot with the number of frozen accounts. While it is zero, a check reads nothing else.
 const FROZEN_COUNT: U256 = U256::ZERO;

@@ -75,7 +75,7 @@ impl<'a> Call<'_, 'a> {
     pub(super) fn storage(&mut self) -> Storage<'_, 'a> {
         Storage {
             context: self.context,
-            budget: Some(self.budget),
+            budget: self.budget,
             is_static: self.is_static,
         }
     }

@@ -12,7 +12,7 @@ use super::addresses::GOVERNANCE;
 use super::managers;
 use super::permits;
 use super::selectors::canonical_selector;
-use super::storage::{UnmeteredReader, prepaid};
+use super::storage::UnmeteredStorage;
 use crate::denial::DenialReason;
 use crate::host::Host;
 use crate::prices;
@@ -40,12 +40,12 @@ pub(crate) fn is_of_a_node(transaction: &TxEnv) -> bool {
 
 /// Returns whether the group restricts which accounts may send transactions.
 pub(crate) fn is_sending_closed(host: &mut Host<'_>) -> Result<bool, StateError> {
-    Ok(!permits::mask(&mut UnmeteredReader(host), Permission::Send)?.is_zero())
+    Ok(!permits::mask(&mut UnmeteredStorage(host), Permission::Send)?.is_zero())
 }
 
 /// Returns whether `account` may send a transaction to `to`, or to any address if `to` is `None`.
 pub(crate) fn may_send(host: &mut Host<'_>, account: Address, to: Option<Address>) -> Result<bool, StateError> {
-    let storage = &mut UnmeteredReader(host);
+    let storage = &mut UnmeteredStorage(host);
     let mask = permits::mask(storage, Permission::Send)?;
     permits::may_send(storage, mask, account, to)
 }
@@ -68,7 +68,7 @@ pub(crate) fn may_send_in(
 
 /// Returns whether the governance committee has frozen `account`, so that its transactions are denied.
 pub(crate) fn is_account_frozen(host: &mut Host<'_>, account: Address) -> Result<bool, StateError> {
-    account_index::is_frozen(&mut UnmeteredReader(host), account)
+    account_index::is_frozen(&mut UnmeteredStorage(host), account)
 }
 
 /// Like [`is_account_frozen`], but reads a given state and needs no running EVM.
@@ -78,12 +78,12 @@ pub(crate) fn is_account_frozen_in(mut state: &dyn StateReader, account: Address
 
 /// Returns whether `contract` is frozen, so that calls to it are denied.
 pub(crate) fn is_contract_frozen(host: &mut Host<'_>, contract: Address) -> Result<bool, StateError> {
-    if !managers::any_frozen(&mut UnmeteredReader(host))? {
+    if !managers::any_frozen(&mut UnmeteredStorage(host))? {
         return Ok(false);
     }
     let known = host.chain.slots.records.entry(contract);
     let slot = *known.or_insert_with(|| managers::record_slot(contract));
-    managers::is_frozen_at(&mut UnmeteredReader(host), slot)
+    managers::is_frozen_at(&mut UnmeteredStorage(host), slot)
 }
 
 /// Returns the reason why `account` may not deploy contracts at `height`, or `None` if it may.
@@ -92,7 +92,7 @@ pub(crate) fn check_deployer(
     account: Address,
     height: u64,
 ) -> Result<Option<DenialReason>, StateError> {
-    let storage = &mut UnmeteredReader(host);
+    let storage = &mut UnmeteredStorage(host);
     let mask = permits::mask(storage, Permission::Deploy)?;
     let reason = if mask.is_zero() {
         DenialReason::Deployment(account)
@@ -104,12 +104,12 @@ pub(crate) fn check_deployer(
 
 /// Returns whether `contract` is a registered factory, which may create contracts for any signer.
 pub(crate) fn is_factory(host: &mut Host<'_>, contract: Address) -> Result<bool, StateError> {
-    permits::is_factory(&mut UnmeteredReader(host), contract)
+    permits::is_factory(&mut UnmeteredStorage(host), contract)
 }
 
 /// Returns whether any contract has a list of permitted writers.
 pub(crate) fn any_write_rules(host: &mut Host<'_>) -> Result<bool, StateError> {
-    access_table::any_contract(&mut UnmeteredReader(host))
+    access_table::any_contract(&mut UnmeteredStorage(host))
 }
 
 /// Returns the reason why the frame that is starting may not change state through `contract` at `height`, if any.
@@ -123,17 +123,17 @@ pub(crate) fn check_writers(
 ) -> Result<Option<DenialReason>, StateError> {
     let account = host.tx.caller;
     let (list, slot) = locate_writer(host, contract, account);
-    if list.is_open(&mut UnmeteredReader(host), height)? {
+    if list.is_open(&mut UnmeteredStorage(host), height)? {
         return Ok(None);
     }
-    if !list.admits_at(&mut UnmeteredReader(host), slot, height)? {
+    if !list.admits_at(&mut UnmeteredStorage(host), slot, height)? {
         return Ok(Some(DenialReason::Write { account, contract }));
     }
     let mut depth = 1;
     while let Some(caller) = host.chain.callers.get(depth).copied() {
         depth += 1;
         let (_, slot) = locate_writer(host, contract, caller);
-        if caller != contract && !list.admits_at(&mut UnmeteredReader(host), slot, height)? {
+        if caller != contract && !list.admits_at(&mut UnmeteredStorage(host), slot, height)? {
             return Ok(Some(DenialReason::WriteThrough { caller, contract }));
         }
     }
@@ -168,7 +168,7 @@ pub(crate) fn signer_manages_creation(host: &mut Host<'_>, creator: Address) -> 
     if creator == signer {
         return Ok(true);
     }
-    let managers = managers::list(&mut UnmeteredReader(host), creator)?;
+    let managers = managers::list(&mut UnmeteredStorage(host), creator)?;
     host.chain
         .meter
         .count(managers.len() as u64 * prices::MANAGER_CHECK_WORK);
@@ -179,5 +179,5 @@ pub(crate) fn signer_manages_creation(host: &mut Host<'_>, creator: Address) -> 
 /// the creation already covers this write.
 pub(crate) fn record_creation(host: &mut Host<'_>, contract: Address) -> Result<(), StateError> {
     let manager = (host.chain.creations.get(&contract) == Some(&true)).then_some(host.tx.caller);
-    prepaid(host, |storage| managers::record_creation(storage, contract, manager))
+    managers::record_creation(&mut UnmeteredStorage(host), contract, manager)
 }

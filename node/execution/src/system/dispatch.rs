@@ -4,6 +4,7 @@
 use alloy_primitives::map::{AddressMap, AddressSet};
 use althing_governance::SystemConfig;
 use althing_types::{Address, Bytes};
+use revm::context::ContextError;
 use revm::handler::{EthPrecompiles, PrecompileProvider};
 use revm::interpreter::{CallInputs, Gas, InstructionResult, InterpreterResult};
 use revm::primitives::hardfork::SpecId;
@@ -131,7 +132,10 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
                 }
                 (InstructionResult::Revert, error_output(&message, context.chain.hash))
             }
-            Err(ContractError::State(error)) => return Err(error.to_string()),
+            Err(ContractError::State(error)) => {
+                context.error = Err(ContextError::Db(error.into()));
+                (InstructionResult::FatalExternalError, Bytes::new())
+            }
         };
         Ok(Some(InterpreterResult::new(result, output, gas)))
     }

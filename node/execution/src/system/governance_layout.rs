@@ -11,14 +11,29 @@ use super::addresses::GOVERNANCE;
 /// for Solidity's `bytes`.
 const LENGTH: U256 = U256::ZERO;
 
+/// A stored governance state that cannot be decoded, with the reason.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("the stored governance state is malformed: {0}")]
+pub struct MalformedGovernance(String);
+
+/// The reason why the governance state could not be loaded.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum GovernanceStateError {
+    /// The state could not be read.
+    #[error(transparent)]
+    Read(#[from] StateError),
+    /// The slots were read, but hold no governance state.
+    #[error(transparent)]
+    Malformed(#[from] MalformedGovernance),
+}
+
 /// Returns the slot that holds 32-byte word number `index` of the encoded governance state.
 fn slot(index: usize) -> U256 {
     U256::from_be_bytes(keccak256(B256::ZERO).0).wrapping_add(U256::from(index))
 }
 
-/// Encodes the governance state as pairs of slot and value, starting with its length.
-pub(super) fn words(governance: &Governance) -> Vec<(U256, U256)> {
-    let bytes = governance.encode();
+/// Divides the encoded governance state into pairs of slot and value, starting with its length.
+pub(super) fn words(bytes: &[u8]) -> Vec<(U256, U256)> {
     let word = |chunk: &[u8]| {
         let mut word = [0; 32];
         word.iter_mut().zip(chunk).for_each(|(to, from)| *to = *from);
@@ -31,7 +46,7 @@ pub(super) fn words(governance: &Governance) -> Vec<(U256, U256)> {
 }
 
 /// Reads the governance state slot by slot through `read`, and decodes it. Returns `None` if none is stored.
-pub(super) fn load<E: From<StateError>>(
+pub(super) fn load<E: From<MalformedGovernance>>(
     mut read: impl FnMut(U256) -> Result<U256, E>,
 ) -> Result<Option<Governance>, E> {
     let length = read(LENGTH)?;
@@ -41,14 +56,13 @@ pub(super) fn load<E: From<StateError>>(
     let length = usize::try_from(length)
         .ok()
         .filter(|length| *length <= GovernanceLimits::BYTES);
-    let length =
-        length.ok_or_else(|| crate::state::unexpected("the governance state has an impossible length".to_owned()))?;
+    let length = length.ok_or_else(|| MalformedGovernance("its length is impossible".to_owned()))?;
     let mut bytes = Vec::with_capacity(length.next_multiple_of(32));
     for index in 0..length.div_ceil(32) {
         bytes.extend_from_slice(&read(slot(index))?.to_be_bytes::<32>());
     }
     bytes.truncate(length);
-    let found = Governance::decode(&bytes).map_err(|error| crate::state::unexpected(error.to_string()))?;
+    let found = Governance::decode(&bytes).map_err(|error| MalformedGovernance(error.to_string()))?;
     Ok(Some(found))
 }
 
@@ -57,7 +71,7 @@ pub(super) fn load<E: From<StateError>>(
 /// # Errors
 ///
 /// Fails if the state is unreadable or corrupt.
-pub fn governance(state: &dyn StateReader) -> Result<Option<Governance>, StateError> {
+pub fn governance(state: &dyn StateReader) -> Result<Option<Governance>, GovernanceStateError> {
     governance_from_slots(|address, slot| state.storage(address, slot))
 }
 
@@ -67,8 +81,8 @@ pub fn governance(state: &dyn StateReader) -> Result<Option<Governance>, StateEr
 /// Fails if a read fails, or the stored value is malformed.
 pub fn governance_from_slots(
     read: impl Fn(&Address, &U256) -> Result<U256, StateError>,
-) -> Result<Option<Governance>, StateError> {
-    load(|slot| read(&GOVERNANCE, &slot))
+) -> Result<Option<Governance>, GovernanceStateError> {
+    load(|slot| Ok(read(&GOVERNANCE, &slot)?))
 }
 
 /// Returns the governance state after a block's `changes` are applied to `state`, or `None` if they do not affect it.
@@ -76,7 +90,10 @@ pub fn governance_from_slots(
 /// # Errors
 ///
 /// Fails if the state is unreadable or corrupt.
-pub fn changed_governance(state: &dyn StateReader, changes: &ChangeSet) -> Result<Option<Governance>, StateError> {
+pub fn changed_governance(
+    state: &dyn StateReader,
+    changes: &ChangeSet,
+) -> Result<Option<Governance>, GovernanceStateError> {
     let first = (GOVERNANCE, U256::ZERO);
     let is_of_it = |key: &(Address, U256)| key.0 == GOVERNANCE;
     if !changes
@@ -89,6 +106,6 @@ pub fn changed_governance(state: &dyn StateReader, changes: &ChangeSet) -> Resul
     }
     load(|slot| match changes.storage.get(&(GOVERNANCE, slot)) {
         Some(value) => Ok(*value),
-        None => state.storage(&GOVERNANCE, &slot),
+        None => Ok(state.storage(&GOVERNANCE, &slot)?),
     })
 }

@@ -10,6 +10,7 @@ use super::account_index::AccountSnapshot;
 use super::addresses::GOVERNANCE;
 use super::budget::{Budget, ContractError};
 use super::call::{Call, Reply};
+use super::governance_layout::MalformedGovernance;
 use super::permits::VotedPermits;
 use super::storage::READ_GAS;
 use super::{events, governance_layout};
@@ -19,6 +20,12 @@ use crate::prices;
 const CALL_GAS: u64 = 3_000;
 /// The gas for each storage slot of the governance state that a call changes.
 const WRITE_GAS: u64 = 5_000;
+
+impl From<MalformedGovernance> for ContractError {
+    fn from(_: MalformedGovernance) -> Self {
+        Self::Halt(InstructionResult::PrecompileError)
+    }
+}
 
 /// Returns the base cost of calling a contract that uses the governance state, including the surcharge for long input.
 pub(super) fn gas(input: &[u8]) -> u64 {
@@ -46,7 +53,7 @@ pub(super) fn update(
 
 /// Returns the storage slots of block 0 that hold the initial governance state and its permissions.
 pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = ((Address, U256), U256)> {
-    let words = governance_layout::words(governance).into_iter();
+    let words = governance_layout::words(&governance.encode()).into_iter();
     words
         .filter(|(_, word)| !word.is_zero())
         .map(|(slot, word)| ((GOVERNANCE, slot), word))
@@ -78,9 +85,10 @@ fn write(
     budget: &mut Budget,
 ) -> Result<(), ContractError> {
     let events = governance.take_events();
-    let after = governance_layout::words(governance);
+    let encoded = governance.encode();
+    let after = governance_layout::words(&encoded);
     // A state that could not be read again is never written.
-    if after.len() > GovernanceLimits::BYTES / 32 {
+    if after.len() > GovernanceLimits::BYTES / 32 || Governance::decode(&encoded).is_err() {
         return Err(ContractError::Halt(InstructionResult::PrecompileError));
     }
     // Both list the same slots in the same order, as far as the shorter one goes.
@@ -93,7 +101,6 @@ fn write(
     for (_, (slot, word)) in changed {
         journal.sstore(GOVERNANCE, slot, word).map_err(|error| error.0)?;
     }
-    journal.touch_account(GOVERNANCE);
     for event in events {
         journal.log(events::log(&event, hash));
     }

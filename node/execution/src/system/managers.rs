@@ -15,7 +15,7 @@ use super::addresses::LIFE_CYCLE;
 use super::budget::ContractError;
 use super::call::Call;
 use super::codes::NO_PERMISSION;
-use super::storage::{AddressKind, Storage, StorageReader, account_in, number_in, slot_of};
+use super::storage::{AddressKind, Storage, StorageReader, StorageWriter, account_in, number_in, slot_of};
 
 const FROZEN_ALREADY: i32 = -51_900;
 const AVAILABLE_ALREADY: i32 = -51_901;
@@ -71,7 +71,7 @@ impl Record {
         Ok(Self::of(storage.read(LIFE_CYCLE, record_slot(contract))?))
     }
 
-    fn store(self, storage: &mut Storage<'_, '_>, contract: Address) -> Result<(), ContractError> {
+    fn store<W: StorageWriter>(self, storage: &mut W, contract: Address) -> Result<(), W::Error> {
         storage.write(LIFE_CYCLE, record_slot(contract), self.word())
     }
 }
@@ -162,7 +162,7 @@ pub(super) fn set_frozen(
 }
 
 /// Increments the number of frozen contracts if `is_frozen` is true, and otherwise decrements it.
-fn update_frozen_count(storage: &mut Storage<'_, '_>, is_frozen: bool) -> Result<(), ContractError> {
+fn update_frozen_count<W: StorageWriter>(storage: &mut W, is_frozen: bool) -> Result<(), W::Error> {
     let frozen = storage.read(LIFE_CYCLE, FROZEN_COUNT)?;
     let one = U256::from(1);
     let now = if is_frozen {
@@ -254,11 +254,11 @@ pub(super) fn is_frozen_at<W: StorageReader>(storage: &mut W, slot: U256) -> Res
 
 /// Records a new contract with at most one manager (an account that may freeze it), replacing the record of
 /// any earlier contract at this address.
-pub(super) fn record_creation(
-    storage: &mut Storage<'_, '_>,
+pub(super) fn record_creation<W: StorageWriter>(
+    storage: &mut W,
     contract: Address,
     manager: Option<Address>,
-) -> Result<(), ContractError> {
+) -> Result<(), W::Error> {
     if Record::load(storage, contract)?.frozen_by.is_some() {
         update_frozen_count(storage, false)?;
     }

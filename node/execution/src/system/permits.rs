@@ -22,7 +22,7 @@ use althing_types::{Address, U256};
 use super::access_table::Table;
 use super::addresses::{CHAIN_GOVERNANCE, CONSENSUS, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
 use super::budget::ContractError;
-use super::storage::{Storage, StorageReader, slot_of};
+use super::storage::{Storage, StorageReader, StorageWriter, slot_of};
 
 /// The permissions that are granted to accounts and checked during execution.
 const OF_ACCOUNTS: [Permission; 2] = [Permission::Send, Permission::Deploy];

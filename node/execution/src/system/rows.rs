@@ -13,15 +13,19 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use althing_governance::fisco_abi::{CRUD, TABLE_FACTORY};
-use althing_types::{Bytes, StateError, U256};
+use althing_types::{Bytes, U256};
 
 use super::budget::ContractError;
-use super::storage::{Storage, StorageReader, number_in, slot_of};
+use super::storage::{Storage, StorageReader, StorageWriter, number_in, slot_of};
 use crate::prices::WordChange;
 use crate::tables::page::{self, PAGE_BYTES, Page, REMOVED};
 use crate::tables::prices::{HANDLE_BYTES, SCANNED_ROW_GAS, fields_gas, held_bytes};
-use crate::tables::{Condition, Fields};
+use crate::tables::{Condition, Exception, Fields};
 use crate::values::READ_BYTE_GAS;
+
+/// The number of places under one key. No group can insert so many rows, but a genesis snapshot can set any place, and the
+/// bound keeps sums of places from overflowing.
+const PLACES_MAX: u64 = 1 << 62;
 
 /// The rows that a table holds under one key, in insertion order.
 pub(crate) struct Rows<'k> {
@@ -73,13 +77,20 @@ impl<'k> Rows<'k> {
     /// Returns the places of the last page. The range is empty if the key has no rows.
     fn last_page(&self, storage: &mut Storage<'_, '_>) -> Result<Range<u64>, ContractError> {
         let word = storage.read(TABLE_FACTORY, self.base)?;
-        Ok(number_in(word, 1)..number_in(word, 0))
+        Ok(number_in(word, 1)..number_in(word, 0).min(PLACES_MAX))
     }
 
-    fn decode<'p>(&self, stored: &'p [u8]) -> Result<Page<'p>, StateError> {
-        let table = || String::from_utf8_lossy(self.table);
-        Page::decode(stored)
-            .ok_or_else(|| crate::state::unexpected(format!("a page of the table {} is malformed", table())))
+    fn decode<'p>(&self, stored: &'p [u8]) -> Result<Page<'p>, Exception> {
+        Page::decode(stored).ok_or_else(|| Exception::DamagedIndex(self.table.into()))
+    }
+
+    /// Returns the places of the last page, and fails if no place is left after them.
+    fn last_page_with_room(&self, storage: &mut Storage<'_, '_>) -> Result<Range<u64>, ContractError> {
+        let last = self.last_page(storage)?;
+        if last.end == PLACES_MAX {
+            return Err(Exception::DamagedIndex(self.table.into()).into());
+        }
+        Ok(last)
     }
 
     /// Returns the first row of the page that begins at `place`.
@@ -99,15 +110,16 @@ impl<'k> Rows<'k> {
 
     /// Appends a row under this key. It joins the last page if that has room.
     pub(super) fn append(&self, storage: &mut Storage<'_, '_>, fields: &Fields) -> Result<(), ContractError> {
-        let row = page::checked_row(fields)?;
-        let last = self.last_page(storage)?;
-        if last.is_empty() || row.len() >= PAGE_BYTES {
+        let row_bytes = page::checked_length(fields)?;
+        let last = self.last_page_with_room(storage)?;
+        if last.is_empty() || row_bytes >= PAGE_BYTES {
             return self.append_page(storage, fields).map(drop);
         }
         let stored = storage.read_bytes(CRUD, self.slot(last.start))?.unwrap_or_default();
         let rows = self.decode(&stored)?.rows;
         // The gas must not depend on how full the page is. Another insertion would otherwise invalidate a client's estimate.
         storage.charge_gas(PAGE_BYTES.saturating_sub(rows.len()) as u64 * READ_BYTE_GAS)?;
+        let row = page::encode_row(fields);
         if !page::has_room(rows, &row) {
             return self.append_page(storage, fields).map(drop);
         }
@@ -124,7 +136,7 @@ impl<'k> Rows<'k> {
 
     /// Appends a row under this key in a new page, and returns its place.
     pub(super) fn append_page(&self, storage: &mut Storage<'_, '_>, fields: &Fields) -> Result<u64, ContractError> {
-        let place = self.last_page(storage)?.end;
+        let place = self.last_page_with_room(storage)?.end;
         storage.charge_done(fields_gas(fields.len()))?;
         storage.write_bytes(CRUD, self.slot(place), self.page(place, &page::checked_row(fields)?))?;
         storage.write(TABLE_FACTORY, self.base, Self::last_page_word(&(place..place + 1)))?;

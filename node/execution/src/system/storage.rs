@@ -61,6 +61,15 @@ pub(super) trait StorageReader {
     fn read(&mut self, contract: Address, slot: U256) -> Result<U256, Self::Error>;
 }
 
+/// Write access to contract storage, for code that both metered calls and the ledger itself use.
+pub(super) trait StorageWriter: StorageReader {
+    /// Sets a contract's storage slot.
+    fn write(&mut self, contract: Address, slot: U256, word: U256) -> Result<(), Self::Error>;
+
+    /// Returns the height of the block being executed.
+    fn height(&self) -> u64;
+}
+
 /// Derives a slot number by hashing the concatenated `parts`. It uses Keccak-256, as Solidity's storage layout does,
 /// even in a group with SM cryptography.
 pub(super) fn slot_of(parts: &[&[u8]]) -> U256 {
@@ -81,27 +90,24 @@ pub(super) fn number_in(word: U256, limb: usize) -> u64 {
 /// reverts.
 pub(super) struct Storage<'b, 'a> {
     pub(super) context: &'b mut Host<'a>,
-    /// The budget to charge, or `None` if another operation has already paid for the accesses.
-    pub(super) budget: Option<&'b mut Budget>,
+    pub(super) budget: &'b mut Budget,
     pub(super) is_static: bool,
 }
 
 impl Storage<'_, '_> {
     pub(super) fn charge(&mut self, cost: u64) -> Result<(), ContractError> {
-        self.budget.as_mut().map_or(Ok(()), |budget| budget.charge(cost))
+        self.budget.charge(cost)
     }
 
     /// Charges gas and work (metered execution time) for an operation that has already been done; see
     /// [`Budget::charge_done`].
     pub(super) fn charge_done(&mut self, cost: u64) -> Result<(), ContractError> {
-        self.budget.as_mut().map_or(Ok(()), |budget| budget.charge_done(cost))
+        self.budget.charge_done(cost)
     }
 
     /// Charges gas that stands for no execution time.
     pub(super) fn charge_gas(&mut self, gas: u64) -> Result<(), ContractError> {
-        self.budget
-            .as_mut()
-            .map_or(Ok(()), |budget| budget.charge_apart(gas, 0))
+        self.budget.charge_apart(gas, 0)
     }
 
     /// Accounts for memory that may stay allocated until the transaction ends. If this exceeds the memory limit, the
@@ -122,7 +128,7 @@ impl Storage<'_, '_> {
             return Ok(None);
         }
         self.charge(VALUE_GAS)?;
-        let value = self.context.journaled_state.database.value(&hash.into())?;
+        let value = self.context.journaled_state.database.bytes(&hash.into())?;
         self.charge_done(value.len() as u64 * READ_BYTE_GAS)?;
         Ok(Some(value))
     }
@@ -153,44 +159,13 @@ impl Storage<'_, '_> {
             old_bytes as u64 * WRITTEN_BYTE_GAS
         };
         // The caller has put these bytes together already.
-        if let Some(budget) = &mut self.budget {
-            budget.charge_apart(0, old_work)?;
-        }
+        self.budget.charge_apart(0, old_work)?;
         self.charge_done(VALUE_GAS + value.len().saturating_sub(old_bytes) as u64 * WRITTEN_BYTE_GAS)?;
         self.hold(value.len())?;
         let hash = (self.context.chain.hash)(&value);
         self.write(contract, slot, hash.into())?;
-        self.context.journaled_state.database.values.insert(hash, value);
+        self.context.journaled_state.database.pending.values.insert(hash, value);
         Ok(())
-    }
-
-    /// Writes a storage slot and charges for it. Fails in a static call.
-    pub(super) fn write(&mut self, contract: Address, slot: U256, word: U256) -> Result<(), ContractError> {
-        if self.is_static {
-            return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
-        }
-        let old = self.read(contract, slot)?;
-        if old == word {
-            return Ok(());
-        }
-        // Charge Ethereum's gas, so that system contracts offer no cheaper way to grow the state.
-        let change = if old.is_zero() {
-            WordChange::New
-        } else {
-            WordChange::Overwrite
-        };
-        if let Some(budget) = &mut self.budget {
-            budget.charge_apart(change.gas(), WordChange::work(self.context.chain.state))?;
-        }
-        let journal = self.context.journal_mut();
-        journal.sstore(contract, slot, word).map_err(|error| error.0)?;
-        journal.touch_account(contract);
-        Ok(())
-    }
-
-    /// Returns the height of the block being executed.
-    pub(super) fn height(&self) -> u64 {
-        self.context.block().number().saturating_to()
     }
 
     /// Returns the transaction's signer, against which the rights to write and to deploy are checked. Use
@@ -226,9 +201,7 @@ impl StorageReader for Storage<'_, '_> {
         if word.is_cold {
             self.charge(COLD_READ_GAS)?;
             let work = self.context.chain.disk_reads.work_of_slot(contract, slot, word.data);
-            self.budget
-                .as_mut()
-                .map_or(Ok(()), |budget| budget.charge_apart(0, work))?;
+            self.budget.charge_apart(0, work)?;
             // Check the memory limit: the slot is now in the journal, and one call may read any number of slots.
             self.hold(0)?;
         }
@@ -236,10 +209,37 @@ impl StorageReader for Storage<'_, '_> {
     }
 }
 
-/// Reads current values without charging gas or warming slots.
-pub(super) struct UnmeteredReader<'b, 'a>(pub(super) &'b mut Host<'a>);
+impl StorageWriter for Storage<'_, '_> {
+    /// Writes a storage slot and charges for it. Fails in a static call.
+    fn write(&mut self, contract: Address, slot: U256, word: U256) -> Result<(), ContractError> {
+        if self.is_static {
+            return Err(ContractError::Halt(InstructionResult::StateChangeDuringStaticCall));
+        }
+        let old = self.read(contract, slot)?;
+        if old == word {
+            return Ok(());
+        }
+        // Charge Ethereum's gas, so that system contracts offer no cheaper way to grow the state.
+        let change = if old.is_zero() {
+            WordChange::New
+        } else {
+            WordChange::Overwrite
+        };
+        self.budget
+            .charge_apart(change.gas(), WordChange::work(self.context.chain.state))?;
+        Ok(UnmeteredStorage(self.context).write(contract, slot, word)?)
+    }
 
-impl StorageReader for UnmeteredReader<'_, '_> {
+    fn height(&self) -> u64 {
+        self.context.block().number().saturating_to()
+    }
+}
+
+/// Storage access for permission checks, and for writes that another operation has paid for. It charges nothing and
+/// checks no limit, so it can only fail to read the state. Its reads do not warm slots.
+pub(super) struct UnmeteredStorage<'b, 'a>(pub(super) &'b mut Host<'a>);
+
+impl StorageReader for UnmeteredStorage<'_, '_> {
     type Error = StateError;
 
     fn read(&mut self, contract: Address, slot: U256) -> Result<U256, StateError> {
@@ -247,31 +247,27 @@ impl StorageReader for UnmeteredReader<'_, '_> {
         let written = journal.inner.state.get(&contract);
         match written.and_then(|account| account.storage.get(&slot)) {
             Some(word) => Ok(word.present_value),
-            None => journal.database.parent_storage(contract, slot),
+            None => journal.database.slot(contract, slot),
         }
+    }
+}
+
+impl StorageWriter for UnmeteredStorage<'_, '_> {
+    fn write(&mut self, contract: Address, slot: U256, word: U256) -> Result<(), StateError> {
+        let journal = self.0.journal_mut();
+        journal.load_account(contract).map_err(|error| error.0)?;
+        journal.sstore(contract, slot, word).map_err(|error| error.0)?;
+        Ok(())
+    }
+
+    fn height(&self) -> u64 {
+        self.0.block().number().saturating_to()
     }
 }
 
 /// Returns the current value of a slot, without charging gas or warming it.
 pub(crate) fn peek(host: &mut Host<'_>, contract: Address, slot: U256) -> Result<U256, StateError> {
-    UnmeteredReader(host).read(contract, slot)
-}
-
-/// Runs `write` with storage access that another operation has paid for, so that it can only fail to read the state.
-pub(super) fn prepaid(
-    host: &mut Host<'_>,
-    write: impl FnOnce(&mut Storage<'_, '_>) -> Result<(), ContractError>,
-) -> Result<(), StateError> {
-    let mut storage = Storage {
-        context: host,
-        budget: None,
-        is_static: false,
-    };
-    write(&mut storage).map_err(|error| match error {
-        ContractError::State(error) => error,
-        ContractError::Halt(result) => crate::state::unexpected(format!("a prepaid write has failed: {result:?}")),
-        ContractError::Exception(why) => crate::state::unexpected(format!("a prepaid write has failed: {why}")),
-    })
+    UnmeteredStorage(host).read(contract, slot)
 }
 
 /// Reads storage directly from a state, for checks outside execution such as those of the transaction pool.

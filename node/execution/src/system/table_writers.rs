@@ -8,7 +8,7 @@ use althing_types::{Address, StateError, StateReader};
 use super::access_table::Table;
 use super::budget::ContractError;
 use super::codes::{NO_PERMISSION, NO_TABLE};
-use super::storage::{Storage, prepaid};
+use super::storage::{Storage, UnmeteredStorage};
 use crate::host::Host;
 use crate::tables::stored_name;
 
@@ -114,13 +114,12 @@ impl WriterList<'_> {
     /// Adds `accounts` to the list, with effect from the next block.
     pub(crate) fn add(self, host: &mut Host<'_>, accounts: &[Address]) -> Result<(), StateError> {
         let list = self.stored();
-        prepaid(host, |storage| {
-            for account in accounts {
-                if !list.has(storage, *account)? {
-                    list.insert(storage, *account)?;
-                }
+        let storage = &mut UnmeteredStorage(host);
+        for account in accounts {
+            if !list.has(storage, *account)? {
+                list.insert(storage, *account)?;
             }
-            Ok(())
-        })
+        }
+        Ok(())
     }
 }

@@ -10,7 +10,7 @@ use super::budget::ContractError;
 use super::codes::{DONE, NO_PERMISSION};
 use super::permits;
 use super::rows::Rows;
-use super::storage::{Storage, StorageReader, UnmeteredReader, account_in, slot_of};
+use super::storage::{Storage, StorageReader, StorageWriter, UnmeteredStorage, account_in, slot_of};
 use crate::host::{Host, delegate_of};
 use crate::tables::prices::{CREATION_GAS, PRINTED_BYTE_GAS, fields_gas};
 use crate::tables::{Condition, Exception, Fields, Schema, check_key, json, stored_name};
@@ -32,7 +32,7 @@ pub(super) fn is_writable(storage: &mut Storage<'_, '_>, table: &str) -> Result<
     if !list.admits(storage, signer, height)? {
         return Ok(false);
     }
-    if list.is_open(&mut UnmeteredReader(storage.context), height)? {
+    if list.is_open(&mut UnmeteredStorage(storage.context), height)? {
         return Ok(true);
     }
     let exempt = exempt_contract(storage.context, table)?;
@@ -53,7 +53,7 @@ fn exempt_contract(host: &mut Host<'_>, table: &str) -> Result<Option<Address>, 
     let Some(to) = host.tx.kind.to().copied() else {
         return Ok(host.chain.callers.get(1).copied());
     };
-    let creator = UnmeteredReader(host).read(TABLE_FACTORY, creator_slot(table))?;
+    let creator = UnmeteredStorage(host).read(TABLE_FACTORY, creator_slot(table))?;
     let is_creator = !creator.is_zero() && account_in(creator) == to;
     Ok((is_creator && !host.tx.data.is_empty()).then_some(to))
 }
@@ -65,21 +65,13 @@ pub(crate) fn creator_slot(table: &str) -> U256 {
 }
 
 /// Records `caller` as the creator of `table` if it is a contract. A delegated account does not count, because it can
-/// change its code at any time. [`CREATION_GAS`] covers this write.
+/// change its code at any time. [`CREATION_GAS`] covers this write, and a static call has failed before it.
 fn record_creator(storage: &mut Storage<'_, '_>, table: &str, caller: Address) -> Result<(), ContractError> {
     if caller == storage.signer() || delegate_of(storage.context, &caller).is_some() {
         return Ok(());
     }
-    let mut prepaid = Storage {
-        context: &mut *storage.context,
-        budget: None,
-        is_static: storage.is_static,
-    };
-    prepaid.write(
-        TABLE_FACTORY,
-        creator_slot(table),
-        U256::from_be_bytes(caller.into_word().0),
-    )
+    let creator = U256::from_be_bytes(caller.into_word().0);
+    Ok(UnmeteredStorage(storage.context).write(TABLE_FACTORY, creator_slot(table), creator)?)
 }
 
 /// Creates a user table. Returns 0 on success, or a FISCO error code if the table exists or the signer may not deploy.
@@ -97,7 +89,7 @@ pub(super) fn create(
     if rows.first_of_page(storage, 0)?.is_some() {
         return Ok(TABLE_EXISTS);
     }
-    let mask = permits::mask(&mut UnmeteredReader(storage.context), Permission::Deploy)?;
+    let mask = permits::mask(&mut UnmeteredStorage(storage.context), Permission::Deploy)?;
     let signer = storage.signer();
     let height = storage.height();
     if !permits::may_deploy(storage, mask, signer, height)? {

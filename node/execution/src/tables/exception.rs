@@ -41,6 +41,9 @@ pub(crate) enum Exception {
     /// An address is not a table object of this transaction with the expected type. Holds the name of that type.
     #[error("an argument is no {0} of this transaction; a handle ends with the transaction that made it")]
     NoHandle(&'static str),
+    /// The index of a key's rows does not fit its pages. Only a genesis snapshot from another program can cause this.
+    #[error("the rows under this key of the table \"{0}\" were imported with a damaged index; use another key")]
+    DamagedIndex(Name),
     #[error("no contract is registered under this name and version")]
     NotRegistered,
 }

@@ -59,6 +59,11 @@ impl<'a> Page<'a> {
         stored.into()
     }
 
+    /// Returns whether the page consists of one or more complete rows. A row that is appended to it can then be read.
+    pub(crate) fn has_whole_rows(&self) -> bool {
+        !self.rows.is_empty() && self.encoded_rows().map(<[u8]>::len).sum::<usize>() == self.rows.len()
+    }
+
     /// Iterates over the encoded rows, including the removed ones. The iteration ends at a malformed row.
     pub(crate) fn encoded_rows(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
         let mut rest = self.rows;
@@ -75,16 +80,32 @@ pub(crate) const fn has_room(rows: &[u8], row: &[u8]) -> bool {
     rows.len() + row.len() <= PAGE_BYTES
 }
 
+/// Returns the names and values of a row, in the order of their encoding.
+fn parts(fields: &Fields) -> Vec<&[u8]> {
+    fields
+        .iter()
+        .flat_map(|(name, value)| [&name[..], &value[..]])
+        .collect()
+}
+
 pub(crate) fn encode_row(fields: &Fields) -> Vec<u8> {
-    let parts = fields.iter().flat_map(|(name, value)| [&name[..], &value[..]]);
-    alloy_rlp::encode(parts.collect::<Vec<_>>())
+    alloy_rlp::encode(parts(fields))
+}
+
+/// Returns the size in bytes of a row's encoding, and fails if the row is too large to be stored. It copies no value,
+/// because a caller pays for a row's bytes only when they are stored.
+pub(crate) fn checked_length(fields: &Fields) -> Result<usize, super::Exception> {
+    let length = parts(fields).length();
+    if length > ROW_BYTES_MAX {
+        return Err(super::Exception::LongRow);
+    }
+    Ok(length)
 }
 
 /// Encodes a row that is to be stored, and fails if it is too large.
 pub(crate) fn checked_row(fields: &Fields) -> Result<Vec<u8>, super::Exception> {
-    Some(encode_row(fields))
-        .filter(|row| row.len() <= ROW_BYTES_MAX)
-        .ok_or(super::Exception::LongRow)
+    checked_length(fields)?;
+    Ok(encode_row(fields))
 }
 
 /// Iterates over the names and values of an encoded row, in order of name. The iteration ends at a malformed field.

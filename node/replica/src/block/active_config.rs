@@ -6,11 +6,11 @@
 
 use std::sync::Arc;
 
-use althing_execution::{BlockLimits, governance};
+use althing_execution::{BlockLimits, GovernanceStateError, governance};
 use althing_governance::{Governance, SystemConfig};
 use althing_ledger::Ledger;
+use althing_types::StateReader;
 use althing_types::permissions::{Grantees, Permission};
-use althing_types::{StateError, StateReader};
 use arc_swap::ArcSwap;
 
 /// The system configuration for the next block, and the clients that may currently read the group. Clones share the
@@ -25,7 +25,7 @@ pub struct ActiveConfig {
 
 impl ActiveConfig {
     /// Reads the configuration from the state after the head.
-    pub(crate) fn of(ledger: &Ledger) -> Result<Self, StateError> {
+    pub(crate) fn of(ledger: &Ledger) -> Result<Self, GovernanceStateError> {
         let genesis = SystemConfig::from(ledger.genesis());
         let found = governance(&ledger.state_latest())?;
         let readers = found.as_ref().map(Self::readers_in).unwrap_or_default();
@@ -71,7 +71,7 @@ impl ActiveConfig {
     /// # Errors
     ///
     /// Fails if the governance state cannot be read.
-    pub fn of_state(&self, state: &dyn StateReader) -> Result<SystemConfig, StateError> {
+    pub fn of_state(&self, state: &dyn StateReader) -> Result<SystemConfig, GovernanceStateError> {
         Ok(governance(state)?.map_or(self.genesis, |found| found.system_config(&self.genesis)))
     }
 

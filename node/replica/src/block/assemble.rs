@@ -99,9 +99,9 @@ impl From<ExecutionError> for AssembleError {
             ExecutionError::State(_) => Self::Fatal(HaltReason::storage(error)),
             // The EVM passes a failed read of a system contract on as text.
             ExecutionError::Internal(_) => Self::Fatal(HaltReason::system_or(HaltCause::Internal, error)),
-            ExecutionError::InvalidTransaction { .. } | ExecutionError::OverLimit { .. } => {
-                Self::Invalid(error.to_string())
-            }
+            ExecutionError::InvalidTransaction { .. }
+            | ExecutionError::OverLimit { .. }
+            | ExecutionError::CoinsCreated { .. } => Self::Invalid(error.to_string()),
         }
     }
 }

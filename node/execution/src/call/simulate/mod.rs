@@ -8,16 +8,17 @@ use std::cmp::Ordering;
 
 use alloy_primitives::map::AddressMap;
 use althing_types::call::{BlockPlan, PlannedCall, Simulation};
-use althing_types::{Address, B256, Header, RecoveredTransaction, StateError};
+use althing_types::{Address, B256, Header, RecoveredTransaction};
 use revm::context::result::ExecutionResult;
-use revm::context::{BlockEnv, JournalTr, TxEnv};
+use revm::context::{BlockEnv, TxEnv};
 use revm::context_interface::block::BlobExcessGasAndPrice;
 use revm::handler::EthPrecompiles;
 
 use self::state::SimulatedState;
 use super::{CallContext, CallError, CallOutcome, allowance, block_env, call_error, environment, outcome};
-use crate::evm::{Machine, Purpose, TransactError, WorkBounds, machine, transact};
+use crate::evm::{Machine, Purpose, TransactError, machine, transact};
 use crate::footprint::Footprint;
+use crate::host::effects;
 use crate::state::{AncestorPolicy, StateCache};
 use crate::work::Excess;
 use crate::{BlockContext, InvalidReason, Rules, transfers};
@@ -108,7 +109,7 @@ pub fn simulate(
         return Err(SimulationError::Limit(format!("{calls} calls, at most {CALLS_MAX}")));
     }
     let mut state = SimulatedState::new(context.state);
-    let mut parent = Parent::of(context, base_height).map_err(CallError::State)?;
+    let mut parent = Parent::of(context, base_height)?;
     let mut budget = Budget {
         work: context.block.limits.resources.call_work,
         code_bytes: 0,
@@ -133,9 +134,7 @@ pub fn simulate(
         run.machine.precompiles.moved = moved(context.rules, plan)?;
         let calls = plan.calls.iter().enumerate().map(|(index, call)| run.call(index, call));
         let calls = calls.collect::<Result<Vec<_>, _>>()?;
-        let journal = &mut run.machine.ctx.journaled_state;
-        let touched = journal.finalize();
-        let changes = journal.database.changes(touched);
+        let changes = run.machine.ctx.journaled_state.database.changes();
         let done = assembly::block(context.rules, parent.hash, &run.machine.ctx.block, calls);
         drop(run);
         state.apply(changes, block.number, done.hash, block.unix_ms);
@@ -207,9 +206,9 @@ struct Parent {
 }
 
 impl Parent {
-    fn of(context: &CallContext<'_>, number: u64) -> Result<Self, StateError> {
+    fn of(context: &CallContext<'_>, number: u64) -> Result<Self, CallError> {
         let known = context.state.block_hash(number)?.zip(context.state.block_ms(number)?);
-        let (hash, unix_ms) = known.ok_or_else(|| crate::state::unexpected(format!("block {number} is missing")))?;
+        let (hash, unix_ms) = known.ok_or_else(|| CallError::Internal(format!("block {number} is missing")))?;
         let timestamp = unix_ms / 1000;
         Ok(Self {
             number,
@@ -259,8 +258,7 @@ struct BlockRun<'a> {
 
 impl<'a> BlockRun<'a> {
     fn new(context: CallContext<'a>, simulation: &Simulation, plan: &'a BlockPlan, budget: &'a mut Budget) -> Self {
-        let mut cache = StateCache::new(context.state, AncestorPolicy::MayBeMissing);
-        cache.code_bytes = budget.code_bytes;
+        let cache = StateCache::new(context.state, AncestorPolicy::MayBeMissing);
         let ordinary = block_env(&context);
         let blob_price = plan.blob_base_fee.map(|fee| BlobExcessGasAndPrice {
             excess_blob_gas: 0,
@@ -289,15 +287,15 @@ impl<'a> BlockRun<'a> {
         let block = self.context.block.number;
         let limits = self.context.block.limits;
         let refused = |reason| SimulationError::Refused { block, index, reason };
-        let sender = self.machine.ctx.journaled_state.load_account(call.request.from);
-        let next_nonce = sender.map_err(|error| CallError::State(error.0))?.info.nonce;
+        let sender = self.machine.ctx.journaled_state.database.account(call.request.from);
+        let next_nonce = sender.map_err(CallError::State)?.map_or(0, |account| account.nonce);
         let asked = self.admit(call, next_nonce).map_err(refused)?;
         let transaction = assembly::transaction(self.context.rules, call, call.nonce.unwrap_or(next_nonce), &asked);
         let transaction = transaction.map_err(|reason| refused(CallRefusal::Invalid(reason)))?;
 
         let own = limits.resources.transaction_work;
         let is_held = self.validation && own < self.budget.work;
-        let work = WorkBounds::alone(if is_held { own } else { self.budget.work });
+        let work = if is_held { own } else { self.budget.work };
         let too_much = |what: &str, most| SimulationError::Limit(format!("more than {most} {what}"));
         let out_of_work = || too_much("units of work, which are those of a call", limits.resources.call_work);
         self.machine.ctx.chain.carried = self.budget.footprint.clone();
@@ -305,9 +303,6 @@ impl<'a> BlockRun<'a> {
         let result = match transact(&mut self.machine, asked, Purpose::Call, work) {
             Ok(result) => result,
             Err(TransactError::IntrinsicWork { .. }) if !is_held => return Err(out_of_work()),
-            Err(TransactError::BlockCode { .. }) => {
-                return Err(too_much("bytes of loaded code", limits.resources.block_code_bytes));
-            }
             Err(error) => {
                 return Err(match call_error(error, &self.context, &self.machine.ctx.tx) {
                     CallError::Invalid(reason) => refused(CallRefusal::Invalid(reason)),
@@ -331,7 +326,13 @@ impl<'a> BlockRun<'a> {
         self.gas_used += gas_used;
         self.budget.work -= result.usage.work;
         self.budget.footprint = self.machine.ctx.chain.footprint.carried();
-        self.budget.code_bytes = self.machine.ctx.journaled_state.database.code_bytes;
+        let effects = effects(&mut self.machine.ctx);
+        let state = &mut self.machine.ctx.journaled_state.database;
+        self.budget.code_bytes += state.unpaid_code_bytes(&effects);
+        if self.budget.code_bytes > limits.resources.block_code_bytes {
+            return Err(too_much("bytes of loaded code", limits.resources.block_code_bytes));
+        }
+        state.commit(effects);
         self.budget.result_bytes += result_bytes(&result.result);
         if self.budget.result_bytes > RESULT_BYTES_MAX {
             return Err(too_much("bytes of outputs and events", RESULT_BYTES_MAX as u64));

@@ -14,7 +14,7 @@ use crate::system::budget::ContractError;
 use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
 use crate::system::codes::{DONE, NO_ADDRESS, NO_PERMISSION, encode_code};
 use crate::system::rows::Rows;
-use crate::system::storage::{Storage, StorageReader, number_in, slot_of};
+use crate::system::storage::{Storage, StorageReader, StorageWriter, number_in, slot_of};
 use crate::system::user_table;
 use crate::tables::{Condition, Exception, Fields, check_value, row, text};
 

@@ -13,7 +13,7 @@ use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
 use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
 use crate::system::codes::encode_code;
-use crate::system::storage::{Storage, StorageReader, slot_of};
+use crate::system::storage::{Storage, StorageReader, StorageWriter, slot_of};
 use crate::tables::check_key;
 
 pub(super) const CONTRACT: Contract = Contract {

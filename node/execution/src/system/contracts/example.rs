@@ -6,7 +6,7 @@ use alloy_sol_types::{SolInterface, SolValue, sol};
 
 use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply};
-use crate::system::storage::{StorageReader, slot_of};
+use crate::system::storage::{StorageReader, StorageWriter, slot_of};
 
 sol! {
     interface Example {

@@ -12,6 +12,7 @@ use althing_types::permissions::{Grantee, Permission};
 use crate::system::budget::ContractError;
 use crate::system::call::{Call, Reply, selector};
 use crate::system::permits::{self, List};
+use crate::system::storage::StorageWriter;
 
 /// Runs a function on the account lists through which appointed administrators grant the permissions `send` and
 /// `deploy`. Returns `None` if `input` calls none of these functions.

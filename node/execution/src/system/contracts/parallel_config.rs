@@ -15,7 +15,7 @@ use crate::system::arguments::arguments;
 use crate::system::budget::ContractError;
 use crate::system::call::{CALL_GAS, Call, Contract, Reply, selector};
 use crate::system::codes::encode_code;
-use crate::system::storage::number_in;
+use crate::system::storage::{StorageWriter, number_in};
 
 pub(super) const CONTRACT: Contract = Contract {
     address: PARALLEL_CONFIG,

@@ -49,6 +49,13 @@ fn whichever_read_fails_the_block_has_no_result() {
         Tx::call(sender(1), 0, place(2), words(&[1, 2, 0])).make(),
         Tx::call(sender(2), 0, place(3), words(&[0])).make(),
         Tx::create(sender(3), 0, init_code(READ)).make(),
+        Tx::call(
+            sender(4),
+            0,
+            althing_execution::GOVERNANCE,
+            althing_governance::abi::state().to_vec(),
+        )
+        .make(),
     ];
     let good = execute(&state, &block).unwrap();
     let mut failures = 0;
@@ -71,12 +78,12 @@ fn whichever_read_fails_the_block_has_no_result() {
 }
 
 #[test]
-fn a_missing_ancestor_hash_halts_a_block_and_is_zero_for_a_call() {
+fn a_missing_ancestor_hash_fails_a_block_and_is_zero_for_a_call() {
     let mut state = state_with(&[(place(3), BLOCKHASH)]);
     let block = [Tx::call(sender(1), 0, place(3), words(&[5])).make()];
     let error = execute_block(&rules(), &state, &NONE_USED, &context(9), &block, &NEVER).unwrap_err();
     assert!(
-        matches!(&error, ExecutionError::State(e) if e.to_string().contains("the hash of block 5")),
+        matches!(&error, ExecutionError::Internal(e) if e.contains("the hash of block 5")),
         "{error}"
     );
     state.set_block(5, B256::repeat_byte(5), 0);

@@ -2,7 +2,7 @@
 
 use alloy_primitives::hex;
 use althing_execution::genesis_snapshot::{
-    Entry, FileError, LOADER, Options, Progress, Reader, Writer, export_account, export_slot, missing_chunks,
+    Entry, FileError, Gate, LOADER, Options, Progress, Reader, Writer, export_account, export_slot, missing_chunks,
     run_constructor,
 };
 use althing_execution::memory::MemoryState;
@@ -312,5 +312,47 @@ proptest! {
         let at = at.index(if near_the_proof { 80 } else { call.len() });
         call[at] ^= 1 << bit;
         prop_assert!(matches!(group.block(&[chunk(1, &call)]), Err(InvalidReason::Other(_))));
+    }
+}
+
+#[test]
+fn snapshot_whose_balances_overflow_is_refused() {
+    let rich = |n| Entry::Account {
+        address: sender(n),
+        nonce: 0,
+        balance: U256::ONE << 255,
+        code: Bytes::new(),
+    };
+    let refusal = |result: Result<(), InvalidReason>| result.unwrap_err().to_string();
+    let mut loading = Loading::of(&[rich(2), rich(3)]);
+    let calls = loading.calls();
+    assert!(refusal(loading.block(&[chunk(1, &calls[0])])).contains("add up to more than 2^256 - 1"));
+
+    let mut loading = Loading::of(&[vec![rich(2)], entries(), vec![rich(3)]].concat());
+    let calls = loading.calls();
+    loading.block(&[chunk(1, &calls[0])]).unwrap();
+    let last = chunk(2, calls.last().unwrap());
+    let gate = Gate::of(&loading.rules, &loading.state).unwrap();
+    let admitted = gate.admit(&loading.state, &last).unwrap();
+    assert_eq!(admitted.map(drop), loading.block(std::slice::from_ref(&last)));
+    assert!(refusal(loading.block(&[last])).contains("add up to more than 2^256 - 1"));
+}
+
+#[test]
+fn account_with_slots_but_without_code_gets_a_nonce_in_either_order() {
+    let account = Entry::Account {
+        address: sender(2),
+        nonce: 0,
+        balance: U256::ONE,
+        code: Bytes::new(),
+    };
+    let slot = Entry::Slot {
+        address: sender(2),
+        slot: U256::ONE,
+        value: U256::ONE,
+    };
+    for entries in [[account.clone(), slot.clone()], [slot, account]] {
+        let state = Loading::of(&entries).finish();
+        assert_eq!(state.account(&sender(2)).unwrap().unwrap().nonce, 1);
     }
 }

@@ -159,31 +159,28 @@ fn call_with(from: u8, number: usize) -> RecoveredTransaction {
 }
 
 #[test]
-fn block_is_full_once_its_receipts_exceed_their_limit() {
+fn block_is_full_before_its_receipts_exceed_their_limit_in_json() {
     let state = state_with(&[(place(1), RETURNER)]);
-    let block: Vec<_> = (1..=5).map(|from| call_with(from, OUTPUT_BYTES_MAX)).collect();
+    let block: Vec<_> = (1..=4).map(|from| call_with(from, OUTPUT_BYTES_MAX)).collect();
     let rules = rules();
     let context = slow_block();
     let workers = Workers::new(2, Duration::default).unwrap().eager();
     for workers in [None, Some(&workers)] {
         let mut builder = BlockBuilder::new(&rules, &state, &NONE_USED, &context, &NEVER).with_workers(workers);
-        for index in 0..4 {
+        for index in 0..3 {
             builder.speculate(block[index..].iter());
             assert!(matches!(
                 builder.try_push(&block[index]),
                 Ok(PushOutcome::Included { .. })
             ));
         }
-        assert_eq!(builder.try_push(&block[4]), Ok(PushOutcome::Full(Limit::Receipts)));
+        assert_eq!(builder.try_push(&block[3]), Ok(PushOutcome::Full(Limit::Json)));
         let verify =
             |count: usize| execute_block_on(workers, &rules, &state, &NONE_USED, &context, &block[..count], &NEVER);
-        assert!(verify(4).unwrap().0 == builder.finish().unwrap().1);
+        assert!(verify(3).unwrap().0 == builder.finish().unwrap().1);
         assert!(matches!(
-            verify(5),
-            Err(ExecutionError::OverLimit {
-                limit: Limit::Receipts,
-                ..
-            })
+            verify(4),
+            Err(ExecutionError::OverLimit { limit: Limit::Json, .. })
         ));
     }
 }

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod agreement;
+mod atomicity;
 mod authority;
 mod block;
 mod calls;

@@ -235,13 +235,12 @@ fn frames_hold_bounded_memory_together() {
 }
 
 #[test]
-fn words_accounts_and_events_share_one_memory_limit() {
-    // SLOAD, TSTORE, BALANCE and LOG0, each for a little more than half of the limit.
+fn words_and_accounts_share_one_memory_limit() {
+    // SLOAD, TSTORE and BALANCE, each for a little more than half of the limit.
     let parts = [
         (70_000, &hex!("805450")[..]),
         (140_000, &hex!("80805d")),
         (35_000, &hex!("803150")),
-        (140_000, &hex!("5f5fa0")),
     ];
     for (times, body) in parts {
         assert!(!exceeds_memory(&repeated(times, body)), "{body:x?}");

@@ -123,3 +123,32 @@ fn update_by_condition_works_among_50_000_rows_of_one_key() {
         r#"[{"a":"item 49998","b":"sold","id":"k"}]"#
     );
 }
+
+#[test]
+fn damaged_index_of_a_key_fails_only_the_transaction() {
+    let slot = U256::from_be_bytes(alloy_primitives::keccak256("u_t/k").0);
+    // The last page is missing, and then it ends at the highest place.
+    for (end, start) in [(9, 5), (u64::MAX, 0)] {
+        let mut tables = Tables::new();
+        tables.fill("k", &[1]);
+        let mut entries = export(&tables.chain.state);
+        entries.push(snapshot::Entry::Slot {
+            address: TABLE_FACTORY,
+            slot,
+            value: U256::from_limbs([end, start, 0, 0]),
+        });
+        tables.chain.state = Loading::of(&entries).finish();
+        tables.raises(&[insert("k", "{}")], "imported with a damaged index");
+        assert_eq!(tables.code(&[insert("other", "{}")]), 1);
+    }
+}
+
+#[test]
+fn page_with_an_incomplete_row_is_no_entry() {
+    let page = |rows: &[u8]| {
+        let payload = [&hex!("83755f74 6b 880000000000000000")[..], rows].concat();
+        snapshot::Entry::Page([&[0xc0 + payload.len() as u8][..], &payload].concat().into())
+    };
+    assert_eq!(page(&hex!("c26180")).check(), Ok(()));
+    assert_eq!(page(&hex!("c26180 c5")).check(), Err(snapshot::EntryError::Malformed));
+}
