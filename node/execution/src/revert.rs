@@ -2,14 +2,19 @@
 
 use alloy_sol_types::{Panic, Revert, SolError};
 use althing_types::U256;
+use althing_types::text::with_ellipsis;
 
 use crate::system::canonical;
+
+/// The maximum number of characters of a revert reason that are shown as text. A contract chooses its reason, and JSON
+/// takes up to six bytes for each character. Clients get the complete revert data in hexadecimal.
+pub(crate) const REASON_CHARS_MAX: usize = 1_024;
 
 /// Returns the message in revert data, or `None` unless the data is an `Error(string)` or a `Panic(uint256)`. Both
 /// Keccak-256 and SM3 selectors are accepted.
 ///
 /// Panic codes are Solidity's (documentation, "Panic via assert and Error via require"). Invalid UTF-8 is shown with
-/// replacement characters.
+/// replacement characters. A message of more than 1,024 characters is cut off, and ends with an ellipsis.
 pub fn decode_revert_reason(data: &[u8]) -> Option<String> {
     let data = canonical(data);
     let (selector, arguments) = data.split_first_chunk::<4>()?;
@@ -26,7 +31,9 @@ fn text(arguments: &[u8]) -> Option<String> {
     let length = word(arguments, offset)?;
     let start = offset.checked_add(32)?;
     let bytes = arguments.get(start..start.checked_add(length)?)?;
-    Some(String::from_utf8_lossy(bytes).into_owned())
+    // A character has at most four bytes. One more character shows that the text goes on.
+    let shown = bytes.get(..4 * (REASON_CHARS_MAX + 1)).unwrap_or(bytes);
+    Some(with_ellipsis(&String::from_utf8_lossy(shown), REASON_CHARS_MAX))
 }
 
 /// Reads the 32-byte word at offset `at` as a `usize`. Returns `None` if it is out of bounds or too large.
@@ -80,6 +87,16 @@ mod tests {
                 .unwrap()
                 .starts_with("unknown panic code: 0xff")
         );
+    }
+
+    #[test]
+    fn long_reason_is_cut_off_after_whole_characters() {
+        for character in ["\0", "𝄞"] {
+            let reason = |count| decode_revert_reason(&Revert::from(character.repeat(count)).abi_encode()).unwrap();
+            let longest = character.repeat(REASON_CHARS_MAX);
+            assert_eq!(reason(REASON_CHARS_MAX), longest);
+            assert_eq!(reason(100_000), format!("{longest}…"));
+        }
     }
 
     #[test]
