@@ -31,8 +31,8 @@ const RETRIES_IN_PLACE: usize = 4;
 
 /// The maximum number of signatures published in one transaction. That many cost about a million gas.
 const ENTRIES_MAX: usize = 200;
-/// The maximum number of signatures in pending transactions. A node returns 10,000 events of one block, and the other agents
-/// ignore a signer that has more there.
+/// The maximum number of signatures in pending transactions. Some nodes return only 10,000 events of one block, and the other
+/// agents ignore a signer that has more there.
 const PENDING_ENTRIES_MAX: usize = 2000;
 
 /// The bridge agent's state machine: its knowledge of both chains, the published signatures and its pending

@@ -92,7 +92,7 @@ export async function listsAreFilteredAndExported({ page, faults }, url) {
     await shows(page, `events?${query}`, ['#mistake', text]);
   }
 
-  // This code emits one more event than a node returns for a block. Its constructor counts down from 10,001.
+  // This code crowds a block with events. Its constructor counts down from 10,001.
   const crowd = await (await signer.sendTransaction({ data: '0x6127115b5f5fa0600190038060035700', gasLimit: 10_000_000 })).wait();
   const crowded = await exported(page, `events?format=json&contract=${crowd.contractAddress}&limit=10001`);
   assert.deepEqual([crowded.complete, crowded.rows.length], [true, 10_001]);

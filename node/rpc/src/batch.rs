@@ -3,29 +3,17 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use althing_types::rpc_code::UNAVAILABLE;
 use jsonrpsee::core::middleware::{BatchEntry, BatchEntryErr};
 use jsonrpsee::server::{BatchResponseBuilder, MethodResponse};
-use jsonrpsee::types::{ErrorObjectOwned, Id, Request};
+use jsonrpsee::types::{Id, Request};
 use tokio::time::Instant;
 
-use crate::dispatch::{Subscriptions, admit, execute, observe, params_of, response};
+use crate::dispatch::{Subscriptions, admit, execute, observe, params_of, queue, response};
 use crate::error::RpcError;
-use crate::limits::Limits;
-use crate::limits::permits::{Permit, PermitPool};
 use crate::methods::Method;
+use crate::response_writer::ResponseWriter;
 use crate::session::{Answer, Session};
 use crate::work::{Params, Work};
-
-/// The unit, in bytes, in which a JSON-RPC batch reserves memory for its responses from the server's shared budget. A
-/// batch with less output reserves nothing.
-const PERMIT_BYTES: usize = 128 << 10;
-
-/// Creates the semaphore that limits the memory for the responses of all JSON-RPC batches in progress. It has room for
-/// three responses of the maximum size.
-pub(crate) fn memory_pool(limits: &Limits) -> PermitPool {
-    PermitPool::new(3 * limits.response_bytes as usize / PERMIT_BYTES)
-}
 
 pub(crate) type Entry<'a> = Result<BatchEntry<'a>, BatchEntryErr<'a>>;
 
@@ -51,9 +39,10 @@ pub(crate) async fn answer_batch(
     let steps: Vec<_> = entries.into_iter().map(|entry| step(session, entry)).collect();
     let mut batched = run_batch_handlers(session, group_by_method(&steps), deadline).await;
     let mut answers = Answers::new(limit);
+    let writer = session.writer();
     let mut deferred = Vec::new();
     for step in steps {
-        if !answers.may_grow(session) {
+        if !answers.may_grow(&writer, deadline).await {
             break;
         }
         match step {
@@ -63,7 +52,7 @@ pub(crate) async fn answer_batch(
             Step::Call(method, request) => {
                 answers.push(match batched.get_mut(method.name).and_then(VecDeque::pop_front) {
                     Some(result) => response(request, result, limit),
-                    None => execute(session, method, request, subscriptions, deadline).await,
+                    None => execute(session, method, request, subscriptions, &writer, deadline).await,
                 })
             }
             Step::Refused(response) => answers.push(response),
@@ -71,13 +60,16 @@ pub(crate) async fn answer_batch(
         }
     }
     for (slot, method, request) in deferred {
-        if !answers.may_grow(session) {
+        if !answers.may_grow(&writer, deadline).await {
             break;
         }
-        answers.put(slot, execute(session, method, request, subscriptions, deadline).await);
+        answers.put(
+            slot,
+            execute(session, method, request, subscriptions, &writer, deadline).await,
+        );
     }
     let response = answers.finish();
-    session.flow.unread.add(response.as_json().get().len());
+    queue(session, &writer, &response, deadline).await;
     response
 }
 
@@ -156,7 +148,6 @@ struct Answers {
     bytes: usize,
     limit: usize,
     notified: bool,
-    memory: Vec<Permit>,
     /// Whether the batch failed to reserve memory for its responses, so that it is answered with a single error.
     is_refused: bool,
 }
@@ -168,7 +159,6 @@ impl Answers {
             bytes: 0,
             limit,
             notified: false,
-            memory: Vec::new(),
             is_refused: false,
         }
     }
@@ -191,26 +181,19 @@ impl Answers {
         }
     }
 
-    /// Reserves memory from the shared budget for the responses so far, and returns whether the batch may continue.
-    /// Returns false if the size limit is exceeded or the reservation fails. It never waits, because batches that each
-    /// hold part of the budget could deadlock.
-    fn may_grow(&mut self, session: &Session) -> bool {
-        while !self.is_refused && self.bytes <= self.limit && self.memory.len() < self.bytes / PERMIT_BYTES {
-            match session.context.batches.try_acquire(&session.client_id) {
-                Some(permit) => self.memory.push(permit),
-                None => self.is_refused = true,
-            }
+    /// Reserves memory from the node's budget for the responses so far, and returns whether the batch may continue.
+    /// Returns false if the size limit is exceeded or the reservation fails.
+    async fn may_grow(&mut self, writer: &ResponseWriter, deadline: Instant) -> bool {
+        if !self.is_refused && self.bytes <= self.limit {
+            let reserved = tokio::time::timeout_at(deadline, writer.set_written(self.bytes)).await;
+            self.is_refused = reserved != Ok(true);
         }
         !self.is_refused && self.bytes <= self.limit
     }
 
     fn finish(self) -> MethodResponse {
         if self.is_refused {
-            let error = RpcError::new(
-                UNAVAILABLE,
-                "too many long batches are being answered; try again, or split this batch into smaller ones",
-            );
-            return MethodResponse::error(Id::Null, ErrorObjectOwned::from(error));
+            return MethodResponse::error(Id::Null, RpcError::no_memory());
         }
         let mut answers = BatchResponseBuilder::new_with_limit(self.limit);
         for response in self.slots.into_iter().flatten() {

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 use crate::backend::{Cancel, GroupBackend, SubmitError};
 use crate::error::RpcError;
 use crate::limits::permits::{Permit, PermitPool};
+use crate::response_writer::ResponseWriter;
 use crate::session::Session;
 
 /// Runs `work` on a blocking thread, once the client has a permit from `pool` and does not have too many unread
@@ -32,6 +33,32 @@ pub(crate) async fn run<T: Send + 'static>(
         tracing::error!(error = %failed, "an RPC handler failed");
         Err(RpcError::new(INTERNAL, "internal error"))
     })
+}
+
+/// Runs `work`, which writes JSON with `writer`, like [`run`]. If the node has no memory for that JSON, this waits for
+/// the memory and runs `work` again. It holds neither a permit nor the result meanwhile, so that the wait delays no other
+/// request and takes no memory.
+pub(crate) async fn write<T: Send + 'static>(
+    session: &Arc<Session>,
+    pool: &PermitPool,
+    writer: &Arc<ResponseWriter>,
+    work: impl Fn(&Session, &Arc<ResponseWriter>, Cancel) -> Result<T, RpcError> + Send + Sync + 'static,
+) -> Result<T, RpcError> {
+    let work = Arc::new(work);
+    let written_before = writer.written();
+    loop {
+        let attempt = {
+            let work = Arc::clone(&work);
+            let writer = Arc::clone(writer);
+            move |session: &Session, cancel| work(session, &writer, cancel)
+        };
+        let result = run(session, pool, attempt).await;
+        let Some(bytes) = writer.discard_if_refused(written_before) else {
+            return result;
+        };
+        drop(result);
+        writer.wait_for(bytes).await;
+    }
 }
 
 /// Submits transactions to the pool, and returns the result for each in order. Signatures are verified on a blocking

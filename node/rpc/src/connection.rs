@@ -41,12 +41,12 @@ const HEAD_BYTES: usize = 32 << 10;
 /// completely.
 const READ_AHEAD_BYTES: usize = 256 << 10;
 
-/// How long a connection may leave its responses unread while its client is over the limit on unread bytes, which
-/// blocks all of that client's connections.
+/// How long a connection may read nothing while other connections of its client wait for the memory that it holds.
 const IN_THE_WAY_FOR: Duration = Duration::from_secs(1);
 
 /// Watches a connection, and aborts it if the client reads none of its pending responses for `period`. It aborts sooner
-/// if the client is over the limit on unread bytes that all its connections share.
+/// if other connections of the client wait for memory. A connection that does read is aborted only if it holds memory
+/// for `period` while the node's budget is exhausted, since slow readers could otherwise block all large responses.
 pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration) {
     let step = period.min(IN_THE_WAY_FOR);
     let mut before = None;
@@ -55,6 +55,10 @@ pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration)
         tokio::time::sleep(step).await;
         let Some(flow) = flow.upgrade() else { return };
         flow.release_idle_memory();
+        let account = flow.unread.account();
+        if account.is_some_and(|it| it.delays_node_for() >= period) {
+            return flow.abort();
+        }
         let now = flow.unread.progress();
         if now.is_none() || now != before {
             before = now;
@@ -62,7 +66,7 @@ pub(crate) async fn close_when_unread(flow: Weak<FlowControl>, period: Duration)
             continue;
         }
         stalled += step;
-        if stalled >= period || flow.unread.is_in_the_way() {
+        if stalled >= period || account.is_some_and(|it| it.delays_own_client()) {
             return flow.abort();
         }
     }
@@ -290,5 +294,48 @@ impl Service<HttpRequest<HttpBody>> for Connection {
     fn call(&mut self, request: HttpRequest<HttpBody>) -> Self::Future {
         let connection = self.clone();
         Box::pin(async move { Ok(connection.answer(request).await) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::config::RpcConfig;
+
+    use super::*;
+    use crate::limits::unread::ClientBacklogs;
+
+    const PERIOD: Duration = Duration::from_secs(5);
+    const LARGEST: usize = RpcConfig::RESPONSE_BYTES_DEFAULT as usize;
+
+    /// Queues the largest response for a client that reads ten bytes a second until its connection is aborted.
+    fn read_slowly(backlogs: &ClientBacklogs, host: u8) -> tokio::task::JoinHandle<()> {
+        let flow = Arc::new(FlowControl::default());
+        flow.unread
+            .bind_client(&ClientId::at([10, 0, 0, host].into()), backlogs);
+        flow.queue(LARGEST, None);
+        tokio::spawn(close_when_unread(Arc::downgrade(&flow), PERIOD));
+        tokio::spawn(async move {
+            while tokio::time::timeout(Duration::from_millis(100), flow.aborted())
+                .await
+                .is_err()
+            {
+                flow.unread.release(1);
+            }
+        })
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_readers_are_closed_only_when_others_wait_for_their_memory() {
+        let backlogs = ClientBacklogs::new(RpcConfig::RESPONSE_BYTES_DEFAULT);
+        let readers: Vec<_> = (1..=6).map(|host| read_slowly(&backlogs, host)).collect();
+        tokio::time::sleep(10 * PERIOD).await;
+        assert!(readers.iter().all(|reader| !reader.is_finished()));
+
+        let account = FlowControl::default().unread.bind_client(&ClientId::Local, &backlogs);
+        let began = tokio::time::Instant::now();
+        tokio::time::timeout(2 * PERIOD, account.reserve(LARGEST))
+            .await
+            .unwrap();
+        assert!(began.elapsed() >= PERIOD);
     }
 }

@@ -18,12 +18,10 @@ use crate::error::RpcError;
 use crate::limits::permits::PermitPool;
 use crate::methods::{Method, method};
 use crate::metrics::{OTHER, RequestOutcome};
+use crate::response_writer::{ENVELOPE_BYTES, ResponseWriter};
 use crate::session::{Answer, Call, Session};
 use crate::types::check_shape;
 use crate::work::{Handler, Params, Work};
-
-/// The bytes allowed for the JSON-RPC envelope around a result: the version, the id and punctuation.
-const ENVELOPE_BYTES: usize = 256;
 
 /// The service of a transport that handles `eth_subscribe` and `eth_unsubscribe`, the methods of [`Work::Transport`].
 pub(crate) trait Subscriptions: Sync {
@@ -37,21 +35,35 @@ pub(crate) async fn answer(
     subscriptions: Option<&dyn Subscriptions>,
 ) -> MethodResponse {
     let deadline = Instant::now() + session.limits().request_timeout;
+    let writer = session.writer();
     let response = match admit(session, &request) {
         Ok(method) => {
             if let Work::ReadAfter(wait, _) = method.work {
                 wait(session, &[params_of(&request)], deadline).await;
             }
-            execute(session, method, request, subscriptions, deadline).await
+            execute(session, method, request, subscriptions, &writer, deadline).await
         }
         Err(refusal) => MethodResponse::error(request.id, refusal),
     };
     // jsonrpsee has already sent the response to `eth_subscribe`. Counted now, it would seem to stay unread, and the
     // connection of a subscriber to an idle group would be aborted.
     if !response.is_subscription() {
-        session.flow.unread.add(response.as_json().get().len());
+        queue(session, &writer, &response, deadline).await;
     }
     response
+}
+
+/// Adds a finished response to the connection's backlog, which takes over its memory from `writer`.
+pub(crate) async fn queue(session: &Session, writer: &ResponseWriter, response: &MethodResponse, deadline: Instant) {
+    let bytes = response.as_json().get().len();
+    let mut memory = writer.finish();
+    // The writer has not seen the request's id, which the response echoes and which can have any length.
+    if !memory.try_resize(bytes)
+        && let Ok(more) = tokio::time::timeout_at(deadline, session.account.reserve(bytes - memory.bytes())).await
+    {
+        memory.merge(more);
+    }
+    session.flow.queue(bytes, Some(memory));
 }
 
 pub(crate) fn params_of<'a>(request: &'a Request<'_>) -> Params<'a> {
@@ -76,6 +88,7 @@ pub(crate) async fn execute(
     Method { name, work, .. }: Method,
     request: Request<'_>,
     subscriptions: Option<&dyn Subscriptions>,
+    writer: &Arc<ResponseWriter>,
     deadline: Instant,
 ) -> MethodResponse {
     let began = Instant::now();
@@ -83,14 +96,24 @@ pub(crate) async fn execute(
     let params = params_of(&request);
     let result = match work {
         Work::Now(handler) => match tokio::time::timeout_at(deadline, session.flow.unread.wait_for_capacity()).await {
-            Ok(()) => Call::new(session, params, Cancel::default()).and_then(|call| handler(&call)),
+            Ok(()) => handle(session, handler, params, writer, Cancel::default()),
             Err(_) => Err(session.timed_out()),
         },
         Work::Read(handler) | Work::ReadAfter(_, handler) => {
-            run(session, &session.context.reads, handler, params, deadline).await
+            run(session, &session.context.reads, handler, params, writer, deadline).await
         }
-        Work::Compute(handler) => run(session, &session.context.computations, handler, params, deadline).await,
-        Work::Trace(handler) => run(session, &session.context.traces, handler, params, deadline).await,
+        Work::Compute(handler) => {
+            run(
+                session,
+                &session.context.computations,
+                handler,
+                params,
+                writer,
+                deadline,
+            )
+            .await
+        }
+        Work::Trace(handler) => run(session, &session.context.traces, handler, params, writer, deadline).await,
         Work::Async(handler) => handler(session, params, deadline).await,
         Work::Batched(handler) => {
             let answer = handler(session, &[params], &[name], deadline).await.pop();
@@ -137,14 +160,28 @@ async fn run(
     pool: &PermitPool,
     handler: Handler,
     params: Params<'_>,
+    writer: &Arc<ResponseWriter>,
     deadline: Instant,
 ) -> Answer {
     let params = params.map(str::to_owned);
-    let work = blocking::run(session, pool, move |session, cancel| {
-        handler(&Call::new(session, params.as_deref(), cancel)?)
+    let work = blocking::write(session, pool, writer, move |session, writer, cancel| {
+        handle(session, handler, params.as_deref(), writer, cancel)
     });
     let done = tokio::time::timeout_at(deadline, work).await;
     done.unwrap_or_else(|_| Err(session.timed_out()))
+}
+
+/// Calls a handler. Its result or error passes through `writer`.
+fn handle(
+    session: &Session,
+    handler: Handler,
+    params: Params<'_>,
+    writer: &Arc<ResponseWriter>,
+    cancel: Cancel,
+) -> Answer {
+    let call = Call::with_writer(session, params, cancel, Arc::clone(writer));
+    call.and_then(|call| handler(&call))
+        .map_err(|error| writer.admit_error(error))
 }
 
 /// Records the outcome and duration of a request in the metrics.

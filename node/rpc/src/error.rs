@@ -1,12 +1,15 @@
 //! RPC errors, with the codes and texts that Ethereum's and FISCO's tools expect.
 
+use std::ops::RangeInclusive;
+
 use althing_types::Part;
 use althing_types::rpc_code::{
     DUPLICATE, INTERNAL, INVALID_PARAMS, LIMIT_EXCEEDED, METHOD_NOT_FOUND, NO_STATE, NOT_FOUND, NOT_ON_ALLOWLIST,
-    PRUNED, REVERTED, SERVER, SYNCING, UNAUTHORIZED, UNAVAILABLE, UNSUPPORTED,
+    PRUNED, RESPONSE_TOO_LARGE, REVERTED, SERVER, SYNCING, UNAUTHORIZED, UNAVAILABLE, UNSUPPORTED,
 };
 use althing_types::text::shortened;
 use jsonrpsee::types::ErrorObjectOwned;
+use jsonrpsee::types::error::OVERSIZED_RESPONSE_MSG;
 
 use crate::backend::{BackendError, CallFailure, Dropped, GroupUnavailable, SubmitError};
 
@@ -43,6 +46,35 @@ impl RpcError {
     /// Creates an error for a request that exceeds a limit.
     pub(crate) fn limit(message: impl Into<String>) -> Self {
         Self::new(LIMIT_EXCEEDED, message)
+    }
+
+    /// Creates the error for a response of more than `limit` bytes, in jsonrpsee's words.
+    pub(crate) fn response_too_large(limit: usize) -> Self {
+        Self {
+            data: Some(format!("Exceeded max limit of {limit}")),
+            ..Self::new(RESPONSE_TOO_LARGE, OVERSIZED_RESPONSE_MSG)
+        }
+    }
+
+    /// Creates the error for a search over too many blocks. `limit` is the exceeded limit with its unit, and `fitting`
+    /// is the beginning of the requested range that stays within it.
+    ///
+    /// Clients retry with a shorter range only if they find certain words. FireFly's connector looks for "Response size
+    /// is larger than" followed by "limit", and Subsquid for "query returned more than". Subsquid and Ponder then read
+    /// the range from the last sentence.
+    pub(crate) fn range_too_large(limit: &str, fitting: RangeInclusive<u64>) -> Self {
+        let (first, last) = fitting.into_inner();
+        Self::limit(format!(
+            "Response size is larger than the limit of {limit}: the query returned more than one response can cover. \
+             Try with this block range [{first:#x}, {last:#x}]"
+        ))
+    }
+
+    /// Creates the error for a response for which the node has no memory at the moment.
+    pub(crate) fn no_memory() -> Self {
+        let message =
+            "too many large responses are waiting to be sent; try again, or ask for less in one request or batch";
+        Self::new(UNAVAILABLE, message)
     }
 
     /// Creates the error for an unknown method.

@@ -21,7 +21,7 @@
 //!   token. `admission` authorises each call, and `audit` logs administrative calls and refused credentials.
 //! - Dispatch: `methods` is the table of methods, and `work` defines the kinds of handlers. `dispatch` and `batch` run
 //!   them, with `blocking` for expensive ones. `session` is a handler's context.
-//! - Handlers: `eth`, `fisco` and `administration`. `types` parses their parameters, and `result_buffer` and `error`
+//! - Handlers: `eth`, `fisco` and `administration`. `types` parses their parameters, and `response_writer` and `error`
 //!   produce their responses.
 //! - `backend` has the traits through which handlers reach the node.
 //! - `limits` bounds what each client can use, and `metrics` counts requests and connections.
@@ -30,7 +30,10 @@
 //!
 //! - No input from a client causes a panic or unbounded growth. The configurable bounds are in [`Limits`].
 //! - Transactions, receipts, code and logs are read only through `blocking`, because clients control their size.
-//! - Responses are never truncated. An oversized response becomes an error that states the limit.
+//! - Results, errors and notifications of unbounded size are serialised only by `response_writer`. They count towards
+//!   the node's one budget, `limits::response_budget`, until they are sent.
+//! - Responses are never truncated silently. An oversized response becomes an error that states the limit, and an
+//!   incomplete trace carries such an error.
 
 mod adapter;
 mod administration;
@@ -52,10 +55,12 @@ mod fisco;
 pub mod fuzzing;
 mod http;
 mod limits;
+#[cfg(test)]
+mod longest;
 mod methods;
 mod metrics;
 mod request;
-mod result_buffer;
+mod response_writer;
 mod session;
 mod token;
 mod types;

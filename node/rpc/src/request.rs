@@ -85,7 +85,7 @@ pub(crate) fn prepare(
             connection.access.of(request.headers(), &connection.context.token),
         ),
     };
-    connection
+    let account = connection
         .flow
         .unread
         .bind_client(&client_id, &connection.context.unread);
@@ -105,6 +105,7 @@ pub(crate) fn prepare(
         peer: Some(connection.peer),
         access,
         flow: Arc::clone(&connection.flow),
+        account,
         transport: Some(transport),
     };
     request.extensions_mut().insert(Arc::new(session));

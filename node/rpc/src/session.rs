@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use althing_tokens::Authenticator;
-use althing_types::GroupId;
 use althing_types::rpc_code::{INTERNAL, NOT_FOUND, UNAVAILABLE};
+use althing_types::{B256, GroupId};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
@@ -23,9 +23,10 @@ use crate::limits::decode_queue::DecodeQueues;
 use crate::limits::flow_control::FlowControl;
 use crate::limits::permits::{ClientId, PermitPool};
 use crate::limits::request_limit::RequestRates;
+use crate::limits::response_budget::Account;
 use crate::limits::unread::ClientBacklogs;
 use crate::metrics::Metrics;
-use crate::result_buffer::ResultBuffers;
+use crate::response_writer::ResponseWriter;
 use crate::token::AdminToken;
 use crate::types::{Arguments, check_shape};
 
@@ -58,18 +59,14 @@ pub(crate) struct ListenerContext {
     pub(crate) reads: PermitPool,
     /// Limits the concurrent submissions to transaction pools.
     pub(crate) submissions: PermitPool,
-    /// The memory budget for the responses of batches in progress.
-    pub(crate) batches: PermitPool,
     /// The memory budget for large request bodies.
     pub(crate) bodies: PermitPool,
     /// Limits the number of WebSocket subscriptions and channel event filters.
     pub(crate) subscriptions: PermitPool,
     /// The token buckets of the request rate limit, `flow_control.limit_req`.
     pub(crate) request_rates: RequestRates,
-    /// The size of each client's unread responses.
+    /// The memory budgets for responses and for AMOP messages that have not been sent yet.
     pub(crate) unread: ClientBacklogs,
-    /// Serialises results within the response size limit.
-    pub(crate) results: ResultBuffers,
     /// The queues in which clients take turns to have their requests decoded.
     pub(crate) decode_queues: DecodeQueues,
     /// Hashes client identities into the numbers that the transaction pool uses. Peers see these numbers, so the random
@@ -91,6 +88,8 @@ pub(crate) struct Session {
     pub(crate) access: Access,
     /// The connection's back-pressure state, through which it can also be closed.
     pub(crate) flow: Arc<FlowControl>,
+    /// The connection's account in the node's memory budget for responses.
+    pub(crate) account: Arc<Account>,
     /// The details of an HTTP or WebSocket request, or `None` on a FISCO SDK connection.
     pub(crate) transport: Option<Transport>,
 }
@@ -175,6 +174,11 @@ impl Session {
         }
     }
 
+    /// Creates the writer for one response or batch on this connection.
+    pub(crate) fn writer(&self) -> Arc<ResponseWriter> {
+        ResponseWriter::new(&self.account, self.limits().response_bytes)
+    }
+
     pub(crate) fn limits(&self) -> &Limits {
         &self.context.limits
     }
@@ -188,17 +192,30 @@ pub(crate) struct Call<'a> {
     pub(crate) arguments: Arguments<'a>,
     /// The flag that is set when the request times out or is dropped.
     pub(crate) cancel: Cancel,
+    /// The writer of the response or batch that the result becomes part of.
+    pub(crate) writer: Arc<ResponseWriter>,
 }
 
 impl<'a> Call<'a> {
+    /// Creates a call with a writer of its own. See [`Self::with_writer`].
+    pub(crate) fn new(session: &'a Session, raw: Option<&'a str>, cancel: Cancel) -> Result<Self, RpcError> {
+        Self::with_writer(session, raw, cancel, session.writer())
+    }
+
     /// Creates a call from the raw JSON parameters. Fails if they are not an array, nest too deeply or have too many
     /// values.
-    pub(crate) fn new(session: &'a Session, raw: Option<&'a str>, cancel: Cancel) -> Result<Self, RpcError> {
+    pub(crate) fn with_writer(
+        session: &'a Session,
+        raw: Option<&'a str>,
+        cancel: Cancel,
+        writer: Arc<ResponseWriter>,
+    ) -> Result<Self, RpcError> {
         check_shape(raw.unwrap_or_default(), session.limits())?;
         Ok(Self {
             session,
             arguments: Arguments::parse(raw)?,
             cancel,
+            writer,
         })
     }
 
@@ -213,13 +230,16 @@ impl<'a> Call<'a> {
     }
 
     /// Serialises `value` as the result of this call. Fails if it exceeds the response size limit.
+    ///
+    /// It also fails if the node has no memory for the result now. A handler on a blocking thread is then run again
+    /// later, so it must change nothing before this has succeeded.
     pub(crate) fn answer(&self, value: &(impl Serialize + ?Sized)) -> Answer {
-        let limit = self.limits().response_bytes as usize;
-        self.session.context.results.write(value, limit)
+        self.writer.write(value)
     }
 }
 
-/// Serialises `value` as JSON, without checking the response size limit.
-pub(crate) fn json(value: &(impl Serialize + ?Sized)) -> Answer {
-    serde_json::value::to_raw_value(value).map_err(|e| RpcError::new(INTERNAL, format!("serialise the result: {e}")))
+/// Serialises a transaction's hash as the result of its submission. Unlike [`Call::answer`], this cannot fail for lack
+/// of memory.
+pub(crate) fn hash_answer(hash: &B256) -> Answer {
+    serde_json::value::to_raw_value(hash).map_err(|e| RpcError::new(INTERNAL, format!("serialise the result: {e}")))
 }

@@ -279,9 +279,9 @@ impl GroupBackend for GroupRpc {
         &self,
         from: LogCursor,
         filter: &LogFilter,
-        results: usize,
+        bytes_max: usize,
     ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
-        self.with_holders(reads::block_logs(self.group.ledger(), from, filter, results))
+        self.with_holders(reads::block_logs(self.group.ledger(), from, filter, bytes_max))
     }
 
     fn account(&self, address: &Address, height: u64) -> Result<Option<Account>, BackendError> {

@@ -8,7 +8,7 @@ use althing_types::query::{
     AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionLocation, TransactionPage, TransactionQuery,
 };
 use althing_types::state::EMPTY_CODE_HASH;
-use althing_types::{Address, B256, Bytes, Part, Receipt, StateReader, U256};
+use althing_types::{Address, B256, Bytes, Part, Receipt, StateReader, U256, json_size};
 
 pub(super) fn error(error: LedgerError) -> BackendError {
     match error {
@@ -114,19 +114,19 @@ pub(super) fn logs(ledger: &Ledger, query: &LogQuery, cancel: &Cancel) -> Result
     Ok(page)
 }
 
-/// Returns the matching logs of one block from the cursor `from` on, up to a total weight of `results`, and the cursor
+/// Returns the matching logs of one block from the cursor `from` on, up to `bytes_max` in JSON, and the cursor
 /// at which to continue. Each receipt is read at most once, so the block's own limits bound the time.
 pub(super) fn block_logs(
     ledger: &Ledger,
     from: LogCursor,
     filter: &LogFilter,
-    results: usize,
+    bytes_max: usize,
 ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
     let height = from.height;
 
     let view = header(ledger, height)?.ok_or(BackendError::UnknownBlock(height))?;
     let mut entries = Vec::new();
-    let mut weight = 0;
+    let mut bytes = 0;
     for index in u32::try_from(from.transaction).unwrap_or(u32::MAX)..u32::MAX {
         let Some(stored) = ledger.unchecked_receipt(height, index).map_err(error)? else {
             break;
@@ -144,8 +144,8 @@ pub(super) fn block_logs(
                 },
                 log_index,
             };
-            weight += entry.weight();
-            if weight > results && !entries.is_empty() {
+            bytes += json_size::event(&entry.log);
+            if bytes > bytes_max && !entries.is_empty() {
                 let next = LogCursor {
                     height,
                     transaction: index.into(),

@@ -45,8 +45,8 @@ pub struct LogQuery {
     pub to: u64,
     /// The addresses and topics that a log must match.
     pub filter: LogFilter,
-    /// The maximum total [`LogEntry::weight`] of the returned logs.
-    pub limit: usize,
+    /// The maximum total size of the returned logs in JSON, as [`crate::json_size::event`] counts it.
+    pub bytes_max: usize,
     /// The read budget, after which the search starts no further block. Each database read costs one unit, plus one per
     /// KiB.
     pub work: u64,
@@ -64,7 +64,7 @@ pub struct LogPage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PageEnd {
     Complete,
-    /// Adding the logs of the block at this height would exceed [`LogQuery::limit`]. This can be the query's first
+    /// Adding the logs of the block at this height would exceed [`LogQuery::bytes_max`]. This can be the query's first
     /// block.
     Full(u64),
     /// The search stopped before this height, because the budget [`LogQuery::work`] was used up or it was cancelled.
@@ -81,14 +81,6 @@ pub struct LogEntry {
     pub location: TransactionLocation,
     /// The log's index in the block.
     pub log_index: u64,
-}
-
-impl LogEntry {
-    /// Returns how much this log counts towards a query's limit: one, plus one per full KiB of data. The limit thus
-    /// bounds the response size too.
-    pub fn weight(&self) -> usize {
-        1 + self.log.data.data.len() / 1024
-    }
 }
 
 /// Where a transaction was mined.

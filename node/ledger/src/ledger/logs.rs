@@ -1,7 +1,7 @@
 //! Searching logs by block range, address and topics, with the semantics of `eth_getLogs`.
 
-use althing_types::Part;
 use althing_types::query::{LogEntry, LogFilter, LogPage, LogQuery, PageEnd, TransactionLocation};
+use althing_types::{Part, json_size};
 
 use super::log_index::{IndexSearch, Step};
 use super::{Inner, Ledger};
@@ -23,7 +23,7 @@ impl Ledger {
         let mut height = query.from;
         let last = query.to.min(self.head().height);
         let mut entries = Vec::new();
-        let mut room = query.limit;
+        let mut room = query.bytes_max;
         let mut work = 0;
         let end = loop {
             if height > last {
@@ -40,11 +40,10 @@ impl Ledger {
                 Step::Candidates(indexes) => {
                     let Some(found) = self
                         .inner
-                        .block_logs(height, &indexes, &query.filter, room, &mut work)?
+                        .block_logs(height, &indexes, &query.filter, &mut room, &mut work)?
                     else {
                         break PageEnd::Full(height);
                     };
-                    room -= found.iter().map(LogEntry::weight).sum::<usize>();
                     entries.extend(found);
                     height += 1;
                 }
@@ -57,14 +56,14 @@ impl Ledger {
 }
 
 impl Inner {
-    /// Returns the logs that match `filter` from the given transactions of a block, or `None` if they exceed `room`.
-    /// Each log counts as one, plus one per full KiB of data.
+    /// Returns the logs that match `filter` from the given transactions of a block, and deducts their size in JSON from
+    /// `room`. Returns `None` if they do not fit.
     fn block_logs(
         &self,
         height: u64,
         indexes: &[u32],
         filter: &LogFilter,
-        mut room: usize,
+        room: &mut usize,
         work: &mut u64,
     ) -> Result<Option<Vec<LogEntry>>, LedgerError> {
         let mut found = Vec::new();
@@ -93,10 +92,10 @@ impl Inner {
                     },
                     log_index,
                 };
-                let Some(left) = room.checked_sub(entry.weight()) else {
+                let Some(left) = room.checked_sub(json_size::event(&entry.log)) else {
                     return Ok(None);
                 };
-                room = left;
+                *room = left;
                 found.push(entry);
             }
         }

@@ -135,7 +135,7 @@ fn readers_get_an_error_and_never_a_part_of_the_past() {
             from,
             to: 110,
             filter: LogFilter::default(),
-            limit: 1_000,
+            bytes_max: usize::MAX,
             work: u64::MAX,
         };
         ledger.logs(&query, || false).map(|page| page.entries.len())

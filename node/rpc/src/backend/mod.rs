@@ -242,13 +242,13 @@ pub trait GroupBackend: Send + Sync {
     fn transactions(&self, search: &TransactionQuery, cancel: &Cancel) -> Result<TransactionPage, BackendError>;
     /// Returns the logs that match `search` in chain order, for as many whole blocks as its limits allow.
     fn logs(&self, search: &LogQuery, cancel: &Cancel) -> Result<LogPage, BackendError>;
-    /// Returns the matching logs of one block, starting at `from`, and the cursor at which to continue. `results`
-    /// limits them like [`LogQuery::limit`], but the first log is returned whatever its size.
+    /// Returns the matching logs of one block, starting at `from`, and the cursor at which to continue. `bytes_max`
+    /// limits them like [`LogQuery::bytes_max`], but the first log is returned whatever its size.
     fn block_logs(
         &self,
         from: LogCursor,
         filter: &LogFilter,
-        results: usize,
+        bytes_max: usize,
     ) -> Result<(Vec<LogEntry>, LogCursor), BackendError>;
 
     /// Returns an account as of `height`, or `None` if it does not exist. Must not block.
@@ -276,8 +276,8 @@ pub trait GroupBackend: Send + Sync {
     /// Submits a `chunk` of the genesis snapshot, if one is given, and returns which of its `count` chunks to send next.
     fn load_snapshot(&self, count: u64, chunk: Option<Bytes>) -> Result<LoadStatus, SubmitError>;
 
-    /// Re-executes a block and traces all its transactions, or just the one at index `only`. Returns each trace with
-    /// its transaction's hash.
+    /// Re-executes a block and traces all its transactions, or just the one at index `only`. If the traces
+    /// together exceed [`TraceOptions::bytes_max`], the largest ones are incomplete.
     fn trace_block(
         &self,
         height: u64,

@@ -18,11 +18,12 @@ use super::link::Link;
 use crate::backend::{Cancel, GroupBackend, GroupUnavailable, LogCursor};
 use crate::blocking;
 use crate::error::RpcError;
-use crate::eth::next_logs;
+use crate::eth::{PageLimits, next_logs};
 use crate::fisco::Decimal;
 use crate::limits::Limits;
 use crate::limits::permits::Permit;
-use crate::session::{Session, json};
+use crate::response_writer::ResponseWriter;
+use crate::session::Session;
 use crate::types::{Quantity, check_shape};
 
 /// FISCO's result codes for event filters.
@@ -38,8 +39,8 @@ mod code {
 
 const FILTER_ID_BYTES_MAX: usize = 128;
 const TOPICS_MAX: usize = 4;
-/// The maximum number of logs in one pushed frame, weighted as for [`Limits::log_results`].
-const PAGE_RESULTS: usize = 500;
+/// The maximum size of the logs in one pushed frame, in bytes of JSON. A larger log gets a frame of its own.
+const PAGE_BYTES: usize = 256 << 10;
 /// The maximum number of database reads for one page of logs, weighted as for [`Limits::log_work`].
 const PAGE_WORK: u64 = 10_000;
 /// The number of blocks behind the head from which an event filter counts as a historical search. It then shares the
@@ -283,11 +284,12 @@ impl Filter {
             };
             let link = Arc::clone(&self.link);
             let asked = Arc::clone(&self.asked);
-            let read = blocking::run(session, pool, move |session, cancel| {
-                let (page, after) = read_page(session, &asked, from, head.min(asked.to), &cancel)?;
+            let writer = ResponseWriter::for_notifications(&session.account);
+            let read = blocking::write(session, pool, &writer, move |session, writer, cancel| {
+                let (page, after) = read_page(session, writer, &asked, from, head.min(asked.to), &cancel)?;
                 // The page is queued while the permit is held, so that the next filter to get the permit sees it in the
                 // backlog.
-                page.into_iter().for_each(|page| link.push(page));
+                link.push_written(page.into_iter().collect(), writer);
                 Ok(after)
             });
             match read.await {
@@ -326,39 +328,10 @@ struct LogObject<'a> {
     log_index: Quantity,
 }
 
-/// Reads the next page of matching logs, from the cursor `from` up to block `last`. Returns the frame to push, if any
-/// log matched, and the cursor at which to continue.
-fn read_page(
-    session: &Session,
-    asked: &Registration,
-    from: LogCursor,
-    last: u64,
-    cancel: &Cancel,
-) -> Result<(Option<Frame>, LogCursor), RpcError> {
-    let group = session.group_of(asked.group)?;
-    let limits = Limits {
-        log_results: session.limits().log_results.min(PAGE_RESULTS),
-        log_work: session.limits().log_work.min(PAGE_WORK),
-        ..session.limits().clone()
-    };
-    let (entries, after) = next_logs(&*group, from, last, &asked.filter, &limits, cancel)?;
-    if entries.is_empty() {
-        return Ok((None, after));
-    }
-    let page = Page {
-        result: code::SUCCESS,
-        id: &asked.id,
-        logs: objects(&*group, &entries)?,
-    };
-    Ok((Some(Frame::json(kind::EVENTS, NO_SEQ, json(&page)?)), after))
-}
-
-fn objects<'a>(group: &dyn GroupBackend, entries: &'a [LogEntry]) -> Result<Vec<LogObject<'a>>, RpcError> {
-    let mut objects = Vec::with_capacity(entries.len());
-    for entries in entries.chunk_by(|one, next| one.transaction == next.transaction) {
-        let receipt = group.receipt(&entries[0].transaction)?;
-        let first = receipt.map_or(0, |receipt| receipt.first_log_index);
-        objects.extend(entries.iter().map(|entry| LogObject {
+impl<'a> LogObject<'a> {
+    /// Creates the JSON form of a log. `first` is the index in the block of its transaction's first log.
+    fn new(entry: &'a LogEntry, first: u64) -> Self {
+        Self {
             block_number: entry.location.height.to_string(),
             block_hash: entry.location.block_hash,
             address: entry.log.address,
@@ -367,7 +340,58 @@ fn objects<'a>(group: &dyn GroupBackend, entries: &'a [LogEntry]) -> Result<Vec<
             transaction_hash: entry.transaction,
             transaction_index: Quantity(entry.location.index),
             log_index: Quantity(entry.log_index.saturating_sub(first)),
-        }));
+        }
+    }
+}
+
+/// Reads the next page of matching logs, from the cursor `from` up to block `last`. Returns the frame to push, if any
+/// log matched, and the cursor at which to continue.
+fn read_page(
+    session: &Session,
+    writer: &ResponseWriter,
+    asked: &Registration,
+    from: LogCursor,
+    last: u64,
+    cancel: &Cancel,
+) -> Result<(Option<Frame>, LogCursor), RpcError> {
+    let group = session.group_of(asked.group)?;
+    let limits = PageLimits {
+        bytes_max: PAGE_BYTES,
+        work: session.limits().log_work.min(PAGE_WORK),
+    };
+    let (entries, after) = next_logs(&*group, from, last, &asked.filter, limits, cancel)?;
+    if entries.is_empty() {
+        return Ok((None, after));
+    }
+    let page = Page {
+        result: code::SUCCESS,
+        id: &asked.id,
+        logs: objects(&*group, &entries)?,
+    };
+    Ok((Some(Frame::json(kind::EVENTS, NO_SEQ, writer.write(&page)?)), after))
+}
+
+fn objects<'a>(group: &dyn GroupBackend, entries: &'a [LogEntry]) -> Result<Vec<LogObject<'a>>, RpcError> {
+    let mut objects = Vec::with_capacity(entries.len());
+    for entries in entries.chunk_by(|one, next| one.transaction == next.transaction) {
+        let receipt = group.receipt(&entries[0].transaction)?;
+        let first = receipt.map_or(0, |receipt| receipt.first_log_index);
+        objects.extend(entries.iter().map(|entry| LogObject::new(entry, first)));
     }
     Ok(objects)
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::json_size;
+
+    use super::*;
+    use crate::longest::{self, assert_within};
+
+    #[test]
+    fn longest_events_are_within_the_sizes_by_which_pages_are_filled() {
+        for event in longest::events() {
+            assert_within(&LogObject::new(&event, 0), json_size::event(&event.log));
+        }
+    }
 }

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::frame::{Frame, HEADER_BYTES, kind};
 use super::handshake::Dialect;
 use crate::limits::flow_control::FlowControlled;
+use crate::response_writer::ResponseWriter;
 use crate::session::Session;
 
 /// The capacity of the priority queue for heartbeats. Further frames are dropped, since the client is evidently not
@@ -82,13 +83,23 @@ impl Link {
     /// Queues a frame and adds it to the client's backlog of unread bytes. The queue is unbounded, so callers must
     /// check `session.flow.unread` for capacity before they produce a frame.
     pub(crate) fn push(&self, frame: Frame) {
-        self.session.flow.unread.add(frame.body.len());
+        self.session.flow.queue(frame.body.len(), None);
         self.push_charged(frame);
+    }
+
+    /// Queues frames whose bodies `writer` has written. Their memory stays reserved until the last one is sent.
+    pub(super) fn push_written(&self, frames: Vec<Frame>, writer: &ResponseWriter) {
+        if frames.is_empty() {
+            return;
+        }
+        let bytes = frames.iter().map(|frame| frame.body.len()).sum();
+        self.session.flow.queue(bytes, Some(writer.finish()));
+        frames.into_iter().for_each(|frame| self.push_charged(frame));
     }
 
     /// Queues a frame whose body the dispatcher has already added to the client's backlog of unread bytes.
     pub(super) fn push_charged(&self, frame: Frame) {
-        self.session.flow.unread.add(HEADER_BYTES);
+        self.session.flow.unread.push(HEADER_BYTES, None);
         // Sending fails only after the connection has closed, which releases the whole backlog.
         let _ = self.queue.send(frame);
     }
@@ -96,7 +107,7 @@ impl Link {
     /// Queues a short frame ahead of all others, or drops it if the priority queue is full.
     pub(super) fn push_ahead(&self, frame: Frame) {
         if let Ok(place) = self.ahead.try_reserve() {
-            self.session.flow.unread.add(frame.bytes());
+            self.session.flow.unread.push(frame.bytes(), None);
             place.send(frame);
         }
     }
@@ -145,6 +156,7 @@ impl Outbox {
                     .await?;
             }
             stream.flush().await?;
+            flow.unread.release_memory();
             *link.last_written.lock() = Instant::now();
         }
     }

@@ -98,13 +98,14 @@ impl ChannelListener {
         let flow = Arc::new(FlowControl::default());
         let (client, registration) = self.clients.admit(&*self.tls, number, chain, Arc::clone(&flow))?;
         let client_id = client.read().id();
-        flow.unread.bind_client(&client_id, &context.unread);
+        let account = flow.unread.bind_client(&client_id, &context.unread);
         let session = Session {
             connection: number,
             client_id,
             peer: stream.get_ref().0.peer_addr().ok(),
             access: Access::Authenticated(client),
             flow,
+            account,
             transport: None,
             context,
         };

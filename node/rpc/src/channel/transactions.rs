@@ -23,7 +23,8 @@ use crate::dispatch::{observe, params_of, response};
 use crate::error::RpcError;
 use crate::fisco::{self, Submitted};
 use crate::limits::permits::Permit;
-use crate::session::{Answer, Call, Session, json};
+use crate::response_writer::ResponseWriter;
+use crate::session::{Answer, Call, Session, hash_answer};
 
 /// The RPC methods that submit a transaction and cause its receipt to be pushed.
 const METHODS: [&str; 2] = ["sendRawTransaction", WITH_PROOFS];
@@ -225,7 +226,7 @@ impl Receipts {
                     }
                 },
             };
-            let answer = asked.answer(link, json(&submitted.hash));
+            let answer = asked.answer(link, hash_answer(&submitted.hash));
             owed.push((answer.seq, submitted));
             repeats.extend(dialect.reorders.then_some(answer));
         }
@@ -278,28 +279,34 @@ impl Receipts {
         let session = &self.link.session;
         let id = self.commits.id;
         let page: Vec<Owed> = self.decided.iter().take(BATCH_MAX).cloned().collect();
-        let read = blocking::run(session, &session.context.reads, move |session, _| {
-            Ok(read_page(session, &*session.group_of(id)?, &page))
+        let writer = session.writer();
+        let read = blocking::write(session, &session.context.reads, &writer, move |session, writer, _| {
+            read_page(session, writer, &*session.group_of(id)?, &page)
         });
         let Ok(frames) = read.await else { return false };
         self.decided.drain(..frames.len());
-        frames.into_iter().for_each(|frame| self.link.push(frame));
+        session.context.metrics.channel_receipts.inc_by(frames.len() as u64);
+        self.link.push_written(frames, &writer);
         true
     }
 }
 
 /// Builds receipt frames for the transactions in `page`, in order, and stops once they reach `PAGE_BYTES`.
-fn read_page(session: &Session, group: &dyn GroupBackend, page: &[Owed]) -> Vec<Frame> {
+fn read_page(
+    session: &Session,
+    writer: &ResponseWriter,
+    group: &dyn GroupBackend,
+    page: &[Owed],
+) -> Result<Vec<Frame>, RpcError> {
     let mut frames = Vec::new();
     let mut bytes = 0;
     for (seq, submitted) in page {
-        let frame = Frame::new(kind::RECEIPT, *seq, submitted.receipt(session, group));
+        let frame = Frame::new(kind::RECEIPT, *seq, submitted.receipt(session, writer, group)?);
         bytes += frame.bytes();
         frames.push(frame);
         if bytes >= PAGE_BYTES {
             break;
         }
     }
-    session.context.metrics.channel_receipts.inc_by(frames.len() as u64);
-    frames
+    Ok(frames)
 }

@@ -4,15 +4,21 @@ use std::sync::Arc;
 
 use althing_types::B256;
 use althing_types::query::LogFilter;
+use althing_types::rpc_code::RESPONSE_TOO_LARGE;
 use parking_lot::Mutex;
 use tokio::sync::broadcast::{Receiver, error::TryRecvError};
 
 use crate::backend::{GroupBackend, GroupEvent, LogCursor};
 use crate::error::RpcError;
 use crate::eth::filter_store::{FilterState, Owner, not_found};
-use crate::eth::logs::{next_logs, objects, search};
+use crate::eth::logs::{PageLimits, next_logs, objects, search};
 use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, LogArguments, RangeQuery};
+
+/// The maximum number of block or transaction hashes in the response to one poll.
+const HASHES_MAX: usize = 10_000;
+/// The size of a hash in a JSON list, in bytes.
+const HASH_BYTES: usize = 69;
 
 fn install(call: &Call<'_>, state: FilterState) -> Answer {
     let session = call.session;
@@ -71,7 +77,7 @@ pub(super) fn changes(call: &Call<'_>) -> Answer {
     match &mut *state {
         FilterState::Logs { range, filter, next } => log_changes(call, &*group, range, filter, next),
         FilterState::Blocks { next } => block_changes(call, &*group, next),
-        FilterState::Pending(events) => call.answer(&pending_changes(events, call.limits().log_results)),
+        FilterState::Pending(events) => pending_changes(call, events),
     }
 }
 
@@ -94,21 +100,25 @@ fn log_changes(
     if next.height > last {
         return objects(call, &[]);
     }
-    let (entries, after) = next_logs(group, *next, last, filter, call.limits(), &call.cancel)?;
-    *next = after;
-    // Only a page with a single log can be too long. The cursor moves past it, or every later poll would fail too.
-    objects(call, &entries).map_err(|error| match entries.as_slice() {
-        [entry] => RpcError::limit(format!(
+    let limits = PageLimits {
+        bytes_max: call.limits().response_bytes as usize,
+        work: call.limits().log_work,
+    };
+    let (entries, after) = next_logs(group, *next, last, filter, limits, &call.cancel)?;
+    let answer = match (objects(call, &entries), entries.as_slice()) {
+        // Only a page with a single log can be too long. The cursor moves past it, or every later poll would fail too.
+        (Err(error), [entry]) if error.code == RESPONSE_TOO_LARGE => Err(RpcError::limit(format!(
             "event {:#x} of block {:#x} is longer than rpc.max_response_bytes and is left out; poll again for those after it",
             entry.log_index, entry.location.height
-        )),
-        _ => error,
-    })
+        ))),
+        (answer, _) => Ok(answer?),
+    };
+    *next = after;
+    answer
 }
 
 fn block_changes(call: &Call<'_>, group: &dyn GroupBackend, next: &mut u64) -> Answer {
-    let most = u64::try_from(call.limits().log_results).unwrap_or(u64::MAX).max(1);
-    let last = group.head().height.min(next.saturating_add(most - 1));
+    let last = group.head().height.min(next.saturating_add(HASHES_MAX as u64 - 1));
     let mut hashes = Vec::new();
     for height in *next..=last {
         hashes.push(group.header(height)?.ok_or_else(|| RpcError::no_block(height))?.hash);
@@ -118,8 +128,11 @@ fn block_changes(call: &Call<'_>, group: &dyn GroupBackend, next: &mut u64) -> A
     Ok(answer)
 }
 
-fn pending_changes(events: &mut Receiver<GroupEvent>, limit: usize) -> Vec<B256> {
-    let mut hashes = Vec::new();
+fn pending_changes(call: &Call<'_>, events: &mut Receiver<GroupEvent>) -> Answer {
+    let limit = events.len().min(HASHES_MAX);
+    // An event can be received only once, so the memory for the response must be certain before the first is taken.
+    call.writer.reserve(limit * HASH_BYTES + "[]".len())?;
+    let mut hashes: Vec<B256> = Vec::new();
     while hashes.len() < limit {
         match events.try_recv() {
             Ok(GroupEvent::Pending(hash)) => hashes.push(hash),
@@ -128,7 +141,7 @@ fn pending_changes(events: &mut Receiver<GroupEvent>, limit: usize) -> Vec<B256>
             Err(TryRecvError::Empty | TryRecvError::Closed) => break,
         }
     }
-    hashes
+    call.answer(&hashes)
 }
 
 /// Handles `eth_getFilterLogs`: returns all logs in a log filter's block range, regardless of earlier polls.

@@ -5,12 +5,8 @@ use althing_types::query::{LogEntry, LogFilter, LogQuery, PageEnd};
 use crate::backend::{Cancel, GroupBackend, LogCursor};
 use crate::error::RpcError;
 use crate::eth::objects::LogObject;
-use crate::limits::Limits;
 use crate::session::{Answer, Call};
 use crate::types::{LogArguments, RangeQuery};
-
-/// An upper bound on the JSON size of a log with less than one KiB of data. Each further KiB adds at most as much.
-const RESULT_BYTES: usize = 3 << 10;
 
 /// Handles `eth_getLogs`: returns the logs that match a filter in a range of blocks.
 pub(super) fn logs(call: &Call<'_>) -> Answer {
@@ -23,42 +19,22 @@ pub(super) fn logs(call: &Call<'_>) -> Answer {
 /// suggests a shorter range that fits.
 pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQuery, filter: &LogFilter) -> Answer {
     let (from, to) = range.resolve(group)?;
-    let search = within(call.limits(), from, to, filter);
-    let page = group.logs(&search, &call.cancel)?;
-    let (why, next) = match page.end {
-        PageEnd::Complete => return objects(call, &page.entries),
-        PageEnd::Full(next) if next == from => return Err(crowded_block(&search)),
-        PageEnd::Full(next) => (format!("query returned more than {} results", search.limit), next),
-        PageEnd::Work(next) => (format!("query needs more than {} reads", search.work), next),
-    };
-    // Indexers find the range by these words, which hosted Ethereum nodes use.
-    let last = next.saturating_sub(1);
-    Err(RpcError::limit(format!(
-        "{why}. Try with this block range [{from:#x}, {last:#x}]"
-    )))
-}
-
-/// Builds a log query whose limit on results is low enough for them to fit into one response. Otherwise every poll of a
-/// filter could fail on the same oversized page of logs.
-fn within(limits: &Limits, from: u64, to: u64, filter: &LogFilter) -> LogQuery {
-    let fitting = limits.response_bytes as usize / RESULT_BYTES;
-    LogQuery {
+    let search = LogQuery {
         from,
         to,
         filter: filter.clone(),
-        limit: limits.log_results.min(fitting.max(1)),
-        work: limits.log_work,
-    }
-}
-
-/// Creates the error for a single block with too many matching logs. It avoids the wording that makes indexers retry
-/// with a shorter range, which would not help.
-fn crowded_block(search: &LogQuery) -> RpcError {
-    RpcError::limit(format!(
-        "block {:#x} alone has more matching events than one answer holds ({}; each full KiB of data counts as one more); \
-         narrow the filter, or call eth_getTransactionReceipt for each of the block's transactions",
-        search.from, search.limit
-    ))
+        bytes_max: call.limits().response_bytes as usize,
+        work: call.limits().log_work,
+    };
+    let page = group.logs(&search, &call.cancel)?;
+    let (limit, next) = match page.end {
+        PageEnd::Complete => return objects(call, &page.entries),
+        // Every block fits into a response of the default size, so this node has a lower limit.
+        PageEnd::Full(next) if next == from => return Err(RpcError::response_too_large(search.bytes_max)),
+        PageEnd::Full(next) => (format!("{} bytes", search.bytes_max), next),
+        PageEnd::Work(next) => (format!("{} database reads", search.work), next),
+    };
+    Err(RpcError::range_too_large(&limit, from..=next.saturating_sub(1)))
 }
 
 /// Serialises logs as the JSON result of a call.
@@ -66,21 +42,33 @@ pub(super) fn objects(call: &Call<'_>, entries: &[LogEntry]) -> Answer {
     call.answer(&entries.iter().map(LogObject::new).collect::<Vec<_>>())
 }
 
+/// The limits of one page of logs, in the units of [`LogQuery::bytes_max`] and [`LogQuery::work`].
+#[derive(Clone, Copy)]
+pub(crate) struct PageLimits {
+    pub(crate) bytes_max: usize,
+    pub(crate) work: u64,
+}
+
 /// Returns the next page of matching logs from the cursor `from` up to block `last`, and the cursor at which to
 /// continue.
 ///
-/// It splits a block if necessary, so that it always advances and skips nothing. This matters because any client can
-/// fill a block with logs that match other clients' filters.
+/// It splits a block that is larger than a page, so that it always advances and skips nothing.
 pub(crate) fn next_logs(
     group: &dyn GroupBackend,
     from: LogCursor,
     last: u64,
     filter: &LogFilter,
-    limits: &Limits,
+    limits: PageLimits,
     cancel: &Cancel,
 ) -> Result<(Vec<LogEntry>, LogCursor), RpcError> {
-    let search = within(limits, from.height, last, filter);
     if from == LogCursor::at(from.height) {
+        let search = LogQuery {
+            from: from.height,
+            to: last,
+            filter: filter.clone(),
+            bytes_max: limits.bytes_max,
+            work: limits.work,
+        };
         let page = group.logs(&search, cancel)?;
         match page.end {
             PageEnd::Complete => return Ok((page.entries, LogCursor::at(last + 1))),
@@ -88,5 +76,5 @@ pub(crate) fn next_logs(
             PageEnd::Full(next) | PageEnd::Work(next) => return Ok((page.entries, LogCursor::at(next))),
         }
     }
-    Ok(group.block_logs(from, filter, search.limit)?)
+    Ok(group.block_logs(from, filter, limits.bytes_max)?)
 }

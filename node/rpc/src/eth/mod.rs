@@ -26,7 +26,7 @@ mod trace;
 mod transaction;
 
 pub(crate) use filter_store::FilterStore;
-pub(crate) use logs::next_logs;
+pub(crate) use logs::{PageLimits, next_logs};
 pub(crate) use nonce_queries::{NonceQueries, may_cache};
 pub(crate) use receipt_wait::{MissedHeads, ReceiptWaits};
 pub(crate) use subscribe::{HexIds, subscriptions};

@@ -388,3 +388,32 @@ impl<'a> LogObject<'a> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use althing_types::json_size;
+
+    use super::*;
+    use crate::longest::{self, assert_within};
+
+    #[test]
+    fn longest_objects_are_within_the_sizes_by_which_blocks_are_filled() {
+        for event in longest::events() {
+            assert_within(&LogObject::new(&event), json_size::event(&event.log));
+        }
+        for recovered in longest::transactions() {
+            let bound = json_size::transaction(&recovered.transaction);
+            assert_within(&TransactionObject::new(&recovered, Some(longest::LOCATION)), bound);
+            assert_within(recovered.transaction.raw(), bound);
+        }
+        for mined in longest::receipts() {
+            let bound = json_size::receipt(&mined.receipt);
+            assert_within(&ReceiptObject::new(&mined), bound);
+            assert_within(&Bytes::from(mined.receipt.consensus_bytes()), bound);
+        }
+        assert_within(
+            &BlockObject::new(&longest::empty_block(), true, None),
+            longest::BLOCK_FRAME_BYTES,
+        );
+    }
+}

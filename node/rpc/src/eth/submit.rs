@@ -11,7 +11,7 @@ use crate::backend::Cancel;
 use crate::blocking::submit_to_pool;
 use crate::error::RpcError;
 use crate::eth::ethers;
-use crate::session::{Answer, Call, Session, json};
+use crate::session::{Answer, Call, Session, hash_answer};
 use crate::work::Params;
 
 /// Handles all `eth_sendRawTransaction` calls of a batch at once, and returns a hash or an error for each. `methods`
@@ -69,5 +69,5 @@ async fn pool_answers(
         }
         ethers::hold(session, &*group, held, arrived, deadline).await;
     }
-    results.into_iter().map(|result| json(&result?)).collect()
+    results.into_iter().map(|result| hash_answer(&result?)).collect()
 }

@@ -17,10 +17,12 @@ use tokio::time::Instant;
 use crate::backend::{Cancel, GroupBackend, GroupEvent, GroupUnavailable, LogCursor};
 use crate::blocking;
 use crate::error::RpcError;
-use crate::eth::logs::next_logs;
+use crate::eth::logs::{PageLimits, next_logs};
 use crate::eth::objects::{HeaderObject, LogObject, TransactionObject};
 use crate::limits::permits::Permit;
-use crate::session::{Call, Session, json};
+use crate::limits::unread::ConnectionBacklog;
+use crate::response_writer::ResponseWriter;
+use crate::session::{Call, Session};
 use crate::types::LogArguments;
 
 /// Generates random subscription ids as hex strings, which Ethereum clients expect.
@@ -134,6 +136,8 @@ async fn run(pending: PendingSubscriptionSink, start: Result<(Arc<Session>, Subs
 
 /// The maximum number of blocks that a subscription reads in one step.
 const CHUNK: u64 = 256;
+/// The maximum size of the logs that a subscription reads in one step, in bytes of JSON. A larger log is read alone.
+const PAGE_BYTES: usize = 1 << 20;
 
 /// The reason why the server ends a subscription. Ethereum's protocol has no message for this, so the WebSocket is
 /// closed with this text.
@@ -166,18 +170,21 @@ impl Subscription {
     }
 
     async fn send_pending(&self, hash: B256, full: bool) -> Result<(), EndReason> {
+        let writer = ResponseWriter::for_notifications(&self.session.account);
         let message = if full {
             // Fetch the transaction now, because it may have left the pool by the time a permit is free.
             let Some(recovered) = self.group.pending_transaction(&hash) else {
                 return Ok(());
             };
-            self.read(move |_, _| json(&TransactionObject::new(&recovered, None)))
-                .await?
+            self.read(&writer, move |_, writer, _| {
+                writer.write(&TransactionObject::new(&recovered, None))
+            })
+            .await?
         } else {
             self.session.flow.unread.wait_for_capacity().await;
-            json(&hash).map_err(|_| "a hash could not be written")?
+            writer.write(&hash).map_err(|_| "a hash could not be written")?
         };
-        self.send(vec![message]).await
+        self.send(vec![message], &writer).await
     }
 
     /// Sends the notifications for all blocks from `next` up to the head, and advances `next`.
@@ -186,9 +193,12 @@ impl Subscription {
             let group = Arc::clone(&self.group);
             let topic = Arc::clone(&self.topic);
             let from = *next;
-            let read = self.read(move |session, cancel| read_blocks(session, &*group, &topic, from, &cancel));
+            let writer = ResponseWriter::for_notifications(&self.session.account);
+            let read = self.read(&writer, move |session, writer, cancel| {
+                read_blocks(session, writer, &*group, &topic, from, &cancel)
+            });
             let (messages, after) = read.await?;
-            self.send(messages).await?;
+            self.send(messages, &writer).await?;
             *next = after;
         }
         Ok(())
@@ -196,18 +206,19 @@ impl Subscription {
 
     async fn read<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Session, Cancel) -> Result<T, RpcError> + Send + 'static,
+        writer: &Arc<ResponseWriter>,
+        work: impl Fn(&Session, &Arc<ResponseWriter>, Cancel) -> Result<T, RpcError> + Send + Sync + 'static,
     ) -> Result<T, EndReason> {
-        let read = blocking::run(&self.session, &self.session.context.reads, work).await;
+        let read = blocking::write(&self.session, &self.session.context.reads, writer, work).await;
         read.map_err(|error| {
             tracing::warn!(%error, "a subscription could not read the chain");
             "the chain could not be read"
         })
     }
 
-    /// Queues notifications on the WebSocket, and adds them to the client's backlog of unread bytes. Fails if the
-    /// client has lost access or reads too slowly.
-    async fn send(&self, messages: Vec<Box<RawValue>>) -> Result<(), EndReason> {
+    /// Queues the notifications that `writer` has written on the WebSocket, and adds them to the connection's backlog.
+    /// Fails if the client has lost access or reads too slowly.
+    async fn send(&self, messages: Vec<Box<RawValue>>, writer: &ResponseWriter) -> Result<(), EndReason> {
         // The allowlist may have changed since the subscription began.
         match self.session.group_of(self.group.info().group) {
             // `follow` reports a group that has stopped.
@@ -215,8 +226,11 @@ impl Subscription {
             Err(_) => return Err("this client may no longer read the group on this node"),
         }
         let bytes = |message: &RawValue| message.get().len();
-        let unread = &self.session.flow.unread;
-        let mut unsent = unread.reserve(messages.iter().map(|message| bytes(message)).sum());
+        let mut unsent = Unsent {
+            backlog: &self.session.flow.unread,
+            bytes: messages.iter().map(|message| bytes(message)).sum(),
+        };
+        self.session.flow.queue(unsent.bytes, Some(writer.finish()));
         for message in messages {
             // The transport closes only when its queue is empty.
             if self.session.flow.closing.has_begun() {
@@ -225,9 +239,23 @@ impl Subscription {
             let bytes = bytes(&message);
             let sent = self.sink.send_timeout(message, SEND_TIMEOUT).await;
             sent.map_err(|_| "the client reads its notifications too slowly")?;
-            unsent.hand_over(bytes);
+            unsent.bytes -= bytes;
         }
         Ok(())
+    }
+}
+
+/// The bytes of notifications that are in a connection's backlog but not yet in jsonrpsee's queue. Dropping this takes
+/// them out of the backlog, since they will never be written.
+struct Unsent<'a> {
+    backlog: &'a ConnectionBacklog,
+    bytes: usize,
+}
+
+impl Drop for Unsent<'_> {
+    fn drop(&mut self) {
+        self.backlog.release(self.bytes);
+        self.backlog.release_memory();
     }
 }
 
@@ -235,6 +263,7 @@ impl Subscription {
 /// continue.
 fn read_blocks(
     session: &Session,
+    writer: &ResponseWriter,
     group: &dyn GroupBackend,
     topic: &Topic,
     next: LogCursor,
@@ -247,14 +276,18 @@ fn read_blocks(
             for height in next.height..=last {
                 let view = group.header(height)?.ok_or_else(|| RpcError::no_block(height))?;
                 let header = HeaderObject::new(view.hash, &view.header);
-                messages.push(json(&header.with_step(group.info().steps, view.section.unix_ms))?);
+                messages.push(writer.write(&header.with_step(group.info().steps, view.section.unix_ms))?);
             }
             Ok((messages, LogCursor::at(last + 1)))
         }
         Topic::Logs(filter) => {
-            let (entries, after) = next_logs(group, next, last, filter, session.limits(), cancel)?;
+            let limits = PageLimits {
+                bytes_max: PAGE_BYTES,
+                work: session.limits().log_work,
+            };
+            let (entries, after) = next_logs(group, next, last, filter, limits, cancel)?;
             for entry in &entries {
-                messages.push(json(&LogObject::new(entry))?);
+                messages.push(writer.write(&LogObject::new(entry))?);
             }
             Ok((messages, after))
         }

@@ -361,3 +361,60 @@ impl<'a> ReceiptObject<'a> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use althing_types::certificate::SealerSignature;
+    use althing_types::codec::SEALERS_MAX;
+    use althing_types::genesis::{ConsensusKind, StateKind};
+    use althing_types::{GroupId, json_size};
+
+    use super::*;
+    use crate::longest::{self, assert_within};
+
+    fn info() -> GroupInfo {
+        GroupInfo {
+            group: GroupId::try_from(32_767_u32).unwrap(),
+            chain_id: u64::MAX,
+            evm_chain_id: u64::MAX,
+            genesis_hash: B256::ZERO,
+            own: NodeId::new([1; 64]),
+            consensus: ConsensusKind::Pbft,
+            steps: None,
+            state: StateKind::Storage,
+            gas_limit: u64::MAX,
+        }
+    }
+
+    #[test]
+    fn longest_objects_are_within_the_sizes_by_which_blocks_are_filled() {
+        for recovered in longest::transactions() {
+            let object = TransactionObject::new(&recovered, Some(longest::LOCATION), &info());
+            assert_within(&object, json_size::transaction(&recovered.transaction));
+        }
+        for mined in longest::receipts() {
+            assert_within(
+                &ReceiptObject::new(&mined, B256::ZERO),
+                json_size::receipt(&mined.receipt),
+            );
+        }
+    }
+
+    #[test]
+    fn header_with_the_most_sealers_fits_beside_the_largest_content() {
+        let sealers = vec![info().own; SEALERS_MAX];
+        let signature = SealerSignature {
+            sealer: u64::MAX,
+            signature: vec![0; 128].into(),
+        };
+        let certificate = CommitCertificate {
+            height: u64::MAX,
+            view: u64::MAX,
+            block: B256::ZERO,
+            signatures: vec![signature; SEALERS_MAX],
+        };
+        let view = longest::empty_block();
+        let object = BlockObject::new(&view, &sealers, Some(&certificate), &info(), true);
+        assert_within(&object, longest::BLOCK_FRAME_BYTES);
+    }
+}

@@ -9,6 +9,7 @@ use crate::backend::{GroupBackend, MinedReceipt};
 use crate::fisco::error;
 use crate::fisco::objects::{ReceiptObject, TransactionObject};
 use crate::fisco::parameters::{group, mined_receipt};
+use crate::response_writer::ResponseWriter;
 use crate::session::{Answer, Call, Session};
 
 /// One level of a Merkle proof in FISCO's JSON form. The hex strings have no `0x`, because verifiers concatenate them.
@@ -84,7 +85,12 @@ struct ReceiptWithProofs<'a> {
 /// Serialises a receipt with the fields `txProof` and `receiptProof`, as FISCO pushes it after
 /// `sendRawTransactionAndGetProof`. Call it on a blocking thread, because the first call for a block reads all its
 /// receipts.
-pub(crate) fn receipt_with_proofs(session: &Session, group: &dyn GroupBackend, mined: &MinedReceipt) -> Answer {
+pub(crate) fn receipt_with_proofs(
+    session: &Session,
+    writer: &ResponseWriter,
+    group: &dyn GroupBackend,
+    mined: &MinedReceipt,
+) -> Answer {
     let location = &mined.mined.location;
     let trees = session.context.proof_trees.of(group, location)?;
     let object = ReceiptWithProofs {
@@ -92,6 +98,5 @@ pub(crate) fn receipt_with_proofs(session: &Session, group: &dyn GroupBackend, m
         tx_proof: proof(&trees.transactions, location),
         receipt_proof: proof(&trees.receipts, location),
     };
-    let limit = session.limits().response_bytes as usize;
-    session.context.results.write(&object, limit)
+    writer.write(&object)
 }

@@ -10,6 +10,7 @@ use crate::fisco::error;
 use crate::fisco::objects::ReceiptObject;
 use crate::fisco::proofs::receipt_with_proofs;
 use crate::fisco::result::{refusal_status, status_name};
+use crate::response_writer::ResponseWriter;
 use crate::session::Session;
 use crate::types::Quantity;
 
@@ -59,14 +60,20 @@ impl Submitted {
         self.refusal.is_some() || group.pending_transaction(&self.hash).is_none()
     }
 
-    /// Returns the receipt to push, as JSON. Every failure becomes a synthetic receipt with an error status, because
-    /// the SDK waits for nothing else.
-    pub(crate) fn receipt(&self, session: &Session, group: &dyn GroupBackend) -> String {
+    /// Returns the receipt to push, as JSON. A failure to read it becomes a synthetic receipt with an error status,
+    /// because the SDK waits for nothing else. This fails only if the node has no memory for the receipt now.
+    pub(crate) fn receipt(
+        &self,
+        session: &Session,
+        writer: &ResponseWriter,
+        group: &dyn GroupBackend,
+    ) -> Result<String, RpcError> {
         let (status, message) = match &self.refusal {
             Some(refusal) => refusal.clone(),
-            None => match self.committed(session, group) {
-                Ok(Some(receipt)) => return receipt,
+            None => match self.committed(session, writer, group) {
+                Ok(Some(receipt)) => return Ok(receipt),
                 Ok(None) => self.dropped(group),
+                Err(error) if error == RpcError::no_memory() => return Err(error),
                 Err(error) => (
                     UNKNOWN,
                     format!("the transaction may be committed, but its receipt cannot be sent: {error}"),
@@ -80,11 +87,16 @@ impl Submitted {
             "from": Address::ZERO, "to": Address::ZERO, "contractAddress": Address::ZERO,
             "input": "0x", "output": "0x", "logs": [], "logsBloom": Bloom::ZERO,
         });
-        receipt.to_string()
+        Ok(Box::<str>::from(writer.write(&receipt)?).into())
     }
 
     /// Returns the transaction's receipt as JSON, or `None` if it is not in a block.
-    fn committed(&self, session: &Session, group: &dyn GroupBackend) -> Result<Option<String>, RpcError> {
+    fn committed(
+        &self,
+        session: &Session,
+        writer: &ResponseWriter,
+        group: &dyn GroupBackend,
+    ) -> Result<Option<String>, RpcError> {
         // The transaction has just left the pool, so the old blocks that this node may lack do not matter.
         if group.height_of_transaction(&self.hash)?.is_none() {
             return Ok(None);
@@ -92,14 +104,13 @@ impl Submitted {
         let Some(mined) = group.receipt(&self.hash)? else {
             return Ok(None);
         };
-        if self.with_proofs {
-            return Ok(Some(receipt_with_proofs(session, group, &mined)?.get().to_owned()));
-        }
-        let height = mined.mined.location.height;
-        let view = group.header(height)?.ok_or_else(|| error::no_block_number(height))?;
-        let receipt = ReceiptObject::new(&mined, view.header.state_root);
-        let limit = session.limits().response_bytes as usize;
-        let json = session.context.results.write(&receipt, limit)?;
+        let json = if self.with_proofs {
+            receipt_with_proofs(session, writer, group, &mined)?
+        } else {
+            let height = mined.mined.location.height;
+            let view = group.header(height)?.ok_or_else(|| error::no_block_number(height))?;
+            writer.write(&ReceiptObject::new(&mined, view.header.state_root))?
+        };
         Ok(Some(Box::<str>::from(json).into()))
     }
 

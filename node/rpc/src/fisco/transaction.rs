@@ -15,7 +15,7 @@ use crate::fisco::error;
 use crate::fisco::objects::{ReceiptObject, TransactionObject};
 use crate::fisco::parameters::{Decimal, block, group, header, height, height_of_hash, mined_receipt};
 use crate::fisco::proofs::receipt_with_proofs;
-use crate::session::{Answer, Call, Session, json};
+use crate::session::{Answer, Call, Session, hash_answer};
 use crate::types::Quantity;
 use crate::work::Params;
 
@@ -62,7 +62,7 @@ pub(super) fn receipt(call: &Call<'_>) -> Answer {
         return call.answer(&());
     };
     if with_proofs {
-        return receipt_with_proofs(call.session, &*group, &mined);
+        return receipt_with_proofs(call.session, &call.writer, &*group, &mined);
     }
     let view = header(&*group, mined.mined.location.height)?;
     call.answer(&ReceiptObject::new(&mined, view.header.state_root))
@@ -79,7 +79,7 @@ pub(super) fn send_raw<'a>(session: &'a Arc<Session>, params: Params<'a>, deadli
             (group(&call)?, raw)
         };
         match submit_to_pool(session, group, vec![raw], deadline).await?.pop() {
-            Some(Ok(hash)) => json(&hash),
+            Some(Ok(hash)) => hash_answer(&hash),
             Some(Err(why)) => Err(error::refused(&why)),
             None => Err(RpcError::new(
                 althing_types::rpc_code::INTERNAL,

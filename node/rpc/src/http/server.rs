@@ -35,7 +35,6 @@ use crate::limits::decode_queue::DecodeQueues;
 use crate::limits::permits::{ClientId, PermitPool};
 use crate::limits::unread::ClientBacklogs;
 use crate::metrics::{ConnectionRefusal, Metrics};
-use crate::result_buffer::ResultBuffers;
 use crate::session::ListenerContext;
 use crate::token::AdminToken;
 
@@ -142,12 +141,10 @@ pub async fn serve(
         traces: PermitPool::with_half_per_client(limits.traces),
         reads: PermitPool::with_half_per_client(limits.reads),
         submissions: PermitPool::with_half_per_client(limits.submissions),
-        batches: crate::batch::memory_pool(&limits),
         bodies: PermitPool::new(BODY_PERMITS),
         subscriptions: PermitPool::new(limits.subscriptions),
         request_rates: Default::default(),
-        unread: ClientBacklogs::default(),
-        results: ResultBuffers::default(),
+        unread: ClientBacklogs::new(limits.response_bytes),
         decode_queues: DecodeQueues::default(),
         client_hasher: std::hash::RandomState::new(),
         metrics,

@@ -13,6 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::http::websocket::{Closing, Handshake};
 use crate::limits::permits::Permit;
+use crate::limits::response_budget::Reservation;
 use crate::limits::unread::ConnectionBacklog;
 
 /// The back-pressure state of one connection: its in-flight requests and unread responses. It also lets other tasks
@@ -55,6 +56,16 @@ impl FlowControl {
         if self.requests.load(Ordering::Acquire) == 0 {
             self.memory.lock().clear();
         }
+    }
+
+    /// Adds a response of `bytes` bytes to the connection's backlog, with the `memory` that was reserved for it. If it
+    /// needs much more and the budget has no room, the connection is aborted, because the response already exists.
+    pub(crate) fn queue(&self, bytes: usize, memory: Option<Reservation>) {
+        let mut memory = memory.or_else(|| Some(self.unread.account()?.reservation()));
+        if memory.as_mut().is_some_and(|memory| !memory.try_resize(bytes)) {
+            self.abort();
+        }
+        self.unread.push(bytes, memory);
     }
 
     /// Closes a WebSocket gracefully: stops reading, sends what is queued, and then sends a close frame with `reason`.
@@ -174,8 +185,9 @@ impl<S: AsyncWrite + Unpin> FlowControlled<S> {
     fn count(&mut self, offered: usize, written: Poll<io::Result<usize>>) -> Poll<io::Result<usize>> {
         if let Poll::Ready(Ok(bytes)) = &written {
             self.flow.unread.release(*bytes);
-        } else if !self.flow.unread.raise_to(offered) {
-            self.flow.abort();
+        } else if let unknown @ 1.. = offered.saturating_sub(self.flow.unread.bytes()) {
+            // The errors that jsonrpsee generates itself are first seen here, and they echo request ids of any length.
+            self.flow.queue(unknown, None);
         }
         self.track_stall(written)
     }
@@ -205,6 +217,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for FlowControlled<S> {
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.flow.check_writer(cx)?;
         let flushed = Pin::new(&mut self.stream).poll_flush(cx);
+        if flushed.is_ready() {
+            self.flow.unread.release_memory();
+        }
         self.track_stall(flushed)
     }
 

@@ -1,15 +1,19 @@
 //! The resource limits of the RPC server, and the mechanisms that share resources fairly among clients.
 //!
 //! `permits` limits concurrency and memory, `request_limit` the request rate, and `decode_queue` the time spent on
-//! decoding. `unread` and `flow_control` apply back-pressure to clients that do not read their responses.
+//! decoding. `response_budget` limits the memory that responses occupy. `unread` and `flow_control` apply back-pressure
+//! to clients that do not read their responses.
 
 pub(crate) mod decode_queue;
 pub(crate) mod flow_control;
 pub(crate) mod permits;
 pub(crate) mod request_limit;
+pub(crate) mod response_budget;
 pub(crate) mod unread;
 
 use std::time::Duration;
+
+use althing_types::config::RpcConfig;
 
 /// The limits on size, time and concurrency of the RPC server. A request that exceeds one is refused with an error that
 /// names it.
@@ -27,8 +31,6 @@ pub struct Limits {
     pub json_values: usize,
     /// The budget of database reads for one log search. Each read costs one unit, plus one per KiB. Default 100,000.
     pub log_work: u64,
-    /// The maximum number of logs in one response. Each full KiB of a log's data counts as one more. Default 10,000.
-    pub log_results: usize,
     /// The maximum number of addresses and topics in one log filter. Default 1000.
     pub log_values: usize,
     /// The maximum number of open connections on the JSON-RPC and FISCO SDK ports together. Default 1024.
@@ -69,8 +71,8 @@ pub struct Limits {
     pub request_timeout: Duration,
     /// The time limit for a TLS handshake, and for a request body or large message to arrive. Default 10 seconds.
     pub arrival_timeout: Duration,
-    /// The time after which a connection is closed if its client reads none of its pending responses. Default 5
-    /// seconds.
+    /// The time after which a connection is closed if its client reads none of its pending responses, or if it
+    /// holds memory for responses that other clients wait for. Default 5 seconds.
     pub unread_timeout: Duration,
     /// Time until an idle HTTP connection is closed. Default 2 minutes.
     pub idle_timeout: Duration,
@@ -105,11 +107,10 @@ impl Default for Limits {
         Self {
             body_bytes: 16 * 1024 * 1024,
             batch_length: 1000,
-            response_bytes: 32 * 1024 * 1024,
+            response_bytes: RpcConfig::RESPONSE_BYTES_DEFAULT,
             json_depth: 32,
             json_values: 50_000,
             log_work: 100_000,
-            log_results: 10_000,
             log_values: 1000,
             connections: 1024,
             requests_in_flight: 256,

@@ -1,19 +1,20 @@
-//! Tracks each client's *backlog*: the responses that it has not read yet. They occupy the node's memory, so a client
-//! with a large backlog must wait before more of its requests are handled.
+//! Tracks each connection's *backlog*: the responses that its client has not read yet. The backlog holds their memory
+//! from the node's budget, and a connection with a large backlog must wait before more of its requests are handled.
 //!
 //! AMOP messages have a separate budget. Other parties send them, so they must not use up the room for responses.
 
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 
+use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 use crate::limits::permits::{ClientId, PerClient};
+use crate::limits::response_budget::{Account, Reservation, ResponseBudget, SHORT_BYTES};
 
 /// The bytes of unread responses above which a connection's next request must wait.
 const CONNECTION_BYTES_MAX: usize = 4 << 20;
-/// The limit on the bytes of unread responses for all connections of one client together.
-const CLIENT_BYTES_MAX: usize = 64 << 20;
 /// The limit on the bytes of unread AMOP messages for one connection. It has room for the largest message behind some
 /// smaller ones.
 const CONNECTION_MESSAGE_BYTES_MAX: usize = 6 << 20;
@@ -21,104 +22,120 @@ const CLIENT_MESSAGE_BYTES_MAX: usize = 32 << 20;
 /// The bytes of unread AMOP messages that a connection may always have, even if its client's other connections have
 /// used up their shared limit.
 const OWN_MESSAGE_BYTES: usize = 16 << 10;
-/// The allowance in bytes for the HTTP or WebSocket framing around responses.
-const FRAMING: usize = 16 << 10;
 
-/// Tracks unread responses per client.
-#[derive(Debug, Default)]
-pub(crate) struct ClientBacklogs(PerClient<ClientBacklog>);
-
-#[derive(Debug, Default)]
-struct ClientBacklog {
-    bytes: AtomicUsize,
-    message_bytes: AtomicUsize,
-    taken: Notify,
+/// The budgets that the backlogs of all connections share.
+#[derive(Debug)]
+pub(crate) struct ClientBacklogs {
+    responses: ResponseBudget,
+    /// The bytes of each client's unread AMOP messages.
+    message_bytes: PerClient<AtomicUsize>,
 }
 
-/// A connection's unread responses, which count against its client until this is dropped.
+impl ClientBacklogs {
+    /// Creates the budgets of a node whose responses have at most `response_bytes`.
+    pub(crate) fn new(response_bytes: u32) -> Self {
+        Self {
+            responses: ResponseBudget::new(response_bytes),
+            message_bytes: PerClient::default(),
+        }
+    }
+}
+
+/// A connection's unread responses, which count against its client and the node until this is dropped.
 #[derive(Debug, Default)]
 pub(crate) struct ConnectionBacklog {
-    bytes: AtomicUsize,
+    responses: Mutex<Responses>,
+    /// Notified when bytes of responses have been written to the socket.
+    written: Notify,
+    /// The connection's account in the budget for responses. It is unset until the client is known.
+    account: OnceLock<Arc<Account>>,
     message_bytes: AtomicUsize,
-    /// The total bytes that the client has read on this connection, used to detect a stalled reader.
-    taken: AtomicUsize,
-    client: OnceLock<Arc<ClientBacklog>>,
+    /// The total bytes of AMOP messages that have been written to the socket.
+    message_bytes_written: AtomicUsize,
+    client_message_bytes: OnceLock<Arc<AtomicUsize>>,
+}
+
+#[derive(Debug, Default)]
+struct Responses {
+    /// The total bytes that have been queued on this connection.
+    queued: usize,
+    /// The total bytes that have been written to the socket.
+    written: usize,
+    /// The memory of each response, with the value of `written` at which it has been sent. A response stays in memory as
+    /// a whole until its last byte is written.
+    memory: VecDeque<(usize, Reservation)>,
 }
 
 impl ConnectionBacklog {
-    /// Makes this connection's unread responses count towards its client's total. It must be called before the first
-    /// response; later calls have no effect.
-    pub(crate) fn bind_client(&self, client_id: &ClientId, answers: &ClientBacklogs) {
-        self.client
-            .get_or_init(|| answers.0.get_or_insert_with(client_id, ClientBacklog::default));
+    /// Makes this connection's responses count towards its client's share, and returns its account. A connection keeps
+    /// the client of the first call.
+    pub(crate) fn bind_client(&self, client_id: &ClientId, backlogs: &ClientBacklogs) -> Arc<Account> {
+        self.client_message_bytes.get_or_init(|| {
+            backlogs
+                .message_bytes
+                .get_or_insert_with(client_id, AtomicUsize::default)
+        });
+        Arc::clone(self.account.get_or_init(|| backlogs.responses.account(client_id)))
     }
 
-    fn client(&self) -> &ClientBacklog {
-        self.client.get_or_init(Arc::default)
+    /// Returns the connection's account in the budget for responses, or `None` if its client is not known yet.
+    pub(crate) fn account(&self) -> Option<&Arc<Account>> {
+        self.account.get()
+    }
+
+    fn client_message_bytes(&self) -> &AtomicUsize {
+        self.client_message_bytes.get_or_init(Arc::default)
+    }
+
+    /// Returns the bytes of responses that are queued and not yet written to the socket.
+    pub(crate) fn bytes(&self) -> usize {
+        let responses = self.responses.lock();
+        responses.queued - responses.written
     }
 
     /// Returns the total bytes that the client has read so far, or `None` if nothing is waiting to be read.
     pub(crate) fn progress(&self) -> Option<usize> {
-        let waits = self.bytes.load(Ordering::Acquire) > 0 || self.message_bytes.load(Ordering::Acquire) > 0;
-        waits.then(|| self.taken.load(Ordering::Acquire))
+        let waits = self.bytes() > 0 || self.message_bytes.load(Ordering::Acquire) > 0;
+        waits.then(|| self.responses.lock().written + self.message_bytes_written.load(Ordering::Acquire))
     }
 
-    /// Adds a queued response of `bytes` bytes to the backlogs of the connection and its client.
-    pub(crate) fn add(&self, bytes: usize) {
-        self.bytes.fetch_add(bytes, Ordering::AcqRel);
-        self.client().bytes.fetch_add(bytes, Ordering::AcqRel);
-    }
-
-    /// Raises the connection's count of unread response bytes to at least `bytes`, the size of a blocked write. This
-    /// covers the errors that jsonrpsee generates itself, which are not otherwise counted and echo request ids of any
-    /// length. Returns false if the count rose by more than `FRAMING` and the client is now over its limit.
-    pub(crate) fn raise_to(&self, bytes: usize) -> bool {
-        let unknown = bytes.saturating_sub(self.bytes.load(Ordering::Acquire));
-        self.add(unknown);
-        unknown <= FRAMING || self.client().bytes.load(Ordering::Acquire) <= CLIENT_BYTES_MAX
-    }
-
-    /// Counts `bytes` of notifications as unread by the client before they are queued for sending. Dropping the
-    /// returned guard subtracts the bytes that were never queued.
-    pub(crate) fn reserve(&self, bytes: usize) -> BacklogReservation<'_> {
-        self.add(bytes);
-        BacklogReservation { unread: self, bytes }
+    /// Adds a queued response of `bytes` bytes to the backlog, and keeps its `memory` until it is sent.
+    pub(crate) fn push(&self, bytes: usize, memory: Option<Reservation>) {
+        let mut responses = self.responses.lock();
+        responses.queued += bytes;
+        let end = responses.queued;
+        responses.memory.extend(memory.map(|memory| (end, memory)));
     }
 
     /// Subtracts bytes written to the socket from the count of unread responses, and wakes the requests that wait for
     /// room. `bytes` may include uncounted framing, so the count saturates at zero.
     pub(crate) fn release(&self, bytes: usize) {
-        let less = |held: usize| Some(held.saturating_sub(bytes));
-        let before = self.bytes.fetch_update(Ordering::AcqRel, Ordering::Acquire, less);
-        let taken = before.unwrap_or_default().min(bytes);
-        self.taken.fetch_add(taken, Ordering::AcqRel);
-        self.client().bytes.fetch_sub(taken, Ordering::AcqRel);
-        self.client().taken.notify_waiters();
+        let mut responses = self.responses.lock();
+        responses.written = responses.queued.min(responses.written + bytes);
+        drop(responses);
+        self.written.notify_waiters();
     }
 
-    /// Returns whether the connection and its client have few enough unread bytes to allow another response. Half of a
-    /// client's limit is reserved for its connections that have read everything.
+    /// Returns the memory of the responses that have been written completely to the budget. Call it after a flush: the
+    /// count of written bytes includes framing, so it reaches a response's end while the transport still holds it.
+    pub(crate) fn release_memory(&self) {
+        let mut responses = self.responses.lock();
+        let written = responses.written;
+        while responses.memory.pop_front_if(|(end, _)| *end <= written).is_some() {}
+    }
+
+    /// Returns whether the connection has few enough unread bytes to allow another response. When memory is scarce, it
+    /// is left to the connections that have read nearly everything.
     pub(crate) fn has_capacity(&self) -> bool {
-        let own = self.bytes.load(Ordering::Acquire);
-        let budget = if own == 0 {
-            CLIENT_BYTES_MAX
-        } else {
-            CLIENT_BYTES_MAX / 2
-        };
-        own <= CONNECTION_BYTES_MAX && self.client().bytes.load(Ordering::Acquire) <= budget
-    }
-
-    /// Returns whether this connection has more than `FRAMING` bytes of unread responses while its client is over its
-    /// total limit on them, which blocks all of that client's connections.
-    pub(crate) fn is_in_the_way(&self) -> bool {
-        self.bytes.load(Ordering::Acquire) > FRAMING && self.client().bytes.load(Ordering::Acquire) > CLIENT_BYTES_MAX
+        let bytes = self.bytes();
+        bytes <= SHORT_BYTES || (bytes <= CONNECTION_BYTES_MAX && !self.account().is_some_and(|it| it.is_tight()))
     }
 
     /// Counts a message from another application (AMOP) as unread, or returns false if the connection or its client has
     /// too many unread message bytes. An answer to a request from this connection may use twice the usual limit.
     pub(crate) fn add_message(&self, bytes: usize, is_answer: bool) -> bool {
         let share = if is_answer { 2 } else { 1 };
-        let counts = [&self.message_bytes, &self.client().message_bytes];
+        let counts = [&self.message_bytes, self.client_message_bytes()];
         let [own, all] = counts.map(|count| count.load(Ordering::Acquire) + bytes);
         let fits = own <= OWN_MESSAGE_BYTES
             || (own <= share * CONNECTION_MESSAGE_BYTES_MAX && all <= share * CLIENT_MESSAGE_BYTES_MAX);
@@ -133,55 +150,34 @@ impl ConnectionBacklog {
     /// Subtracts `bytes` from the count of unread application messages (AMOP), once they are written to the socket.
     pub(crate) fn release_message(&self, bytes: usize) {
         self.message_bytes.fetch_sub(bytes, Ordering::AcqRel);
-        self.client().message_bytes.fetch_sub(bytes, Ordering::AcqRel);
-        self.taken.fetch_add(bytes, Ordering::AcqRel);
+        self.client_message_bytes().fetch_sub(bytes, Ordering::AcqRel);
+        self.message_bytes_written.fetch_add(bytes, Ordering::AcqRel);
     }
 
     /// Waits until the backlog of unread responses has room for another one.
     pub(crate) async fn wait_for_capacity(&self) {
         loop {
             // Register before checking, so that a release in between is not missed.
-            let taken = self.client().taken.notified();
-            tokio::pin!(taken);
-            taken.as_mut().enable();
+            let written = self.written.notified();
+            tokio::pin!(written);
+            written.as_mut().enable();
             if self.has_capacity() {
                 return;
             }
-            taken.await;
+            written.await;
         }
-    }
-}
-
-/// The bytes of notifications that are counted as unread by the client but not yet queued for sending. Dropping this
-/// subtracts any that remain.
-pub(crate) struct BacklogReservation<'a> {
-    unread: &'a ConnectionBacklog,
-    bytes: usize,
-}
-
-impl BacklogReservation<'_> {
-    /// Records that `bytes` of notifications were queued for sending, so that they count as unread until written, even
-    /// after this guard is dropped.
-    pub(crate) const fn hand_over(&mut self, bytes: usize) {
-        self.bytes = self.bytes.saturating_sub(bytes);
-    }
-}
-
-impl Drop for BacklogReservation<'_> {
-    fn drop(&mut self) {
-        self.unread.release(self.bytes);
     }
 }
 
 impl Drop for ConnectionBacklog {
     fn drop(&mut self) {
-        self.release(usize::MAX);
         self.release_message(self.message_bytes.load(Ordering::Acquire));
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use althing_types::config::RpcConfig;
     use futures::future::poll_immediate;
 
     use super::*;
@@ -192,48 +188,66 @@ mod tests {
         unread
     }
 
+    fn backlogs() -> ClientBacklogs {
+        ClientBacklogs::new(RpcConfig::RESPONSE_BYTES_DEFAULT)
+    }
+
+    fn push(backlog: &ConnectionBacklog, bytes: usize) {
+        let mut memory = backlog.account().unwrap().reservation();
+        assert!(memory.try_resize(bytes));
+        backlog.push(bytes, Some(memory));
+    }
+
     #[tokio::test]
     async fn connection_waits_when_its_unread_responses_exceed_limit() {
-        let answers = ClientBacklogs::default();
+        let answers = backlogs();
         let [slow, other] = [(); 2].map(|()| of(&answers, "10.0.0.1"));
-        slow.add(CONNECTION_BYTES_MAX + 100);
+        push(&slow, CONNECTION_BYTES_MAX + 100);
         assert!(poll_immediate(slow.wait_for_capacity()).await.is_none());
         assert!(poll_immediate(other.wait_for_capacity()).await.is_some());
         slow.release(100);
         assert!(poll_immediate(slow.wait_for_capacity()).await.is_some());
     }
 
-    #[tokio::test]
-    async fn all_connections_of_a_client_share_what_may_wait() {
-        let answers = ClientBacklogs::default();
-        let held: Vec<ConnectionBacklog> = (0..20).map(|_| of(&answers, "10.0.0.1")).collect();
-        held.iter().for_each(|connection| connection.add(CONNECTION_BYTES_MAX));
-        let next = of(&answers, "10.0.0.1");
-        assert!(poll_immediate(next.wait_for_capacity()).await.is_none());
-        assert!(
-            poll_immediate(of(&answers, "10.0.0.2").wait_for_capacity())
-                .await
-                .is_some()
-        );
-        drop(held);
-        assert!(poll_immediate(next.wait_for_capacity()).await.is_some());
+    #[test]
+    fn response_holds_all_its_memory_until_its_last_byte_is_written() {
+        let slow = of(&backlogs(), "10.0.0.1");
+        let bytes = 40 << 20;
+        push(&slow, bytes);
+        for (written, is_held) in [(bytes - 1, true), (1, false)] {
+            slow.release(written);
+            slow.release_memory();
+            assert_eq!(slow.account().unwrap().is_tight(), is_held);
+        }
+    }
+
+    #[test]
+    fn connection_counts_towards_its_client_even_if_it_was_sent_a_refusal_first() {
+        let answers = backlogs();
+        let refused = ConnectionBacklog::default();
+        refused.release(100);
+        refused.bind_client(&ClientId::at("10.0.0.1".parse().unwrap()), &answers);
+        push(&refused, 40 << 20);
+        assert!(of(&answers, "10.0.0.1").account().unwrap().is_tight());
     }
 
     #[test]
     fn connections_with_a_backlog_leave_room_for_those_without() {
-        let answers = ClientBacklogs::default();
+        let answers = backlogs();
         let deaf: Vec<ConnectionBacklog> = (0..20).map(|_| of(&answers, "10.0.0.1")).collect();
         for connection in &deaf {
             while connection.has_capacity() {
-                connection.add(1 << 20);
+                push(connection, 1 << 20);
             }
         }
-        assert!(of(&answers, "10.0.0.1").has_capacity());
+        let next = of(&answers, "10.0.0.1");
+        assert!(next.has_capacity());
+        push(&next, 16 << 20);
     }
 
     #[test]
     fn messages_are_bounded_and_take_no_room_from_answers() {
-        let answers = ClientBacklogs::default();
+        let answers = backlogs();
         let all: Vec<ConnectionBacklog> = (0..10).map(|_| of(&answers, "10.0.0.1")).collect();
         let added = |it: &ConnectionBacklog| (0..9).filter(|_| it.add_message(4 << 20, false)).count();
         assert_eq!(

@@ -59,13 +59,20 @@ fn node_warns_and_still_starts_when_a_vote_causes_a_conflict() {
     start(&one).until_said(WARNING);
 }
 
+/// Returns a node's folder in which responses are limited to 9 MB.
+fn with_small_responses() -> Folder {
+    let folder = Folder::new();
+    folder.replace("config.ini", "[rpc]\n", "[rpc]\nmax_response_bytes=9000000\n");
+    folder
+}
+
 #[test]
 fn events_come_from_the_ledger_up_to_the_block_that_is_named() {
-    let folder = Folder::new();
+    let folder = with_small_responses();
     let running = start(&folder);
     let mut account = Account::new(&running, 1);
-    // A call of this contract emits 6,000 events.
-    let code = hex!("71 611770 5b 5f5fa0 60019003 80 600357 00 0000 5f52 6012 600e f3");
+    // A call of this contract emits 12,000 events, which take 4.8 MB.
+    let code = hex!("71 612ee0 5b 5f5fa0 60019003 80 600357 00 0000 5f52 6012 600e f3");
     let deployed = account.send_to(TxKind::Create, code.to_vec(), 500_000).unwrap();
     let emitter: Address = serde_json::from_value(receipt(&running, &deployed)["contractAddress"].clone()).unwrap();
     let [_, second] = [(); 2].map(|()| {
@@ -79,15 +86,14 @@ fn events_come_from_the_ledger_up_to_the_block_that_is_named() {
             json!([{"address": emitter, "fromBlock": "0x0", "toBlock": to}]),
         )
     };
-    assert_eq!(
-        ask("latest")["error"]["message"],
-        format!("query returned more than 10000 results. Try with this block range [0x0, {last}]")
-    );
-    assert_eq!(ask(&last)["result"].as_array().unwrap().len(), 6_000);
+    let message = ask("latest")["error"]["message"].take();
+    let advice = format!("Try with this block range [0x0, {last}]");
+    assert!(message.as_str().unwrap().ends_with(&advice), "{message}");
+    assert_eq!(ask(&last)["result"].as_array().unwrap().len(), 12_000);
 }
 
 #[test]
-fn filter_gets_each_event_once_when_a_block_is_crowded() {
+fn filter_gets_all_events_of_a_crowded_block_in_one_poll() {
     let folder = Folder::new();
     let running = start(&folder);
     let mut account = Account::new(&running, 1);
@@ -103,7 +109,7 @@ fn filter_gets_each_event_once_when_a_block_is_crowded() {
         expected.extend((0..count as u64).map(|index| (height, index)));
     }
     let mut found = Vec::new();
-    for count in [5, 10_000, 1, 5, 0] {
+    for count in [10_011, 0] {
         let answer = running.ask("eth_getFilterChanges", json!([polled]));
         assert_eq!(
             answer["result"].as_array().map(Vec::len),

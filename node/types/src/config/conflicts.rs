@@ -115,6 +115,8 @@ impl ChainSettings {
                 is_genesis: self.is_genesis,
             })
         } else if u64::from(response_bytes) <= 2 * block_bytes {
+            // Such a limit fails on ordinary full blocks. Only the default holds every possible block, but a group whose
+            // senders are trusted may do with less.
             Err(Conflict::BlockExceedsAnswer {
                 response_bytes,
                 block_bytes,

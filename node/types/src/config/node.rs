@@ -117,6 +117,14 @@ pub struct RpcConfig {
     pub disable_dynamic_group: bool,
 }
 
+impl RpcConfig {
+    /// The default of `max_response_bytes`. Every committed block fits into a response of this size.
+    pub const RESPONSE_BYTES_DEFAULT: u32 = 32 << 20;
+}
+
+// One MiB is left for the block's header and certificate, and for the JSON-RPC envelope.
+const _: () = assert!(crate::json_size::BLOCK_BYTES_MAX + (1 << 20) <= RpcConfig::RESPONSE_BYTES_DEFAULT as usize);
+
 impl Default for RpcConfig {
     fn default() -> Self {
         Self {
@@ -130,7 +138,7 @@ impl Default for RpcConfig {
             cors_origins: Vec::new(),
             max_connections: 1024,
             max_request_bytes: 5 * 1024 * 1024,
-            max_response_bytes: 32 * 1024 * 1024,
+            max_response_bytes: Self::RESPONSE_BYTES_DEFAULT,
             max_batch_requests: 1000,
             max_subscriptions: 128,
             max_trace_bytes: None,

@@ -192,7 +192,8 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
         a listener with TLS allows all, and one without TLS allows only pages from localhost and browser extensions.")?;
     s.value("max_connections", &mut c.max_connections, number(1..=100_000), "The maximum number of open connections, for all clients together.")?;
     s.value("max_request_bytes", &mut c.max_request_bytes, number(1024..=64 << 20), "The maximum size of one request or batch, in bytes.")?;
-    s.value("max_response_bytes", &mut c.max_response_bytes, number(1024..=512 << 20), "The maximum size of one response, in bytes.")?;
+    s.value("max_response_bytes", &mut c.max_response_bytes, number(1024..=512 << 20), "The maximum size of one response, in bytes. \
+        The default holds the events, receipts or transactions of any block, and a lower value may not.")?;
     s.value("max_batch_requests", &mut c.max_batch_requests, number(1..=10_000), "The maximum number of calls in one JSON-RPC batch.")?;
     s.value("max_subscriptions", &mut c.max_subscriptions, number(1..=10_000), "The maximum number of subscriptions on one connection.")?;
     s.value("max_trace_bytes", &mut c.max_trace_bytes, number(0..=512 << 20).optional(), "The maximum size of the traces in one response, \

@@ -401,7 +401,7 @@ impl Process {
             from: 0,
             to: u64::MAX,
             filter: LogFilter::default(),
-            limit: usize::MAX,
+            bytes_max: usize::MAX,
             work: u64::MAX,
         };
         let listed = TransactionQuery {

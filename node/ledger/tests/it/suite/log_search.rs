@@ -3,6 +3,7 @@
 use althing_ledger::storage::{Batch, Column, Engine};
 use althing_ledger::{Ledger, LedgerError, RocksDb};
 use althing_types::genesis::StateKind;
+use althing_types::json_size;
 use althing_types::query::{LogFilter, LogQuery, PageEnd};
 use althing_types::{Address, B256, Log};
 
@@ -23,7 +24,7 @@ fn query(addresses: &[u8], topics: &[&[u8]]) -> LogQuery {
         from: 0,
         to: u64::MAX,
         filter: LogFilter { addresses, topics },
-        limit: 100,
+        bytes_max: 100 << 10,
         work: 1_000,
     }
 }
@@ -158,15 +159,17 @@ fn page_ends_before_the_block_that_exceeds_its_size() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = open(folder.path(), StateKind::Storage);
     chain(&ledger);
-    for (limit, count, end) in [
-        (2, 0, PageEnd::Full(1)),
-        (3, 3, PageEnd::Full(3)),
-        (4, 4, PageEnd::Complete),
+    let all = ledger.logs(&query(&[], &[]), || false).unwrap().entries;
+    let bytes = |count: usize| all[..count].iter().map(|it| json_size::event(&it.log)).sum::<usize>();
+    for (bytes_max, count, end) in [
+        (bytes(3) - 1, 0, PageEnd::Full(1)),
+        (bytes(3), 3, PageEnd::Full(3)),
+        (bytes(4), 4, PageEnd::Complete),
     ] {
         let (places, found) = page(
             &ledger,
             &LogQuery {
-                limit,
+                bytes_max,
                 ..query(&[], &[])
             },
         );
@@ -174,6 +177,32 @@ fn page_ends_before_the_block_that_exceeds_its_size() {
     }
     let cancelled = ledger.logs(&query(&[], &[]), || true).unwrap();
     assert_eq!(cancelled.end, PageEnd::Work(0));
+}
+
+#[test]
+fn single_block_is_searched_whatever_its_work() {
+    let folder = tempfile::tempdir().unwrap();
+    let ledger = open(folder.path(), StateKind::Storage);
+    chain(&ledger);
+    for wanted in [query(&[], &[]), query(&[1, 3], &[&[10]]), query(&[9], &[])] {
+        for height in 1..=3 {
+            let block = LogQuery {
+                from: height,
+                to: height,
+                ..wanted.clone()
+            };
+            assert_eq!(
+                search(
+                    &ledger,
+                    &LogQuery {
+                        work: 0,
+                        ..block.clone()
+                    }
+                ),
+                search(&ledger, &block)
+            );
+        }
+    }
 }
 
 #[test]
@@ -230,7 +259,9 @@ fn pages_add_up_to_a_scan_and_their_ranges_are_complete() {
         let topics = [3, 6, 9].map(|at| some(seed, at, 2));
         let topics: Vec<&[u8]> = topics.iter().map(Vec::as_slice).take(usize::from(number % 4)).collect();
         let mut rest = query(&some(seed, 0, 2), &topics);
-        (rest.limit, rest.work) = (6, u64::from(byte(seed, 20) % 40));
+        // A block has at most six logs.
+        rest.bytes_max = 6 * json_size::event(&log(0, &[0; 4]));
+        rest.work = u64::from(byte(seed, 20) % 40);
         let mut expected = Vec::new();
         for height in 0..=30 {
             for (index, stored) in (0..).zip(ledger.receipts(height).unwrap().unwrap().iter()) {

@@ -31,6 +31,8 @@ pub(crate) const FROZEN: Address = address!("00000000000000000000000000000000000
 pub(crate) const REVERTS: Address = address!("00000000000000000000000000000000000000bb");
 pub(crate) const NEVER_ENDS: Address = address!("00000000000000000000000000000000000000cc");
 pub(crate) const LARGE: Address = address!("00000000000000000000000000000000000000dd");
+/// Reverts with as many bytes as the call has gas.
+pub(crate) const REVERTS_AT_LENGTH: Address = address!("00000000000000000000000000000000000000bc");
 pub(crate) const RICH: Address = address!("00000000000000000000000000000000000000ee");
 /// Being called, it commits the pool.
 pub(crate) const COMMITS: Address = address!("00000000000000000000000000000000000000ff");
@@ -54,6 +56,8 @@ struct Chain {
 pub(crate) struct MemoryGroup {
     /// How many calls of [`NEVER_ENDS`] have begun, traced or not.
     pub(crate) endless: AtomicUsize,
+    /// How often [`REVERTS_AT_LENGTH`] was called.
+    pub(crate) long_reverts: AtomicUsize,
     info: GroupInfo,
     chain: RwLock<Chain>,
     events: broadcast::Sender<GroupEvent>,
@@ -94,6 +98,7 @@ impl MemoryGroup {
         };
         Self {
             endless: AtomicUsize::new(0),
+            long_reverts: AtomicUsize::new(0),
             info,
             chain: RwLock::new(chain),
             events: broadcast::channel(16).0,
@@ -113,6 +118,11 @@ impl MemoryGroup {
             hash: head.hash,
         });
         head
+    }
+
+    /// Replaces the receipts of the newest block.
+    pub(crate) fn replace_receipts(&self, receipts: Vec<Receipt>) {
+        *self.chain.write().unwrap().receipts.last_mut().unwrap() = Arc::new(receipts);
     }
 
     /// Says that nothing follows.
@@ -315,9 +325,9 @@ impl GroupBackend for MemoryGroup {
         &self,
         from: LogCursor,
         filter: &LogFilter,
-        results: usize,
+        bytes_max: usize,
     ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
-        Ok(super::scan::part(self, from, filter, results))
+        Ok(super::scan::part(self, from, filter, bytes_max))
     }
 
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError> {
@@ -415,6 +425,15 @@ impl GroupBackend for MemoryGroup {
                     reason: Some("contract 0xdd is frozen".to_owned()),
                     gas_used: 21_000,
                     status: 30,
+                }))
+            }
+            Some(REVERTS_AT_LENGTH) => {
+                self.long_reverts.fetch_add(1, Ordering::Relaxed);
+                Ok(CallOutcome::Failed(CallFailure::Reverted {
+                    output: vec![0; request.gas.unwrap() as usize].into(),
+                    reason: None,
+                    gas_used: 30_000,
+                    status: 22,
                 }))
             }
             Some(NEVER_ENDS) => {

@@ -48,7 +48,7 @@ async fn log_filter_returns_new_changes_and_logs_of_whole_range() {
 #[tokio::test]
 async fn log_filter_skips_nothing_when_answer_overflows() {
     let server = start(Limits {
-        log_results: 2,
+        response_bytes: super::transactions::response_bytes_for(2),
         ..Limits::default()
     })
     .await;

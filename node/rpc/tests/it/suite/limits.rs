@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::chain::{LARGE, NEVER_ENDS, RICH, TOKEN, TRANSFER, access_list, legacy};
 use super::server::{PATIENCE, soon, start};
+use super::transactions::response_bytes_for;
 use super::websocket::Socket;
 
 #[tokio::test]
@@ -82,21 +83,14 @@ async fn deep_json_is_refused_and_never_recursed_into() {
 #[tokio::test]
 async fn log_query_over_a_limit_names_a_range_that_works() {
     let usual = Limits::default;
-    for (limits, why) in [
-        (Limits { log_work: 1, ..usual() }, "query needs more than 1 reads"),
+    for (limits, limit) in [
+        (Limits { log_work: 1, ..usual() }, "1 database reads".to_owned()),
         (
             Limits {
-                log_results: 2,
+                response_bytes: response_bytes_for(2),
                 ..usual()
             },
-            "query returned more than 2 results",
-        ),
-        (
-            Limits {
-                response_bytes: 7_000,
-                ..usual()
-            },
-            "query returned more than 2 results",
+            format!("{} bytes", response_bytes_for(2)),
         ),
     ] {
         let server = start(limits).await;
@@ -109,10 +103,12 @@ async fn log_query_over_a_limit_names_a_range_that_works() {
             ("eth_getFilterLogs", polled.clone()),
         ] {
             let (code, message, _) = server.error(method, json!([asked])).await;
-            assert_eq!(
-                (code, message),
-                (-32005, format!("{why}. Try with this block range [0x3, 0x4]"))
+            // FireFly's connector, Subsquid and Ponder each look for a part of these words.
+            let expected = format!(
+                "Response size is larger than the limit of {limit}: the query returned more than one response can cover. \
+                 Try with this block range [0x3, 0x4]"
             );
+            assert_eq!((code, message), (-32005, expected));
         }
         let named = json!([{"fromBlock": "0x3", "toBlock": "0x4"}]);
         let named = server.result("eth_getLogs", named).await;
@@ -124,20 +120,16 @@ async fn log_query_over_a_limit_names_a_range_that_works() {
 }
 
 #[tokio::test]
-async fn log_query_is_refused_when_one_block_or_its_filter_is_large() {
+async fn log_query_is_refused_when_one_block_exceeds_a_lowered_limit_or_its_filter_is_large() {
     let server = start(Limits {
-        log_results: 1,
+        response_bytes: response_bytes_for(1),
         log_values: 2,
         ..Limits::default()
     })
     .await;
     server.group.commit(vec![access_list(30), access_list(31)]);
     let (code, message, _) = server.error("eth_getLogs", json!([{"fromBlock": "0x3"}])).await;
-    assert_eq!(code, -32005);
-    assert!(
-        message.starts_with("block 0x3 alone") && message.contains("eth_getTransactionReceipt"),
-        "{message}"
-    );
+    assert_eq!(code, -32008, "no shorter range would help: {message}");
     let (code, _, _) = server
         .error("eth_getLogs", json!([{"topics": [[TRANSFER, TRANSFER], TRANSFER]}]))
         .await;
@@ -145,9 +137,9 @@ async fn log_query_is_refused_when_one_block_or_its_filter_is_large() {
 }
 
 #[tokio::test]
-async fn filter_and_subscription_page_through_a_crowded_block() {
+async fn filter_and_subscription_get_every_event_of_a_block_that_exceeds_a_lowered_limit() {
     let server = start(Limits {
-        log_results: 2,
+        response_bytes: response_bytes_for(2),
         ..Limits::default()
     })
     .await;

@@ -7,6 +7,7 @@ mod ethereum;
 mod filters;
 mod fisco;
 mod hostile;
+mod large_responses;
 mod limits;
 mod node;
 mod proofs;

@@ -2,6 +2,7 @@
 
 use alloy_primitives::{B256, Log};
 use althing_rpc::backend::{GroupBackend, LogCursor};
+use althing_types::json_size;
 use althing_types::query::{
     ListedTransaction, LogEntry, LogFilter, LogPage, LogQuery, PageEnd, TransactionLocation, TransactionPage,
     TransactionQuery,
@@ -13,7 +14,7 @@ pub(crate) fn scan(group: &dyn GroupBackend, search: &LogQuery) -> LogPage {
         let found = block_logs(group, height, &search.filter);
         let end = if height - search.from > search.work {
             PageEnd::Work(height)
-        } else if entries.len() + found.len() > search.limit {
+        } else if bytes(&entries) + bytes(&found) > search.bytes_max {
             PageEnd::Full(height)
         } else {
             entries.extend(found);
@@ -29,10 +30,14 @@ pub(crate) fn part(
     group: &dyn GroupBackend,
     from: LogCursor,
     filter: &LogFilter,
-    results: usize,
+    bytes_max: usize,
 ) -> (Vec<LogEntry>, LogCursor) {
     let mut entries = block_logs(group, from.height, filter);
     entries.retain(|entry| entry.log_index >= from.log_index);
+    let results = (2..=entries.len())
+        .take_while(|count| bytes(&entries[..*count]) <= bytes_max)
+        .count()
+        + 1;
     let end = LogCursor::at(from.height + 1);
     let next = entries.get(results).map_or(end, |entry| LogCursor {
         height: from.height,
@@ -41,6 +46,10 @@ pub(crate) fn part(
     });
     entries.truncate(results);
     (entries, next)
+}
+
+fn bytes(entries: &[LogEntry]) -> usize {
+    entries.iter().map(|entry| json_size::event(&entry.log)).sum()
 }
 
 fn block_logs(group: &dyn GroupBackend, height: u64, filter: &LogFilter) -> Vec<LogEntry> {

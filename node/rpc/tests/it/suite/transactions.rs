@@ -137,6 +137,11 @@ pub(crate) fn fisco_signed(request: FiscoRequest, signature: FiscoSignature) -> 
     }
 }
 
+/// Returns the size of a response that holds `count` of the token's events, and no more.
+pub(crate) fn response_bytes_for(count: usize) -> u32 {
+    u32::try_from(count * althing_types::json_size::event(&transfer_log(0))).unwrap()
+}
+
 fn transfer_log(amount: u64) -> Log {
     let topics = vec![TRANSFER, B256::repeat_byte(1), B256::repeat_byte(2)];
     Log {

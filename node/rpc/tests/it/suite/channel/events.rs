@@ -77,14 +77,10 @@ async fn open_position_matches_where_the_event_has_no_topic() {
 
 #[tokio::test]
 async fn history_comes_in_pages_also_from_one_crowded_block() {
-    let channel = Channel::start(Limits {
-        log_results: 4,
-        ..Limits::default()
-    })
-    .await;
-    channel.server.group.commit((5..15).map(access_list).collect());
+    let channel = Channel::start(Limits::default()).await;
+    channel.server.group.commit((5..505).map(access_list).collect());
     let found = pages(&mut channel.connect(3).await, json!({"fromBlock": 0, "toBlock": "3"})).await;
-    assert!(found.iter().all(|page| page.len() <= 4), "{found:?}");
+    assert_eq!(found.iter().map(Vec::len).collect::<Vec<_>>(), [2, 390, 110]);
     let hashes: Vec<Value> = found
         .concat()
         .iter()
@@ -92,7 +88,7 @@ async fn history_comes_in_pages_also_from_one_crowded_block() {
         .collect();
     let expected = [2, 4]
         .into_iter()
-        .chain(5..15)
+        .chain(5..505)
         .map(|nonce| json!(access_list(nonce).transaction.hash()));
     assert_eq!(hashes, expected.collect::<Vec<_>>());
 }
