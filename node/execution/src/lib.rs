@@ -92,7 +92,7 @@ pub use parallel::{ParallelReport, Workers};
 pub use protocol::Rules;
 pub use random_ids::{RandomId, RandomIds, block_limits, check_block_limit};
 pub use receipt::status;
-pub use recorder::{TraceTooLong, Tracer, TracerError};
+pub use recorder::{Trace, TraceTooLong, Tracer, TracerError};
 pub use replay::trace_block;
 pub use resources::{ResourceLimits, Usage};
 pub use revert::decode_revert_reason;

@@ -29,9 +29,6 @@ pub(crate) enum Excess {
         "event limit exceeded: its events take more than {0} bytes in JSON; divide it, since no vote raises this limit"
     )]
     Events(usize),
-    /// The trace exceeded its size limit. This occurs only while tracing, and no trace is returned.
-    #[error("its trace is too long")]
-    Trace,
 }
 
 impl Excess {

@@ -9,7 +9,7 @@ use althing_rpc::backend::{
     BackendError, BlockView, CallContext, CallOutcome, Cancel, ConsensusStatus, Dropped, EstimateOutcome, Fork,
     GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView, LogCursor, MinedReceipt,
     MinedTransaction, PeerHead, PoolContent, PoolStatus, SimulationOutcome, SubmitError, SyncStatus, Totals,
-    TraceError, TraceOptions,
+    TraceError, TraceOptions, TransactionTrace,
 };
 use althing_types::call::{AccessListOutcome, CallRequest, Simulation};
 use althing_types::genesis::ConsensusKind;
@@ -340,7 +340,7 @@ impl GroupBackend for GroupRpc {
         only: Option<usize>,
         options: &TraceOptions,
         cancel: &Cancel,
-    ) -> Result<Vec<(B256, GethTrace)>, TraceError> {
+    ) -> Result<Vec<TransactionTrace>, TraceError> {
         traces::block(&self.group, height, only, options, cancel).map_err(|error| self.trace_with_holders(error))
     }
 

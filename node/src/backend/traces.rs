@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use althing_execution::{self as evm, ExecutionError, TraceTooLong, Tracer};
-use althing_rpc::backend::{BackendError, CallContext, CallFailure, Cancel, GethTrace, TraceError, TraceOptions};
+use althing_rpc::backend::{
+    BackendError, CallContext, CallFailure, Cancel, GethTrace, TraceError, TraceOptions, TransactionTrace,
+};
+use althing_types::RecoveredTransaction;
 use althing_types::call::CallRequest;
-use althing_types::{B256, RecoveredTransaction};
 
 use super::{calls, reads};
 use crate::group::Group;
@@ -20,7 +22,7 @@ pub(super) fn block(
     only: Option<usize>,
     options: &TraceOptions,
     cancel: &Cancel,
-) -> Result<Vec<(B256, GethTrace)>, TraceError> {
+) -> Result<Vec<TransactionTrace>, TraceError> {
     let tracer = tracer(options)?;
     let ledger = group.ledger();
     let assembler = group.assembler();
@@ -59,10 +61,14 @@ pub(super) fn block(
         ExecutionError::Cancelled => BackendError::Cancelled,
         other => BackendError::Internal(other.to_string()),
     })?;
-    let hashes = transactions.iter().skip(first).map(|it| it.transaction.hash());
-    Ok(hashes
-        .zip(traces.map_err(|TraceTooLong| TraceError::TooLong)?)
-        .collect())
+    let traces = traces.map_err(|TraceTooLong| TraceError::TooLong)?;
+    let traces = transactions.iter().skip(first).zip(traces);
+    let traces = traces.map(|(recovered, trace)| TransactionTrace {
+        hash: recovered.transaction.hash(),
+        result: trace.result,
+        is_complete: trace.is_complete,
+    });
+    Ok(traces.collect())
 }
 
 pub(super) fn call(

@@ -50,3 +50,6 @@ pub const NO_STATE: &str = "NoState";
 pub const SYNCING: &str = "Syncing";
 /// The cause, in an error's `data`, for a transaction whose hash or randomid is already in the pool or in a block.
 pub const DUPLICATE: &str = "Duplicate";
+
+/// The error that marks a transaction's trace as incomplete. In a top call that has failed, it follows the call's own error.
+pub const INCOMPLETE_TRACE: &str = "trace is incomplete: it is too large for rpc.max_trace_bytes";

@@ -1,7 +1,7 @@
 //! The console's `trace` command, which shows the tree of calls that a transaction made.
 
 use althing_types::B256;
-use althing_types::rpc_code::METHOD_NOT_FOUND;
+use althing_types::rpc_code::{INCOMPLETE_TRACE, METHOD_NOT_FOUND};
 use anyhow::anyhow;
 use serde_json::json;
 
@@ -45,6 +45,13 @@ impl Session {
         // The full trace may exceed the node's size limit or the JSON parser's depth limit. Fall back to the outermost
         // call, which still has the revert reason.
         let (top, why_cut) = match ask(false).await {
+            Ok(top)
+                if top["error"]
+                    .as_str()
+                    .is_some_and(|error| error.ends_with(INCOMPLETE_TRACE)) =>
+            {
+                (ask(true).await?, Some(anyhow!(INCOMPLETE_TRACE).into()))
+            }
             Ok(top) => (top, None),
             Err(missing @ Refusal::MissingHistory { .. }) => return Err(missing),
             Err(why) => (ask(true).await?, Some(why)),

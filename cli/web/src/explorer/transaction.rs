@@ -2,6 +2,7 @@
 
 use althing_cli::console::decoding::{Field, plain, revert_reason, system_contract};
 use althing_cli::describe_error;
+use althing_types::rpc_code::INCOMPLETE_TRACE;
 use althing_types::text::with_ellipsis;
 use althing_types::{Address, B256, Bytes, U256};
 use anyhow::Context as _;
@@ -59,6 +60,16 @@ struct Frame {
 }
 
 impl Frame {
+    /// Returns this top call, or fails if the node has left out its inner calls. It would otherwise be shown as failed.
+    fn complete(self) -> anyhow::Result<Self> {
+        let is_incomplete = self
+            .error
+            .as_ref()
+            .is_some_and(|error| error.ends_with(INCOMPLETE_TRACE));
+        anyhow::ensure!(!is_incomplete, INCOMPLETE_TRACE);
+        Ok(self)
+    }
+
     /// Returns this call and all nested calls in execution order, each with its nesting depth.
     fn flattened(&self) -> Vec<(usize, &Self)> {
         let mut frames = Vec::new();
@@ -114,7 +125,8 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
         .context("the node does not list the transaction")?;
     let trace = chain
         .ask::<Frame>(("debug_traceTransaction", json!([hash, {"tracer": "callTracer"}])))
-        .await;
+        .await
+        .and_then(Frame::complete);
     let frames = trace.as_ref().map(Frame::flattened);
     let first = |field| cx.address.query.parsed(field).unwrap_or(0);
     let mut addresses: Vec<_> = summary.to.or(summary.contract_address).into_iter().collect();

@@ -4,7 +4,7 @@ use alloy_rpc_types_trace::geth::GethTrace;
 use althing_types::call::CallRequest;
 
 use super::{CallContext, CallError, allowance, run_on, with_machine};
-use crate::recorder::{Recorder, Room, TraceTooLong, Tracer};
+use crate::recorder::{Recorder, TraceTooLong, Tracer};
 
 /// Traces a call (`debug_traceCall`), with the limits and errors of [`call`](super::call). The inner error means that
 /// the trace would exceed about `bytes_max`.
@@ -18,11 +18,11 @@ pub fn trace_call(
     let work = context.block.limits.resources.call_work;
     with_machine(context, |machine, state| {
         machine.ctx.chain.may_always_deploy = true;
-        machine.inspector = Some(Recorder::new(tracer, Room::new(bytes_max), &machine.ctx));
+        machine.inspector = Some(Recorder::new(tracer, bytes_max, &machine.ctx));
         let outcome = run_on(machine, context, request, request.access_list.clone(), gas, work)?;
         let lost = || CallError::Internal("the recorder is gone".to_owned());
         let recorder = machine.inspector.take().ok_or_else(lost)?;
-        let finished = recorder.finish(&machine.ctx, state, outcome.result.tx_gas_used())?;
-        Ok(finished.map(|(trace, _)| trace))
+        let trace = recorder.finish(&machine.ctx, state, outcome.result.tx_gas_used())?;
+        Ok(trace.result.filter(|_| trace.is_complete).ok_or(TraceTooLong))
     })
 }

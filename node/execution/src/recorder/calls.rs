@@ -2,23 +2,25 @@
 
 use alloy_rpc_types_trace::geth::{CallConfig, CallFrame, FlatCallConfig, GethTrace};
 use alloy_rpc_types_trace::parity::LocalizedTransactionTrace;
+use althing_types::text::with_ellipsis;
 use althing_types::{Address, U256};
 use revm::Inspector;
 use revm::bytecode::opcode::SELFDESTRUCT;
 use revm::context::TxEnv;
 use revm::handler::FrameResult;
 use revm::interpreter::interpreter_types::{InputsTr, Jumps};
-use revm::interpreter::{FrameInput, InstructionResult, Interpreter};
+use revm::interpreter::{FrameInput, InstructionResult, Interpreter, InterpreterResult};
 use revm_inspectors::tracing::{TracingInspector, TracingInspectorConfig};
 
 use super::room::{Room, hex};
+use super::trace::FRAME_BYTES;
 use crate::host::Host;
-use crate::revert::decode_revert_reason;
+use crate::revert::{REASON_CHARS_MAX, decode_revert_reason};
 
-/// The bytes that a call frame counts towards the trace size limit, excluding its input and output. `EVENT_BYTES` is
-/// the equivalent for a log.
-const FRAME_BYTES: usize = 512;
-const EVENT_BYTES: usize = 400;
+/// The bytes that a log counts towards the trace size limit, excluding its data.
+const EVENT_BYTES: usize = 448;
+/// The most bytes that JSON takes for one character, which is a control character's escape sequence.
+const ESCAPED_CHAR_BYTES: usize = 6;
 /// The bytes that each level of a call's depth counts in a flat trace, where every call has its path from the top.
 const PATH_STEP_BYTES: usize = 8;
 
@@ -28,6 +30,10 @@ pub(super) struct Calls {
     /// Whether the result is a list in Parity's format, instead of a tree.
     is_flat: bool,
     inspector: TracingInspector,
+    /// Records only the top call, and does so even after the size budget is exhausted.
+    top_call: TracingInspector,
+    /// The bytes that the top call alone counts towards the trace size limit.
+    top_call_bytes: usize,
     open: Vec<FrameInput>,
     /// The number of logs in the EVM's journal that the tracer has already processed.
     events: usize,
@@ -42,6 +48,8 @@ impl Calls {
             config,
             is_flat: false,
             inspector: TracingInspector::new(TracingInspectorConfig::from_geth_call_config(&config)),
+            top_call: TracingInspector::new(TracingInspectorConfig::from_geth_call_config(&CallConfig::default())),
+            top_call_bytes: FRAME_BYTES,
             open: Vec::new(),
             events: 0,
             bequest: Default::default(),
@@ -64,37 +72,53 @@ impl Calls {
 
     pub(super) fn begin(&mut self, host: &mut Host<'_>, input: &FrameInput, room: &mut Room) {
         self.open.push(input.clone());
-        if self.is_flat {
-            room.take(self.open.len() * PATH_STEP_BYTES);
+        let data_bytes = match input {
+            FrameInput::Call(call) => hex(call.input.len()),
+            FrameInput::Create(creation) => hex(creation.init_code().len()),
+            FrameInput::Empty => 0,
+        };
+        if self.open.len() == 1 {
+            self.top_call_bytes += data_bytes;
+            begin_frame(&mut self.top_call, host, input);
         }
-        if !self.is_shown() {
-            return;
-        }
-        match input.clone() {
-            FrameInput::Call(mut call) if room.take(FRAME_BYTES + hex(call.input.len())) => {
-                self.inspector.call(host, &mut call);
-            }
-            // The inspector derives the address with Keccak-256. The real address replaces it when the frame ends.
-            FrameInput::Create(mut creation) if room.take(FRAME_BYTES + hex(creation.init_code().len())) => {
-                self.inspector.create(host, &mut creation);
-            }
-            _ => {}
+        let path_bytes = if self.is_flat {
+            self.open.len() * PATH_STEP_BYTES
+        } else {
+            0
+        };
+        // The recorder has charged the top frame in advance.
+        let frame_bytes = if self.open.len() == 1 { 0 } else { FRAME_BYTES };
+        if self.is_shown() && room.take(frame_bytes + path_bytes + data_bytes) {
+            begin_frame(&mut self.inspector, host, input);
         }
     }
 
     pub(super) fn end(&mut self, host: &mut Host<'_>, result: &FrameResult, room: &mut Room) {
         // System contracts emit events without any instruction.
         self.take_events(host, room);
-        let is_shown = self.is_shown() && room.take(hex(result.interpreter_result().output.len()));
-        match (self.open.pop().filter(|_| is_shown), result) {
-            (Some(FrameInput::Call(call)), FrameResult::Call(outcome)) => {
-                self.inspector.call_end(host, &call, &mut outcome.clone());
-            }
-            (Some(FrameInput::Create(creation)), FrameResult::Create(outcome)) => {
-                self.inspector.create_end(host, &creation, &mut outcome.clone());
-            }
-            _ => {}
+        let output_bytes = self.output_bytes(result.interpreter_result());
+        let is_shown = self.is_shown() && room.take(output_bytes);
+        let Some(input) = self.open.pop() else { return };
+        if is_shown {
+            end_frame(&mut self.inspector, host, &input, result);
         }
+        if self.open.is_empty() {
+            self.top_call_bytes += output_bytes;
+            end_frame(&mut self.top_call, host, &input, result);
+        }
+    }
+
+    /// Returns the bytes that the output of the innermost call frame counts towards the trace size limit.
+    fn output_bytes(&self, result: &InterpreterResult) -> usize {
+        let length = result.output.len();
+        let repeated = match (self.is_flat, result.is_ok()) {
+            // Parity's `trace_replay*` methods repeat the output of the top call.
+            (true, _) if self.open.len() == 1 => hex(length),
+            // The tree of calls repeats a revert reason as text.
+            (false, false) => length.min(REASON_CHARS_MAX + 1) * ESCAPED_CHAR_BYTES,
+            _ => 0,
+        };
+        hex(length) + repeated
     }
 
     #[inline]
@@ -123,7 +147,7 @@ impl Calls {
     fn take_events(&mut self, host: &mut Host<'_>, room: &mut Room) {
         let all = &host.journaled_state.inner.logs;
         let seen = std::mem::replace(&mut self.events, all.len());
-        if self.config.with_log == Some(true) && self.is_shown() {
+        if self.config.with_log == Some(true) && self.is_shown() && !room.is_exceeded() {
             let new = all.get(seen..).unwrap_or_default().to_vec();
             for event in new {
                 if room.take(EVENT_BYTES + hex(event.data.data.len())) {
@@ -131,6 +155,21 @@ impl Calls {
                 }
             }
         }
+    }
+
+    /// Returns a trace of only the top call, and the bytes that it counts. The arguments are those of [`Self::finish`].
+    pub(super) fn take_top_call(
+        &mut self,
+        transaction: &TxEnv,
+        gas_used: u64,
+        excess: Option<String>,
+    ) -> (GethTrace, usize) {
+        let alone = Self {
+            is_flat: self.is_flat,
+            inspector: std::mem::take(&mut self.top_call),
+            ..Self::new(CallConfig::default())
+        };
+        (alone.finish(transaction, gas_used, excess), self.top_call_bytes)
     }
 
     /// Returns the finished trace. `excess` is the error message to report if the transaction exceeded a resource limit.
@@ -171,14 +210,41 @@ impl Calls {
     fn tree(self, gas_used: u64, excess: Option<String>) -> CallFrame {
         let mut top = self.inspector.geth_builder().geth_call_traces(self.config, gas_used);
         top.error = excess.or(top.error);
-        // The library knows only the selectors that Keccak-256 gives.
         let mut frames = vec![&mut top];
         while let Some(frame) = frames.pop() {
+            frame.revert_reason = frame
+                .revert_reason
+                .take()
+                .map(|reason| with_ellipsis(&reason, REASON_CHARS_MAX));
+            // The library knows only the selectors that Keccak-256 gives.
             if let (Some(_), None, Some(output)) = (&frame.error, &frame.revert_reason, &frame.output) {
                 frame.revert_reason = decode_revert_reason(output).filter(|reason| !reason.is_empty());
             }
             frames.extend(&mut frame.calls);
         }
         top
+    }
+}
+
+fn begin_frame(inspector: &mut TracingInspector, host: &mut Host<'_>, input: &FrameInput) {
+    match input.clone() {
+        FrameInput::Call(mut call) => {
+            inspector.call(host, &mut call);
+        }
+        // The inspector derives the address with Keccak-256. The real address replaces it when the frame ends.
+        FrameInput::Create(mut creation) => {
+            inspector.create(host, &mut creation);
+        }
+        FrameInput::Empty => {}
+    }
+}
+
+fn end_frame(inspector: &mut TracingInspector, host: &mut Host<'_>, input: &FrameInput, result: &FrameResult) {
+    match (input, result) {
+        (FrameInput::Call(call), FrameResult::Call(outcome)) => inspector.call_end(host, call, &mut outcome.clone()),
+        (FrameInput::Create(creation), FrameResult::Create(outcome)) => {
+            inspector.create_end(host, creation, &mut outcome.clone());
+        }
+        _ => {}
     }
 }

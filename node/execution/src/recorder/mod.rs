@@ -1,15 +1,16 @@
 //! Records the trace of one transaction, through hooks in the loop that also executes blocks (`frames`).
 //!
 //! Recording is invisible to the transaction. Everything recorded is first charged to a size budget, the [`Room`], and
-//! the transaction is aborted when that is exhausted.
+//! recording stops when that is exhausted. The transaction runs on, because later ones depend on its effects.
 
 mod calls;
 mod prestate;
 mod room;
 mod steps;
+mod trace;
 mod tracer;
 
-use alloy_rpc_types_trace::geth::{FourByteFrame, GethTrace};
+use alloy_rpc_types_trace::geth::FourByteFrame;
 use althing_types::{StateError, StateReader};
 use revm::Inspector;
 use revm::handler::FrameResult;
@@ -18,13 +19,14 @@ use revm_inspectors::tracing::FourByteInspector;
 
 use calls::Calls;
 use prestate::Prestate;
-pub(crate) use room::Room;
+use room::Room;
 pub use room::TraceTooLong;
 use steps::Steps;
+pub use trace::Trace;
+use trace::{FRAME_BYTES, TRACE_BYTES};
 pub use tracer::{Tracer, TracerError};
 
 use crate::host::Host;
-use crate::work::Excess;
 
 /// The bytes that one entry of `4byteTracer` counts towards the trace size limit.
 const SELECTOR_BYTES: usize = 128;
@@ -45,6 +47,7 @@ impl StepObserver for () {}
 /// Collects the trace of one transaction within a size budget.
 pub(crate) struct Recorder {
     record: Record,
+    bytes_max: usize,
     room: Room,
 }
 
@@ -56,8 +59,8 @@ enum Record {
 }
 
 impl Recorder {
-    /// Creates a recorder for the next transaction that `host` runs, with the size budget `room`.
-    pub(crate) fn new(tracer: Tracer, room: Room, host: &Host<'_>) -> Box<Self> {
+    /// Creates a recorder for the next transaction that `host` runs, with a size budget of `bytes_max`.
+    pub(crate) fn new(tracer: Tracer, bytes_max: usize, host: &Host<'_>) -> Box<Self> {
         let record = match tracer {
             Tracer::Steps(options) => Record::Steps(Steps::new(options)),
             Tracer::Calls(config) => Record::Calls(Box::new(Calls::new(config))),
@@ -65,21 +68,30 @@ impl Recorder {
             Tracer::Selectors => Record::Selectors(FourByteInspector::default()),
             Tracer::Prestate(config) => Record::Prestate(Prestate::new(config, host)),
         };
-        Box::new(Self { record, room })
+        let mut room = Room::new(bytes_max);
+        room.take(TRACE_BYTES);
+        if matches!(record, Record::Calls(_)) {
+            // Every transaction shows a top call, even one that runs without a frame.
+            room.take(FRAME_BYTES);
+        }
+        Box::new(Self {
+            record,
+            bytes_max,
+            room,
+        })
     }
 
     /// Records the start of a call or creation, before its permissions are checked.
     pub(crate) fn begin(&mut self, host: &mut Host<'_>, input: &FrameInput) {
         match (&mut self.record, input) {
             (Record::Calls(calls), _) => calls.begin(host, input, &mut self.room),
-            (Record::Selectors(selectors), FrameInput::Call(call)) => {
+            (Record::Selectors(selectors), FrameInput::Call(call)) if !self.room.is_exceeded() => {
                 let known = selectors.inner().len();
                 selectors.call(host, &mut call.clone());
                 self.room.take((selectors.inner().len() - known) * SELECTOR_BYTES);
             }
             _ => {}
         }
-        self.stop_when_full(host);
     }
 
     /// Records the end of the innermost call frame.
@@ -89,48 +101,48 @@ impl Recorder {
             Record::Calls(calls) => calls.end(host, result, &mut self.room),
             Record::Selectors(_) | Record::Prestate(_) => {}
         }
-        self.stop_when_full(host);
     }
 
-    fn stop_when_full(&self, host: &mut Host<'_>) {
-        if self.room.is_exceeded() {
-            host.chain.meter.exceed(Excess::Trace);
-        }
-    }
-
-    pub(crate) const fn is_full(&self) -> bool {
-        self.room.is_exceeded()
-    }
-
-    /// Returns the trace of the transaction that has just run on `state`, and the remaining size budget. The inner
-    /// error means that the budget was exceeded.
-    pub(crate) fn finish(
-        self,
-        host: &Host<'_>,
-        state: &dyn StateReader,
-        gas_used: u64,
-    ) -> Result<Result<(GethTrace, Room), TraceTooLong>, StateError> {
-        let Self { record, mut room } = self;
-        if room.is_exceeded() {
-            return Ok(Err(TraceTooLong));
-        }
+    /// Returns the trace of the transaction that has just run on `state`. It is incomplete if the size budget was
+    /// exceeded.
+    pub(crate) fn finish(self, host: &Host<'_>, state: &dyn StateReader, gas_used: u64) -> Result<Trace, StateError> {
+        let Self {
+            mut record,
+            bytes_max,
+            mut room,
+        } = self;
         let excess = host.chain.meter.excess().map(|excess| excess.to_string());
-        let trace = match record {
+        let top_call = match &mut record {
+            Record::Calls(calls) => Some(calls.take_top_call(&host.tx, gas_used, excess.clone())),
+            _ => None,
+        };
+        if room.is_exceeded() {
+            return Ok(Trace::incomplete(top_call));
+        }
+        let result = match record {
             Record::Steps(steps) => steps.finish(gas_used, excess, &mut room).into(),
             Record::Calls(calls) => calls.finish(&host.tx, gas_used, excess),
             Record::Selectors(selectors) => FourByteFrame::from(selectors).into(),
             Record::Prestate(prestate) => prestate.finish(host, state, &mut room)?.into(),
         };
-        Ok(room
-            .take(size_of::<GethTrace>())
-            .then_some((trace, room))
-            .ok_or(TraceTooLong))
+        let Some(left) = room.left() else {
+            return Ok(Trace::incomplete(top_call));
+        };
+        Ok(Trace {
+            result: Some(result),
+            is_complete: true,
+            bytes: bytes_max - left,
+            top_call,
+        })
     }
 }
 
 impl StepObserver for Recorder {
     #[inline]
     fn before_step(&mut self, interpreter: &Interpreter, host: &mut Host<'_>) {
+        if self.room.is_exceeded() {
+            return;
+        }
         match &mut self.record {
             Record::Steps(steps) => steps.before(interpreter, &mut self.room),
             Record::Calls(calls) => calls.before(interpreter, host),
@@ -140,11 +152,13 @@ impl StepObserver for Recorder {
 
     #[inline]
     fn after_step(&mut self, interpreter: &Interpreter, host: &mut Host<'_>, end: Option<InstructionResult>) {
+        if self.room.is_exceeded() {
+            return;
+        }
         match &mut self.record {
             Record::Steps(steps) => steps.after(interpreter, end, &mut self.room),
             Record::Calls(calls) => calls.after(host, end, &mut self.room),
             Record::Selectors(_) | Record::Prestate(_) => {}
         }
-        self.stop_when_full(host);
     }
 }

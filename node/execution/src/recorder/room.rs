@@ -1,16 +1,16 @@
-//! The size budget for the traces of one request. Each item is charged roughly the larger of its sizes in memory and in
-//! JSON.
+//! The size budget for the trace of one transaction. Each item is charged at least its size in JSON, and roughly its
+//! size in memory if that is larger.
 
 /// The error returned when a request's traces exceed their size limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TraceTooLong;
 
-/// The number of bytes left for a request's traces, or `None` once the limit has been exceeded.
+/// The number of bytes left for a trace, or `None` once the limit has been exceeded.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Room(Option<usize>);
+pub(super) struct Room(Option<usize>);
 
 impl Room {
-    pub(crate) const fn new(bytes: usize) -> Self {
+    pub(super) const fn new(bytes: usize) -> Self {
         Self(Some(bytes))
     }
 
@@ -18,6 +18,11 @@ impl Room {
     pub(super) fn take(&mut self, bytes: usize) -> bool {
         self.0 = self.0.and_then(|left| left.checked_sub(bytes));
         !self.is_exceeded()
+    }
+
+    /// Returns the number of bytes left, or `None` if the limit has been exceeded.
+    pub(super) const fn left(self) -> Option<usize> {
+        self.0
     }
 
     pub(super) const fn is_exceeded(&self) -> bool {

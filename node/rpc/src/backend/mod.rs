@@ -37,7 +37,7 @@ pub use simulation::{SimulatedBlock, SimulatedCall, SimulationFault, SimulationO
 pub use status::{
     ClientVersion, ConsensusStatus, Fork, GroupInfo, PeerHead, PeerInfo, SyncStatus, SyntheticViews, Totals,
 };
-pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions};
+pub use trace::{GethDebugTracingOptions, GethTrace, TraceError, TraceOptions, TransactionTrace};
 
 /// The reason why the node cannot answer a query.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -284,7 +284,7 @@ pub trait GroupBackend: Send + Sync {
         only: Option<usize>,
         options: &TraceOptions,
         cancel: &Cancel,
-    ) -> Result<Vec<(B256, GethTrace)>, TraceError>;
+    ) -> Result<Vec<TransactionTrace>, TraceError>;
     /// Runs a read-only call like [`Self::call`], and returns its trace.
     fn trace_call(
         &self,

@@ -1,17 +1,17 @@
 //! Parity's `trace_*` methods. They present the results of `flatCallTracer` and `prestateTracer` in Parity's format.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
 
 use alloy_primitives::U64;
 use alloy_rpc_types_trace::filter::{TraceFilter, TraceFilterMode};
 use alloy_rpc_types_trace::geth::{AccountState, DiffMode, FlatCallConfig, PreStateConfig, PreStateFrame};
 use alloy_rpc_types_trace::parity::{
-    AccountDiff, Delta, LocalizedTransactionTrace, StateDiff, TraceOutput, TraceResults,
-    TraceResultsWithTransactionHash, TraceType,
+    AccountDiff, Delta, LocalizedTransactionTrace, StateDiff, TraceOutput, TraceResults, TraceType,
 };
-use althing_types::rpc_code::SERVER;
+use althing_types::rpc_code::{INCOMPLETE_TRACE, SERVER};
 use althing_types::{Address, B256};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use super::call::{context_at, request};
 use super::trace::{bounded, bytes_max, of_block};
@@ -22,8 +22,6 @@ use crate::types::{BlockSelector, Quantity};
 
 /// The maximum number of blocks in one `trace_filter`. No index helps, so each of them is executed again.
 const FILTER_BLOCKS_MAX: u64 = 2_000;
-/// The bytes that a call in the result of `trace_filter` counts towards the size limit, without its input and output.
-const CALL_BYTES: usize = 512;
 
 fn call_options(call: &Call<'_>) -> Result<TraceOptions, RpcError> {
     let geth = GethDebugTracingOptions::flat_call_tracer(FlatCallConfig::default());
@@ -48,11 +46,13 @@ fn calls_of(
     only: Option<usize>,
 ) -> Result<Vec<LocalizedTransactionTrace>, RpcError> {
     let traces = of_block(call, group, height, only, &call_options(call)?)?;
-    Ok(traces.into_iter().flat_map(|(_, trace)| calls_in(trace)).collect())
+    Ok(traces.into_iter().flat_map(|trace| calls_in(trace.result)).collect())
 }
 
-fn calls_in(trace: GethTrace) -> Vec<LocalizedTransactionTrace> {
-    trace.try_into_flat_call_frame().unwrap_or_default()
+fn calls_in(trace: Option<GethTrace>) -> Vec<LocalizedTransactionTrace> {
+    trace
+        .and_then(|it| it.try_into_flat_call_frame().ok())
+        .unwrap_or_default()
 }
 
 /// Returns the calls of the transaction whose hash is the first parameter, or `None` if no block has it.
@@ -110,9 +110,8 @@ pub(super) fn filter(call: &Call<'_>) -> Answer {
         return Err(RpcError::invalid(format!("fromBlock {first} is after toBlock {last}")));
     }
     if last - first >= FILTER_BLOCKS_MAX {
-        return Err(RpcError::limit(format!(
-            "block range is too wide: a trace filter may span at most {FILTER_BLOCKS_MAX} blocks; split the range"
-        )));
+        let limit = format!("{FILTER_BLOCKS_MAX} blocks");
+        return Err(RpcError::range_too_large(&limit, first..=first + FILTER_BLOCKS_MAX - 1));
     }
     let addresses = TraceFilter::default()
         .from_address(filter.from_address.unwrap_or_default())
@@ -121,7 +120,11 @@ pub(super) fn filter(call: &Call<'_>) -> Answer {
     let matcher = addresses.matcher();
     let count = filter.count.unwrap_or(usize::MAX);
     let mut to_skip = filter.after.unwrap_or(0);
-    let mut bytes_left = bytes_max(call)?;
+    let bytes_max = bytes_max(call)?;
+    // A request that times out cannot suggest a shorter range, so the search gives up well before.
+    let time_max = call.limits().request_timeout / 2;
+    let began = Instant::now();
+    let mut bytes = 0;
     let mut found = Vec::new();
     for height in first..=last {
         if found.len() == count {
@@ -129,6 +132,10 @@ pub(super) fn filter(call: &Call<'_>) -> Answer {
         }
         if group.header(height)?.is_none_or(|header| header.transactions == 0) {
             continue;
+        }
+        if height > first && began.elapsed() > time_max {
+            let limit = format!("{} seconds of tracing", time_max.as_secs_f64());
+            return Err(RpcError::range_too_large(&limit, first..=height - 1));
         }
         for traced in calls_of(call, &*group, height, None)? {
             if !matcher.matches(&traced.trace) || found.len() == count {
@@ -138,10 +145,14 @@ pub(super) fn filter(call: &Call<'_>) -> Answer {
                 to_skip -= 1;
                 continue;
             }
-            let bytes = serde_json::to_vec(&traced.trace).map_or(0, |json| json.len()) + CALL_BYTES;
-            let too_long =
-                || RpcError::limit("the traces exceed rpc.max_trace_bytes; ask for fewer blocks, or set count");
-            bytes_left = bytes_left.checked_sub(bytes).ok_or_else(too_long)?;
+            bytes += serde_json::to_vec(&traced).map_or(0, |json| json.len()) + ",".len();
+            // The traces of one block always fit, because they were recorded within the same limit.
+            if height > first && bytes >= bytes_max {
+                return Err(RpcError::range_too_large(
+                    &format!("{bytes_max} bytes"),
+                    first..=height - 1,
+                ));
+            }
             found.push(traced);
         }
     }
@@ -170,8 +181,16 @@ impl Wanted {
         })
     }
 
+    /// Returns `options` with the part of the size limit that each of the requested traces gets.
+    const fn share(self, mut options: TraceOptions) -> TraceOptions {
+        if self.state_diff {
+            options.bytes_max /= 2;
+        }
+        options
+    }
+
     /// Combines the flat trace of one transaction with its `prestateTracer` result, if that was asked for.
-    fn results(self, calls: GethTrace, diff: Option<GethTrace>) -> TraceResults {
+    fn results(self, calls: Option<GethTrace>, diff: Option<GethTrace>) -> TraceResults {
         let mut trace: Vec<_> = calls_in(calls).into_iter().map(|it| it.trace).collect();
         let output = trace
             .first()
@@ -192,23 +211,41 @@ impl Wanted {
     }
 }
 
+/// The result of replaying one transaction.
+#[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
+struct ReplayObject {
+    #[serde(flatten)]
+    results: TraceResults,
+    /// The transaction's hash, which only `trace_replayBlockTransactions` shows.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    transaction_hash: Option<B256>,
+    /// Set if the calls or the changes of state were too large.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<&'static str>,
+}
+
 fn replay(
     call: &Call<'_>,
     group: &dyn GroupBackend,
     height: u64,
     only: Option<usize>,
-) -> Result<Vec<TraceResultsWithTransactionHash>, RpcError> {
+) -> Result<Vec<ReplayObject>, RpcError> {
     let wanted = Wanted::of(call)?;
-    let traces = of_block(call, group, height, only, &call_options(call)?)?;
-    let diffs = wanted
-        .state_diff
-        .then(|| of_block(call, group, height, only, &diff_options(call)?));
-    let mut diffs = diffs.transpose()?.into_iter().flatten().map(|(_, diff)| diff);
-    let results = |(transaction_hash, calls)| TraceResultsWithTransactionHash {
-        full_trace: wanted.results(calls, diffs.next()),
-        transaction_hash,
-    };
-    Ok(traces.into_iter().map(results).collect())
+    let trace = |options| of_block(call, group, height, only, &wanted.share(options));
+    let traces = trace(call_options(call)?)?;
+    let diffs = wanted.state_diff.then(|| trace(diff_options(call)?));
+    let mut diffs = diffs.transpose()?.into_iter().flatten();
+    let objects = traces.into_iter().map(|calls| {
+        let diff = diffs.next();
+        let is_complete = calls.is_complete && diff.as_ref().is_none_or(|diff| diff.is_complete);
+        ReplayObject {
+            results: wanted.results(calls.result, diff.and_then(|diff| diff.result)),
+            transaction_hash: only.is_none().then_some(calls.hash),
+            error: (!is_complete).then_some(INCOMPLETE_TRACE),
+        }
+    });
+    Ok(objects.collect())
 }
 
 /// Handles `trace_replayTransaction`: returns the output of a committed transaction, and its calls or its changes of state.
@@ -223,7 +260,7 @@ pub(super) fn replay_transaction(call: &Call<'_>) -> Answer {
     };
     let at = group.transaction(&hash)?.ok_or_else(unknown)?.location;
     let replayed = replay(call, &*group, at.height, Some(at.index as usize))?;
-    call.answer(&replayed.first().ok_or_else(unknown)?.full_trace)
+    call.answer(replayed.first().ok_or_else(unknown)?)
 }
 
 /// Handles `trace_replayBlockTransactions`: returns what `trace_replayTransaction` does, for each transaction of a block.
@@ -243,7 +280,7 @@ pub(super) fn call(call: &Call<'_>) -> Answer {
     let trace = |options: TraceOptions| bounded(call, &options, || group.trace_call(&request, &context, &options));
     let calls = trace(call_options(call)?)?;
     let diff = wanted.state_diff.then(|| trace(diff_options(call)?)).transpose()?;
-    call.answer(&wanted.results(calls, diff))
+    call.answer(&wanted.results(Some(calls), diff))
 }
 
 /// Converts the result of `prestateTracer`. That lists a new account only in `post`, a deleted one only in `pre`, and for any

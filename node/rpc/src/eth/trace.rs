@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use althing_types::rpc_code::{METHOD_NOT_FOUND, SERVER};
+use althing_types::rpc_code::{INCOMPLETE_TRACE, METHOD_NOT_FOUND, SERVER};
 use althing_types::{Address, B256};
 use serde::{Deserialize, Serialize};
 
-use crate::backend::{BackendError, GethDebugTracingOptions, GethTrace, GroupBackend, TraceError, TraceOptions};
+use crate::backend::{
+    BackendError, GethDebugTracingOptions, GethTrace, GroupBackend, TraceError, TraceOptions, TransactionTrace,
+};
 use crate::error::RpcError;
 use crate::eth::call::{context_with, request};
 use crate::session::{Answer, Call};
@@ -26,14 +28,19 @@ pub(super) fn transaction(call: &Call<'_>) -> Answer {
     };
     let at = group.transaction(&hash)?.ok_or_else(unknown)?.location;
     let traces = of_block(call, &*group, at.height, Some(at.index as usize), &options)?;
-    call.answer(&traces.first().ok_or_else(unknown)?.1)
+    let result = traces.first().ok_or_else(unknown)?.result.as_ref();
+    call.answer(result.ok_or_else(|| too_long(&options))?)
 }
 
+/// One entry in the result of `debug_traceBlock*`. As in go-ethereum, it has either a result or an error.
 #[derive(Serialize)]
 #[serde(rename_all = "camelCase")]
-struct TransactionTrace {
+struct TraceObject<'a> {
     tx_hash: B256,
-    result: GethTrace,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    result: Option<&'a GethTrace>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<&'static str>,
 }
 
 /// Handles `debug_traceBlockByNumber` and `debug_traceBlockByHash`: returns a trace for each transaction of a block.
@@ -42,30 +49,54 @@ pub(super) fn block(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let height = call.arguments.required::<BlockSelector>(0, "block")?.resolve(&*group)?;
     let traces = of_block(call, &*group, height, None, &options)?;
-    let object = |(tx_hash, result)| TransactionTrace { tx_hash, result };
-    call.answer(&traces.into_iter().map(object).collect::<Vec<_>>())
+    let objects = traces.iter().map(|trace| TraceObject {
+        tx_hash: trace.hash,
+        result: trace.result.as_ref(),
+        error: trace.result.is_none().then_some(INCOMPLETE_TRACE),
+    });
+    call.answer(&objects.collect::<Vec<_>>())
 }
 
-/// Traces all transactions of a block, or the one at the index `only`. Each call of a flat trace gets its block and transaction.
+/// Traces all transactions of a block, or the one at the index `only`. Each call of a flat trace gets its block and
+/// transaction, and the top call of an incomplete trace gets an error.
 pub(super) fn of_block(
     call: &Call<'_>,
     group: &dyn GroupBackend,
     height: u64,
     only: Option<usize>,
     options: &TraceOptions,
-) -> Result<Vec<(B256, GethTrace)>, RpcError> {
+) -> Result<Vec<TransactionTrace>, RpcError> {
     let mut traces = bounded(call, options, || group.trace_block(height, only, options, &call.cancel))?;
     let block_hash = group.header(height)?.map(|header| header.hash);
-    for (position, (hash, trace)) in (only.unwrap_or(0) as u64..).zip(&mut traces) {
-        let GethTrace::FlatCallTracer(calls) = trace else { break };
+    for (position, trace) in (only.unwrap_or(0) as u64..).zip(&mut traces) {
+        if !trace.is_complete {
+            mark_incomplete(trace);
+        }
+        let Some(GethTrace::FlatCallTracer(calls)) = &mut trace.result else {
+            continue;
+        };
         for traced in calls {
             traced.block_hash = block_hash;
             traced.block_number = Some(height);
-            traced.transaction_hash = Some(*hash);
+            traced.transaction_hash = Some(trace.hash);
             traced.transaction_position = Some(position);
         }
     }
     Ok(traces)
+}
+
+/// Sets the error of the trace's top call to [`INCOMPLETE_TRACE`]. If the call has failed, its own error comes first.
+fn mark_incomplete(trace: &mut TransactionTrace) {
+    let error = match &mut trace.result {
+        Some(GethTrace::CallTracer(top)) => Some(&mut top.error),
+        Some(GethTrace::FlatCallTracer(calls)) => calls.first_mut().map(|top| &mut top.trace.error),
+        _ => None,
+    };
+    let Some(error) = error else { return };
+    *error = Some(match error.take() {
+        Some(own) => format!("{own}; {INCOMPLETE_TRACE}"),
+        None => INCOMPLETE_TRACE.to_owned(),
+    });
 }
 
 /// The options that `debug_traceCall` accepts in addition to those of the tracer.
@@ -100,9 +131,10 @@ fn options(call: &Call<'_>, index: usize) -> Result<TraceOptions, RpcError> {
     Ok(TraceOptions { geth, bytes_max })
 }
 
-/// Returns the size limit for the traces of one request. Fails if tracing is disabled on this node.
+/// Returns the size limit for the traces of one request, which is at most that of a response. Fails if
+/// tracing is disabled on this node.
 pub(super) fn bytes_max(call: &Call<'_>) -> Result<usize, RpcError> {
-    let bytes_max = call.limits().trace_bytes as usize;
+    let bytes_max = call.limits().trace_bytes.min(call.limits().response_bytes) as usize;
     if bytes_max == 0 {
         let message = "this node serves no traces: its setting rpc.max_trace_bytes is 0; ask another node";
         return Err(RpcError::new(METHOD_NOT_FOUND, message));
@@ -134,16 +166,20 @@ pub(super) fn bounded<T>(
     }
     traced.map_err(|error| match error {
         TraceError::Tracer(why) => RpcError::invalid(why),
-        TraceError::TooLong => RpcError::limit(format!(
-            "the trace takes more than {} bytes (rpc.max_trace_bytes); ask for less: one transaction, callTracer, onlyTopCall, \
-             disableStack, disableStorage, disableCode, or a limit of steps",
-            options.bytes_max
-        )),
+        TraceError::TooLong => too_long(options),
         TraceError::Call(failure) => failure.into(),
         // This is go-ethereum's wording. After any other kind of cancellation, no client is waiting for the response.
         TraceError::Backend(BackendError::Cancelled) => RpcError::new(SERVER, "execution timeout"),
         TraceError::Backend(error) => error.into(),
     })
+}
+
+fn too_long(options: &TraceOptions) -> RpcError {
+    RpcError::limit(format!(
+        "the trace takes more than {} bytes (rpc.max_trace_bytes); ask for less: one transaction, callTracer, onlyTopCall, \
+         disableStack, disableStorage, disableCode, or a limit of steps",
+        options.bytes_max
+    ))
 }
 
 /// Parses a duration in Go's syntax, such as `500ms` or `1m30s`.

@@ -9,7 +9,7 @@ use super::account::{Account, account_key};
 use super::edition;
 use super::folder::Folder;
 use super::pki::Edition;
-use super::voted::{receipt, set_value, start};
+use super::voted::{number, receipt, set_value, start};
 
 #[test]
 fn traces_and_calls_have_the_limits_of_their_block() {
@@ -50,7 +50,10 @@ fn call_is_traced_with_overrides_and_hostile_ones_are_refused() {
     let to = Address::repeat_byte(7);
     let trace = |code: &str, tracer: &str| {
         let options = json!({"tracer": tracer, "stateOverrides": {to.to_string(): {"code": code}}, "blockOverrides": {"number": "0x2a"}});
-        running.ask("debug_traceCall", json!([{"to": to}, "latest", options]))
+        running.ask(
+            "debug_traceCall",
+            json!([{"to": to, "gas": "0x200000"}, "latest", options]),
+        )
     };
     // Returns NUMBER.
     let number = trace("0x435f5260205ff3", "callTracer");
@@ -64,6 +67,109 @@ fn call_is_traced_with_overrides_and_hostile_ones_are_refused() {
     let read =
         super::client::Client::plain(folder.ports.rpc).ask("debug_traceCall", json!([{"to": to}, "latest", deep]));
     assert!(read.unwrap_err().to_string().contains("recursion limit"));
+}
+
+#[test]
+fn transaction_with_too_large_a_trace_gets_its_top_call_and_an_error() {
+    let folder = Folder::new();
+    let running = start(&folder);
+    let mut account = Account::new(&running, 1);
+    let shop = Address::repeat_byte(7);
+    let ordinary = account.send(shop, vec![], 100_000).unwrap();
+    // Calls an empty account twenty times with 1 MiB.
+    let code = hex!("6014 5b 5f5f621000005f60ff5afa50 60019003 80600257 00");
+    let large = account.send_to(TxKind::Create, code.to_vec(), 10_000_000).unwrap();
+    let mined = receipt(&running, &large);
+    let block = &mined["blockNumber"];
+    let ask = |method: &str, parameters: Value| {
+        let mut answer = running.ask(method, parameters);
+        assert!(answer["error"].is_null(), "{method}: {answer}");
+        answer["result"].take()
+    };
+    let last = |list: Value| list.as_array().unwrap().last().unwrap().clone();
+    let incomplete = json!("trace is incomplete: it is too large for rpc.max_trace_bytes");
+
+    let top = ask("debug_traceTransaction", json!([large, {"tracer": "callTracer"}]));
+    assert_eq!((&top["error"], &top["to"]), (&incomplete, &mined["contractAddress"]));
+    let entry = last(ask(
+        "debug_traceBlockByNumber",
+        json!([block, {"tracer": "callTracer"}]),
+    ));
+    assert_eq!(entry, json!({"txHash": large, "result": top}));
+    let entry = last(ask("debug_traceBlockByNumber", json!([block, {"enableMemory": true}])));
+    assert_eq!(entry, json!({"txHash": large, "error": incomplete}));
+
+    let flat = last(ask("trace_block", json!([block])));
+    assert_eq!((&flat["error"], &flat["subtraces"]), (&incomplete, &json!(0)));
+    assert_eq!(flat["result"]["address"], mined["contractAddress"]);
+    assert_eq!(ask("trace_transaction", json!([large])), json!([flat]));
+    let replayed = last(ask(
+        "trace_replayBlockTransactions",
+        json!([block, ["trace", "stateDiff"]]),
+    ));
+    assert_eq!(
+        (&replayed["error"], &replayed["transactionHash"]),
+        (&incomplete, &large)
+    );
+    assert!(replayed["stateDiff"].is_object(), "{replayed}");
+    let found = ask("trace_filter", json!([{"fromBlock": "0x0", "toAddress": [shop]}]));
+    assert_eq!(found, ask("trace_transaction", json!([ordinary])));
+}
+
+#[test]
+fn trace_filter_over_its_limit_names_a_range_that_works() {
+    let folder = Folder::new();
+    folder.replace("config.ini", "[rpc]\n", "[rpc]\nmax_trace_bytes=30000\n");
+    let running = start(&folder);
+    let mut account = Account::new(&running, 1);
+    // The SHA-256 precompile, because a transaction in FISCO's format fails at an address without a contract.
+    let hasher = Address::with_last_byte(2);
+    let [_, second] = [(); 2].map(|()| {
+        let hash = account.send(hasher, vec![0; 10_000], 1_000_000).unwrap();
+        number(&receipt(&running, &hash)["blockNumber"])
+    });
+    let ask = |to: &str| {
+        running.ask(
+            "trace_filter",
+            json!([{"fromBlock": "0x0", "toBlock": to, "toAddress": [hasher]}]),
+        )
+    };
+    let last = format!("{:#x}", second - 1);
+    let message = ask("latest")["error"]["message"].take();
+    let advice = format!("Try with this block range [0x0, {last}]");
+    assert!(message.as_str().unwrap().ends_with(&advice), "{message}");
+    assert_eq!(ask(&last)["result"].as_array().unwrap().len(), 1);
+}
+
+#[test]
+fn long_revert_reason_is_shown_in_part_by_every_method() {
+    let folder = Folder::new();
+    let running = start(&folder);
+    let to = Address::repeat_byte(7);
+    // Reverts with `Error(string)` of 100,000 zeros, each of which takes six bytes as text and two in hexadecimal.
+    let code = "0x6308c379a060e01b5f526020600452620186a0602452620186e45ffd";
+    let state = json!({to.to_string(): {"code": code}});
+    let call = json!({"to": to});
+    let tracing = json!({"tracer": "callTracer", "stateOverrides": state});
+    for (method, parameters, copies) in [
+        ("eth_call", json!([call, "latest", state]), 1),
+        ("eth_estimateGas", json!([call, "latest", state]), 1),
+        ("eth_createAccessList", json!([call, "latest", state]), 0),
+        (
+            "eth_simulateV1",
+            json!([{"blockStateCalls": [{"stateOverrides": state, "calls": [call]}]}]),
+            2,
+        ),
+        ("debug_traceCall", json!([call, "latest", tracing]), 1),
+    ] {
+        let answer = running.ask(method, parameters).to_string();
+        assert!(answer.contains("\\u0000…"), "{method}: {answer:.300}");
+        assert!(
+            answer.len() < copies * 200_000 + 10_000,
+            "{method}: {} bytes",
+            answer.len()
+        );
+    }
 }
 
 #[test]

@@ -5,8 +5,8 @@ use std::sync::atomic::AtomicBool;
 use alloy_primitives::hex;
 use alloy_rpc_types_trace::geth::GethDebugTracingOptions;
 use althing_execution::memory::MemoryState;
-use althing_execution::{ExecutionError, Tracer, trace_block};
-use althing_types::{Address, B256, RecoveredTransaction};
+use althing_execution::{ExecutionError, Trace, Tracer, trace_block};
+use althing_types::{Address, B256, RecoveredTransaction, json_size};
 use serde_json::{Value, json};
 
 use super::support::*;
@@ -21,8 +21,14 @@ fn calls(config: Value) -> Value {
     json!({"tracer": "callTracer", "tracerConfig": config})
 }
 
-/// The traces from the transaction `first` on, if they fit into 1 MiB.
-fn traces(state: &MemoryState, block: &[RecoveredTransaction], first: usize, options: Value) -> Option<Value> {
+/// Traces the transactions from `first` on within `bytes_max`, and checks that each counts at least its size in JSON.
+fn traces_within(
+    bytes_max: usize,
+    state: &MemoryState,
+    block: &[RecoveredTransaction],
+    first: usize,
+    options: Value,
+) -> Vec<Trace> {
     let traced = trace_block(
         &rules(),
         state,
@@ -30,10 +36,29 @@ fn traces(state: &MemoryState, block: &[RecoveredTransaction], first: usize, opt
         block,
         first,
         tracer(options),
-        1 << 20,
+        bytes_max,
         &NEVER,
     );
-    traced.unwrap().ok().map(|traces| json!(traces))
+    let traces = traced.unwrap().unwrap();
+    for trace in &traces {
+        // The RPC server adds the block and the transaction to each call of a flat trace, and an error to an incomplete one.
+        let result = json!(trace.result);
+        let added = 200 + result.as_array().map_or(0, |calls| 240 * calls.len());
+        assert!(
+            result.to_string().len() + added <= trace.bytes(),
+            "{} bytes: {result}",
+            trace.bytes()
+        );
+    }
+    assert!(traces.iter().map(Trace::bytes).sum::<usize>() <= bytes_max);
+    traces
+}
+
+/// The traces from the transaction `first` on, if they fit into 1 MiB.
+fn traces(state: &MemoryState, block: &[RecoveredTransaction], first: usize, options: Value) -> Option<Value> {
+    let traces = traces_within(1 << 20, state, block, first, options);
+    let complete = |trace: Trace| trace.is_complete.then(|| json!(trace.result));
+    traces.into_iter().map(complete).collect()
 }
 
 /// The trace of a transaction to this code.
@@ -177,12 +202,94 @@ fn recording_ends_when_any_part_fills_the_room() {
     }
 }
 
+/// Stores its first argument in slot 0, after that many calls of an empty account with 32 KiB. Returns the former value.
+const CALLER: &[u8] = &hex!("5f35 5b 8015601a57 5f5f6180005f60ff5afa50 60019003 600256 5b 5f545f52 5f355f55 60205ff3");
+
+fn call_tracers() -> [Value; 2] {
+    [calls(json!({})), json!({"tracer": "flatCallTracer"})]
+}
+
+/// Returns a block with a transaction to [`CALLER`] for each number of calls.
+fn block_of_callers(counts: &[u64]) -> Vec<RecoveredTransaction> {
+    let call = |(nonce, count): (u64, &u64)| {
+        Tx::call(sender(1), nonce, place(1), words(&[*count]))
+            .gas(1_000_000)
+            .make()
+    };
+    (0..).zip(counts).map(call).collect()
+}
+
 #[test]
-fn transactions_of_a_block_share_one_room() {
-    let state = state_with(&[(place(1), &hex!("620500005ff3"))]);
-    let block = [1, 2].map(|from| Tx::call(sender(from), 0, place(1), vec![]).make());
-    let fits = |first| traces(&state, &block, first, calls(json!({}))).is_some();
-    assert_eq!((fits(0), fits(1)), (false, true));
+fn largest_traces_of_a_block_give_way_and_the_others_stay_as_they_are() {
+    let state = state_with(&[(place(1), CALLER)]);
+    // Fifteen calls fit. The first trace fits until others follow, and the third is too large even alone.
+    let block = block_of_callers(&[14, 1, 40, 2, 0, 3]);
+    for options in call_tracers() {
+        let whole = traces_within(1 << 30, &state, &block, 0, options.clone());
+        let limited = traces_within(1 << 20, &state, &block, 0, options);
+        let complete: Vec<_> = limited.iter().map(|trace| trace.is_complete).collect();
+        assert_eq!(complete, [false, true, false, true, true, true]);
+        for (limited, whole) in limited.iter().zip(&whole) {
+            let mut expected = json!(whole.result);
+            match (&mut expected, limited.is_complete) {
+                (Value::Object(top), false) => drop(top.remove("calls")),
+                (Value::Array(calls), false) => {
+                    calls.truncate(1);
+                    calls[0]["subtraces"] = json!(0);
+                }
+                _ => {}
+            }
+            assert_eq!(json!(limited.result), expected);
+        }
+    }
+}
+
+#[test]
+fn transaction_after_an_incomplete_trace_sees_its_effects() {
+    let state = state_with(&[(place(1), CALLER)]);
+    let traces = traces_within(
+        1 << 20,
+        &state,
+        &block_of_callers(&[40, 0]),
+        0,
+        json!({"enableMemory": true}),
+    );
+    assert_eq!((&traces[0].result, traces[0].is_complete), (&None, false));
+    assert_eq!(json!(traces[1].result)["returnValue"], slot(40));
+}
+
+#[test]
+fn top_calls_lose_their_data_when_even_they_are_too_large() {
+    // Returns 64 KiB.
+    let state = state_with(&[(place(1), &hex!("620100005ff3"))]);
+    let call = |nonce| {
+        Tx::call(sender(1), nonce, place(1), vec![0; 1_000])
+            .gas(1_000_000)
+            .make()
+    };
+    let block: Vec<_> = (0..50).map(call).collect();
+    // A replay with changes of state has half of a response for the calls, however many transactions a block has.
+    let transfer = Tx::call(sender(1), 0, place(2), vec![]).make();
+    let receipt = &execute(&state, std::slice::from_ref(&transfer)).unwrap().receipts[0];
+    let fixed_bytes = json_size::transaction(&transfer.transaction) - 2 * transfer.transaction.raw().len()
+        + json_size::receipt(receipt);
+    let bytes_max = block.len() * fixed_bytes / 2;
+    for options in call_tracers() {
+        for trace in traces_within(bytes_max, &state, &block, 0, options) {
+            assert!(!trace.is_complete && json!(trace.result).to_string().contains(&key(place(1))));
+        }
+    }
+}
+
+#[test]
+fn revert_reasons_and_events_count_at_their_size_in_json() {
+    // Emits 1,000 events with four topics.
+    let events = hex!("6103e8 5b 5f5f5f5f5f5fa4 60019003 80600357");
+    assert!(trace_of(&events, calls(json!({"withLog": true}))).is_some());
+    // Reverts with an `Error(string)` of the byte 1 and 99,999 zeros. JSON escapes each of them.
+    let reverter = hex!("6308c379a060e01b5f52 6020600452 620186a0602452 6001604453 620186e45ffd");
+    let top = trace_of(&reverter, calls(json!({}))).unwrap();
+    assert!(top["revertReason"].as_str().unwrap().ends_with("\0…"));
 }
 
 #[test]

@@ -490,7 +490,7 @@ impl GroupBackend for MemoryGroup {
         _: Option<usize>,
         _: &TraceOptions,
         _: &Cancel,
-    ) -> Result<Vec<(B256, GethTrace)>, TraceError> {
+    ) -> Result<Vec<TransactionTrace>, TraceError> {
         Err(TraceError::TooLong)
     }
 
