@@ -10,10 +10,11 @@ pub const BLOCK_ENVELOPE_BYTES: usize = 64 * 1024 + 4 * BLOCK_TRANSACTIONS_MAX a
 pub const BLOCK_BYTES_MAX: usize = BLOCK_CONTENT_BYTES_MAX + BLOCK_ENVELOPE_BYTES;
 /// The maximum size of the output that a receipt keeps, in bytes.
 pub const OUTPUT_BYTES_MAX: usize = 4 * 1024 * 1024;
+/// An upper bound on the size of a block's encoded receipts, in bytes. It follows from the limit on their size in JSON.
+pub(crate) const RECEIPTS_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The maximum size of an encoded block with its receipts and its commit certificate, in bytes. Whatever stores or
-/// transfers them together must accept this size. An encoded receipt has less than half its size in JSON, and the last
-/// term covers the certificate and the RLP prefixes.
-pub const WHOLE_BLOCK_BYTES_MAX: usize = BLOCK_BYTES_MAX + crate::json_size::BLOCK_BYTES_MAX / 2 + 1024 * 1024;
+/// transfers them together must accept this size. The last term covers the certificate and the RLP prefixes.
+pub const WHOLE_BLOCK_BYTES_MAX: usize = BLOCK_BYTES_MAX + RECEIPTS_BYTES_MAX + 1024 * 1024;
 /// The maximum number of transactions in a block. Neither a genesis nor a vote can exceed it.
 pub const BLOCK_TRANSACTIONS_MAX: u32 = 100_000;
 /// The maximum size of a transaction in bytes. It is four times the 128 KiB of Ethereum's pools, to fit this ledger's

@@ -11,6 +11,8 @@ use crate::{Log, Receipt, Transaction};
 /// The maximum total size of a block's transactions and receipts in JSON, in bytes. The default size limit of a
 /// response is one MiB more, which leaves room for the header, the certificate and the JSON-RPC envelope.
 pub const BLOCK_BYTES_MAX: usize = 31 << 20;
+// An encoded receipt has less than half its size in JSON.
+const _: () = assert!(BLOCK_BYTES_MAX / 2 <= crate::codec::RECEIPTS_BYTES_MAX);
 /// The maximum total size of one transaction's events in JSON, in bytes. A transaction that emits more fails.
 pub const EVENTS_BYTES_MAX: usize = 8 << 20;
 
