@@ -34,11 +34,11 @@ pub fn trace_block(
     let mut traces = BlockTraces::new(bytes_max);
     for (index, transaction) in transactions.iter().enumerate() {
         let machine = builder.machine();
-        machine.inspector = (index >= first).then(|| Recorder::new(tracer, traces.next_bytes_max(), &machine.ctx));
+        machine.inspector = (index >= first).then(|| Recorder::new(tracer, traces.next_bytes_max()));
         let outcome = builder.try_push(transaction)?;
         let machine = builder.machine();
         let finished = match (machine.inspector.take(), outcome) {
-            (Some(recorder), PushOutcome::Included { gas_used }) => recorder.finish(&machine.ctx, state, gas_used),
+            (Some(recorder), PushOutcome::Included { gas_used }) => recorder.finish(&machine.ctx, gas_used),
             (None, PushOutcome::Included { .. }) => continue,
             (_, PushOutcome::Full(Limit::Time)) => return Err(ExecutionError::Cancelled),
             (_, other) => {

@@ -176,7 +176,7 @@ pub enum CallError {
 pub fn call(context: &CallContext<'_>, request: &CallRequest) -> Result<CallOutcome, CallError> {
     let gas = allowance(context, request);
     let work = context.block.limits.resources.call_work;
-    let outcome = with_machine(context, |machine, _| {
+    let outcome = with_machine(context, |machine| {
         machine.ctx.chain.may_always_deploy = true;
         run_on(machine, context, request, request.access_list.clone(), gas, work)
     })?;
@@ -227,22 +227,22 @@ fn run(
     gas: u64,
 ) -> Result<(TransactionResult, EvmState), CallError> {
     let work = context.block.limits.resources.transaction_work;
-    with_machine(context, |machine, _| {
+    with_machine(context, |machine| {
         let outcome = run_on(machine, context, request, access_list, gas, work)?;
         Ok((outcome, machine.ctx.journaled_state.finalize()))
     })
 }
 
-/// Calls `task` with a new EVM instance and its underlying state, to which the call's overrides are applied.
+/// Calls `task` with a new EVM instance, to whose state the call's overrides are applied.
 fn with_machine<T>(
     context: &CallContext<'_>,
-    task: impl FnOnce(&mut Machine<'_>, &dyn StateReader) -> Result<T, CallError>,
+    task: impl FnOnce(&mut Machine<'_>) -> Result<T, CallError>,
 ) -> Result<T, CallError> {
     overrides::check(context.state_overrides, context.rules)?;
     let state = OverriddenState::new(context.state, context.state_overrides, context.rules.evm_hash());
     let cache = StateCache::new(&state, AncestorPolicy::MayBeMissing);
     let mut machine = machine(context.rules, context.block, block_env(context), cache, context.cancel);
-    task(&mut machine, &state)
+    task(&mut machine)
 }
 
 fn run_on(

@@ -16,13 +16,13 @@ pub fn trace_call(
 ) -> Result<Result<GethTrace, TraceTooLong>, CallError> {
     let gas = allowance(context, request);
     let work = context.block.limits.resources.call_work;
-    with_machine(context, |machine, state| {
+    with_machine(context, |machine| {
         machine.ctx.chain.may_always_deploy = true;
-        machine.inspector = Some(Recorder::new(tracer, bytes_max, &machine.ctx));
+        machine.inspector = Some(Recorder::new(tracer, bytes_max));
         let outcome = run_on(machine, context, request, request.access_list.clone(), gas, work)?;
         let lost = || CallError::Internal("the recorder is gone".to_owned());
         let recorder = machine.inspector.take().ok_or_else(lost)?;
-        let trace = recorder.finish(&machine.ctx, state, outcome.result.tx_gas_used())?;
+        let trace = recorder.finish(&machine.ctx, outcome.result.tx_gas_used())?;
         Ok(trace.result.filter(|_| trace.is_complete).ok_or(TraceTooLong))
     })
 }

@@ -11,7 +11,7 @@ mod trace;
 mod tracer;
 
 use alloy_rpc_types_trace::geth::FourByteFrame;
-use althing_types::{StateError, StateReader};
+use althing_types::StateError;
 use revm::Inspector;
 use revm::handler::FrameResult;
 use revm::interpreter::{FrameInput, InstructionResult, Interpreter};
@@ -59,14 +59,14 @@ enum Record {
 }
 
 impl Recorder {
-    /// Creates a recorder for the next transaction that `host` runs, with a size budget of `bytes_max`.
-    pub(crate) fn new(tracer: Tracer, bytes_max: usize, host: &Host<'_>) -> Box<Self> {
+    /// Creates a recorder for the next transaction, with a size budget of `bytes_max`.
+    pub(crate) fn new(tracer: Tracer, bytes_max: usize) -> Box<Self> {
         let record = match tracer {
             Tracer::Steps(options) => Record::Steps(Steps::new(options)),
             Tracer::Calls(config) => Record::Calls(Box::new(Calls::new(config))),
             Tracer::FlatCalls(config) => Record::Calls(Box::new(Calls::flat(config))),
             Tracer::Selectors => Record::Selectors(FourByteInspector::default()),
-            Tracer::Prestate(config) => Record::Prestate(Prestate::new(config, host)),
+            Tracer::Prestate(config) => Record::Prestate(Prestate::new(config)),
         };
         let mut room = Room::new(bytes_max);
         room.take(TRACE_BYTES);
@@ -103,9 +103,9 @@ impl Recorder {
         }
     }
 
-    /// Returns the trace of the transaction that has just run on `state`. It is incomplete if the size budget was
+    /// Returns the trace of the transaction that has just run on `host`. It is incomplete if the size budget was
     /// exceeded.
-    pub(crate) fn finish(self, host: &Host<'_>, state: &dyn StateReader, gas_used: u64) -> Result<Trace, StateError> {
+    pub(crate) fn finish(self, host: &Host<'_>, gas_used: u64) -> Result<Trace, StateError> {
         let Self {
             mut record,
             bytes_max,
@@ -123,7 +123,7 @@ impl Recorder {
             Record::Steps(steps) => steps.finish(gas_used, excess, &mut room).into(),
             Record::Calls(calls) => calls.finish(&host.tx, gas_used, excess),
             Record::Selectors(selectors) => FourByteFrame::from(selectors).into(),
-            Record::Prestate(prestate) => prestate.finish(host, state, &mut room)?.into(),
+            Record::Prestate(prestate) => prestate.finish(host, &mut room)?.into(),
         };
         let Some(left) = room.left() else {
             return Ok(Trace::incomplete(top_call));

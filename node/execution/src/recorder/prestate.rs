@@ -2,7 +2,7 @@
 //! revm-inspectors.
 
 use alloy_rpc_types_trace::geth::{PreStateConfig, PreStateFrame};
-use althing_types::{Bytes, StateError, StateReader};
+use althing_types::{Bytes, StateError};
 use revm::bytecode::Bytecode;
 use revm::context::result::{ExecutionResult, ResultAndState, ResultGas};
 use revm::database::InMemoryDB;
@@ -23,18 +23,13 @@ pub(super) struct Prestate {
 }
 
 impl Prestate {
-    pub(super) const fn new(config: PreStateConfig, _: &Host<'_>) -> Self {
+    pub(super) const fn new(config: PreStateConfig) -> Self {
         Self { config }
     }
 
     /// Builds the trace of the accounts that the transaction accessed. The result is incomplete if it exhausts the size
     /// budget `room`, which the caller must check.
-    pub(super) fn finish(
-        self,
-        host: &Host<'_>,
-        _: &dyn StateReader,
-        room: &mut Room,
-    ) -> Result<PreStateFrame, StateError> {
+    pub(super) fn finish(self, host: &Host<'_>, room: &mut Room) -> Result<PreStateFrame, StateError> {
         let mut before = InMemoryDB::default();
         let mut after = EvmState::default();
         for (address, account) in &host.journaled_state.inner.state {
