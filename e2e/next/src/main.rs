@@ -1,5 +1,6 @@
 //! A later release of the node, invented for the tests of upgrades (ADR 0097). It links the same libraries as `althing-node`, with one more
-//! peer protocol, ledger format and protocol version. No archive or image has it.
+//! peer protocol, ledger format and protocol version. It also has bugs planted in execution, which transactions to particular addresses
+//! trigger (ADR 0120). No archive or image has it.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -10,6 +11,7 @@ use althing_ledger::StoredHeader;
 use althing_ledger::format::{MIGRATIONS, Migration};
 use althing_ledger::storage::{Batch, Column, Storage, StorageError};
 use althing_node::release::Release;
+use althing_test_faults::PlantedBugs;
 
 // The soak test runs this program under the node's memory limit, so it needs the node's allocator.
 #[global_allocator]
@@ -32,10 +34,15 @@ fn main() -> ExitCode {
         since: VERSION,
         step: list_versions,
     };
+    let revisions = this.versions.0.iter().copied().chain([revision]);
+    let with_bugs = revisions.map(|revision| Revision {
+        hooks: Some(&PlantedBugs { is_quiet: false }),
+        ..revision
+    });
     althing_node::program::main(Release {
         peer_protocols: *this.peer_protocols.start()..=this.peer_protocols.end() + 1,
         migrations: [MIGRATIONS, &[migration]].concat().leak(),
-        versions: Versions([this.versions.0, &[revision]].concat().leak()),
+        versions: Versions(with_bugs.collect::<Vec<_>>().leak()),
     })
 }
 

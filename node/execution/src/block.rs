@@ -229,6 +229,9 @@ impl<'a> Execution<'a> {
     /// Executes a transaction and adds it to the block. The inner error rejects only this transaction; the outer error
     /// aborts the block.
     fn push(&mut self, recovered: &RecoveredTransaction) -> Result<Result<(), PushRefusal>, ExecutionError> {
+        if let Some(hooks) = self.rules.hooks() {
+            hooks.before_transaction(recovered).map_err(ExecutionError::Internal)?;
+        }
         let (purpose, random_id) = match recovered.transaction.fisco() {
             None => (Purpose::Transaction, None),
             Some(fisco) => match self.check_fisco(fisco, recovered) {
@@ -414,7 +417,11 @@ pub fn execute_block_on(
         }
     }
     let report = execution.report();
-    Ok((execution.finish()?, report))
+    let mut executed = execution.finish()?;
+    if let Some(hooks) = rules.hooks() {
+        hooks.after_verifying(transactions, &mut executed.changes);
+    }
+    Ok((executed, report))
 }
 
 fn size(recovered: &RecoveredTransaction) -> u64 {
@@ -439,6 +446,8 @@ pub enum PushOutcome {
 pub struct BlockBuilder<'a> {
     execution: Execution<'a>,
     transactions: Vec<RecoveredTransaction>,
+    /// Every transaction that was offered. It is recorded only for the hooks of a test program.
+    offered: Vec<RecoveredTransaction>,
     bytes: u64,
 }
 
@@ -465,6 +474,7 @@ impl<'a> BlockBuilder<'a> {
         Self {
             execution: Execution::new(rules, state, used, block, cancel),
             transactions: Vec::new(),
+            offered: Vec::new(),
             bytes: 0,
         }
     }
@@ -500,6 +510,15 @@ impl<'a> BlockBuilder<'a> {
     ///
     /// Fails if the state is unreadable or the EVM has an internal error. The builder must then be discarded.
     pub fn try_push(&mut self, recovered: &RecoveredTransaction) -> Result<PushOutcome, ExecutionError> {
+        if let Some(hooks) = self.execution.rules.hooks() {
+            self.offered.push(recovered.clone());
+            if hooks.undoes(recovered) {
+                return Ok(PushOutcome::Skipped(InvalidReason::NonceTooHigh {
+                    transaction: 1,
+                    account: 0,
+                }));
+            }
+        }
         let limits = self.execution.block.limits;
         let size = size(recovered);
         if size > limits.bytes {
@@ -551,6 +570,11 @@ impl<'a> BlockBuilder<'a> {
     ///
     /// Fails if the block as a whole is invalid, which only a bug in execution can cause.
     pub fn finish(self) -> Result<(Vec<RecoveredTransaction>, ExecutedBlock), ExecutionError> {
-        Ok((self.transactions, self.execution.finish()?))
+        let hooks = self.execution.rules.hooks();
+        let mut executed = self.execution.finish()?;
+        if let Some(hooks) = hooks {
+            hooks.after_building(&self.offered, &mut executed.changes);
+        }
+        Ok((self.transactions, executed))
     }
 }

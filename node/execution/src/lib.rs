@@ -55,6 +55,7 @@ mod footprint;
 mod frames;
 mod genesis;
 pub mod genesis_snapshot;
+mod hooks;
 mod host;
 mod instructions;
 pub mod memory;
@@ -88,6 +89,7 @@ pub use call::{
 };
 pub use context::{BlockContext, BlockLimits, ChainIds, Limit, beneficiary};
 pub use genesis::{CREATE2_DEPLOYER, MULTICALL3, genesis_changes};
+pub use hooks::Hooks;
 pub use parallel::{ParallelReport, Workers};
 pub use protocol::Rules;
 pub use random_ids::{RandomId, RandomIds, block_limits, check_block_limit};

@@ -16,6 +16,7 @@ use revm::primitives::hardfork::SpecId;
 use crate::BlockContext;
 use crate::evm_hash::hash_of;
 use crate::genesis_snapshot::Expected;
+use crate::hooks::Hooks;
 use crate::versions::{Revision, UnknownProtocolVersion, Versions};
 
 /// The value of the `PREVRANDAO` opcode. It is constant, because the sealers share no randomness before a block exists,
@@ -134,6 +135,11 @@ impl Rules {
     /// Returns the snapshot that the genesis names, if any.
     pub(crate) const fn snapshot(&self) -> Option<Expected> {
         self.snapshot
+    }
+
+    /// Returns the faults that a test program has planted, if any.
+    pub(crate) const fn hooks(&self) -> Option<&'static dyn Hooks> {
+        self.revision.hooks
     }
 
     pub(crate) const fn spec(&self) -> SpecId {

@@ -3,6 +3,7 @@
 
 use revm::primitives::hardfork::SpecId;
 
+use crate::hooks::Hooks;
 use crate::system::NEWEST_WITH_CONTRACT;
 
 /// The newest protocol version that this release supports ([`Versions::RELEASED`]).
@@ -20,12 +21,14 @@ pub struct UnknownProtocolVersion {
 }
 
 /// The parameters of the EVM from one protocol version on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub struct Revision {
     pub since: u32,
     pub spec: SpecId,
     /// The maximum size of a deployed contract's code, in bytes.
     pub code_bytes_max: usize,
+    /// The faults that a test program plants in execution. A released revision has none.
+    pub hooks: Option<&'static dyn Hooks>,
 }
 
 impl Revision {
@@ -34,11 +37,12 @@ impl Revision {
         since: 1,
         spec: SpecId::OSAKA,
         code_bytes_max: 0x4_0000,
+        hooks: None,
     };
 }
 
 /// The sets of EVM parameters that a program supports, ordered by protocol version, oldest first.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub struct Versions(pub &'static [Revision]);
 
 impl Versions {
@@ -59,5 +63,15 @@ impl Versions {
         let newest = self.newest();
         let found = self.0.iter().rfind(|it| (it.since..=newest).contains(&version));
         found.copied().ok_or(UnknownProtocolVersion { found: version, newest })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn released_versions_have_no_hooks() {
+        assert!(Versions::RELEASED.0.iter().all(|revision| revision.hooks.is_none()));
     }
 }

@@ -1,6 +1,6 @@
 //! The thread pool for speculative execution.
 
-use std::sync::Mutex;
+use std::sync::{Mutex, TryLockError};
 use std::time::Duration;
 
 use rayon::{ThreadPool, ThreadPoolBuilder};
@@ -55,7 +55,12 @@ impl Workers {
     /// Runs `job` in parallel once for each thread number, with 0 on the calling thread, and returns the results.
     /// Returns `None` if another block is using the pool.
     pub(super) fn run<T: Default + Send>(&self, job: impl Fn(usize) -> T + Sync) -> Option<Vec<T>> {
-        let pool = self.pool.try_lock().ok()?;
+        let pool = match self.pool.try_lock() {
+            Ok(pool) => pool,
+            // The threads survive a job that panics.
+            Err(TryLockError::Poisoned(poisoned)) => poisoned.into_inner(),
+            Err(TryLockError::WouldBlock) => return None,
+        };
         let mut results: Vec<T> = std::iter::repeat_with(T::default).take(self.threads).collect();
         let (own, others) = results.split_first_mut()?;
         let job = &job;
@@ -79,5 +84,13 @@ mod tests {
         let workers = Workers::new(3, Duration::default).unwrap();
         let found = workers.run(|number| (number, workers.run(|_| ()).is_some()));
         assert_eq!(found.unwrap(), [(0, false), (1, false), (2, false)]);
+    }
+
+    #[test]
+    fn panic_of_a_worker_reaches_the_caller_and_leaves_the_pool_usable() {
+        let workers = Workers::new(2, Duration::default).unwrap();
+        let failing = std::panic::AssertUnwindSafe(|| workers.run(|number| assert_eq!(number, 0)));
+        assert!(std::panic::catch_unwind(failing).is_err());
+        assert_eq!(workers.run(|number| number), Some(vec![0, 1]));
     }
 }
