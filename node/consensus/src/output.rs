@@ -116,7 +116,8 @@ pub enum Output {
         /// has been idle for its heartbeat interval.
         may_be_empty: bool,
     },
-    /// Execute a candidate over its parent, which is the ledger's head, and answer [`crate::Input::Executed`].
+    /// Execute a candidate over its parent, which is the ledger's head, and answer [`crate::Input::Executed`]. If this node
+    /// has built the block, the host executes it as a voter would, because building it proves nothing about their result.
     Execute {
         parent: B256,
         /// The block to execute. The host keeps its uncommitted state changes under the block's hash.

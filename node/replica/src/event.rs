@@ -2,7 +2,7 @@
 
 use althing_consensus::{BuiltBlock, Head, Outcome, RecoveredHeight, Slot};
 use althing_replication::AbstentionEnd;
-use althing_types::{B256, CommitCertificate, NodeId, SealerSet};
+use althing_types::{B256, CommitCertificate, HaltCause, NodeId, SealerSet};
 
 use crate::recovery::{AdoptedRecovery, RecoveryFile};
 
@@ -16,7 +16,12 @@ pub(crate) enum DriverEvent {
     /// The executor has finished a request to build a block. `built` is `None` if no block resulted.
     Built { slot: Slot, built: Option<BuiltBlock> },
     /// The executor has executed a proposed block and found it valid or invalid.
-    Executed { hash: B256, outcome: Outcome },
+    Executed {
+        hash: B256,
+        outcome: Outcome,
+        /// The cause with which the group halts if the block is invalid and is certified nevertheless.
+        cause: Option<HaltCause>,
+    },
     /// The executor has written blocks that sync fetched from a peer. `head` is the last of them.
     Imported {
         head: Head,

@@ -22,6 +22,9 @@ pub(crate) enum Job {
     },
     /// Executes a proposed block. The executor answers with [`crate::event::DriverEvent::Executed`].
     Execute { parent: B256, candidate: Candidate },
+    /// Checks the block with this hash, which this node has built for a round that has failed, as a voter would. The
+    /// transactions that make it fail are dropped from the pool.
+    Check(B256),
     /// Drops the cached execution result of the proposed block with this hash.
     Discard(B256),
     /// The quorum-recovery file has changed.

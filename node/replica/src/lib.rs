@@ -48,6 +48,7 @@
 //! - `fork` compares the ledger with those of peers, and stores the evidence of two certified blocks at one height.
 //! - `recovery` evaluates the document that restarts a group after a permanent loss of quorum. `incarnation` stores the vote
 //!   log's incarnation, to which that document can refer.
+//! - `block::containment` keeps a transaction that makes execution fail from halting the group (ADR 0120).
 //! - `halt` and `halt_reason` stop the group on this node after a fatal fault.
 
 mod block;

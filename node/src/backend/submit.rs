@@ -35,9 +35,11 @@ pub(super) fn refusal(error: PoolError) -> SubmitError {
             accepted: expected,
         },
         PoolError::Sender(error @ SenderError::Signature(_)) => SubmitError::Signature(error.to_string()),
-        PoolError::Unprotected { .. } | PoolError::TipAboveCap | PoolError::TooLong | PoolError::Recovery => {
-            SubmitError::Invalid(error.to_string())
-        }
+        PoolError::Unprotected { .. }
+        | PoolError::TipAboveCap
+        | PoolError::TooLong
+        | PoolError::Faulty
+        | PoolError::Recovery => SubmitError::Invalid(error.to_string()),
     }
 }
 

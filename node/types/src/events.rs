@@ -36,4 +36,10 @@ pub enum Dropped {
          balance no longer covers its value; check the account's nonce and balance, and send the same bytes again"
     )]
     Unusable,
+    /// Executing the transaction, or an earlier one from the same account, triggered a bug in the node.
+    #[error(
+        "the transaction was dropped from this node's pool: it or an earlier one of its account triggers a fault in block execution; \
+         tell the node's administrator, check the account's nonce, and do not send the faulty transaction again"
+    )]
+    Faulty,
 }

@@ -70,14 +70,11 @@ impl Raft {
             self.height.waiting_since_ms = None;
         }
         match built {
-            Some(BuiltBlock {
-                candidate,
-                next_sealers,
-            }) if is_awaited => {
+            Some(BuiltBlock { candidate, .. }) if is_awaited => {
+                // The block does not count as executed yet. An acknowledgement binds this node to it for the whole
+                // height, so if a bug made it invalid for the followers, this node would elect none of them. It is
+                // therefore executed as they execute it, at the same time (ADR 0120).
                 self.hold(&candidate, slot.view);
-                self.height
-                    .candidates
-                    .set_state(&candidate.hash, State::Valid(next_sealers));
                 self.propose(candidate.hash);
             }
             Some(BuiltBlock { candidate, .. }) if self.height.candidates.get(&candidate.hash).is_none() => {

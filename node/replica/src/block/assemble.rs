@@ -11,19 +11,20 @@ use std::time::Duration;
 
 use althing_crypto::Suite;
 use althing_execution::{
-    BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ExecutionError, InvalidReason, Limit, ParallelReport,
-    PushOutcome, Rules, Stubbed, Versions, beneficiary, carried_recovery, changed_governance, check_recovery,
-    execute_block_on, governance,
+    BlockBuilder, BlockContext, ChainIds, ExecutedBlock, ParallelReport, PushOutcome, Rules, Stubbed, Versions,
+    Workers, beneficiary, carried_recovery, changed_governance, check_recovery, execute_block_on, governance,
 };
 use althing_governance::{RecoveryRefusal, SystemConfig};
-use althing_ledger::{Ledger, LedgerError, PreparedState, Tip};
+use althing_ledger::{Ledger, PreparedState, Tip};
 use althing_types::permissions::Grantees;
 use althing_types::{
-    Address, B256, Block, Bytes, HaltCause, Header, NodeId, RecoveredTransaction, SealerSet, Section, StateReader,
-    Transaction,
+    Address, B256, Block, Bytes, Header, NodeId, RecoveredTransaction, SealerSet, Section, Transaction,
 };
+use tracing::warn;
 
 use crate::block::active_config::ActiveConfig;
+use crate::block::error::{AssembleError, FaultKind, catch_panic};
+use crate::block::fill::{FillRecord, Supply};
 use crate::block::parallel::{ExecutionTime, Parallelism};
 use crate::block::roots::Roots;
 use crate::block::schedule::{block_ms, check_turn};
@@ -33,7 +34,6 @@ use crate::env::Clock;
 use crate::halt_reason::HaltReason;
 use crate::members::members;
 use crate::recovery::BlockRecovery;
-use crate::txpool::Offer;
 
 /// An executed block, together with everything that is needed to commit it to the ledger.
 #[derive(Debug)]
@@ -62,48 +62,15 @@ pub struct SealedBlock {
     pub(crate) seconds: f64,
 }
 
-/// A block could not be built or verified.
-#[derive(Debug, thiserror::Error)]
-pub enum AssembleError {
-    /// The block differs from the result of executing its transactions on its parent.
-    #[error("{0}")]
-    Invalid(String),
-    #[error("the execution was cancelled")]
-    Cancelled,
-    /// The group must halt on this node: unreadable state or a failing disk.
-    #[error("{0}")]
-    Fatal(HaltReason),
-}
-
-impl AssembleError {
-    /// Converts a failure to execute a certified block into a reason to halt. A quorum has already accepted the block,
-    /// so this node cannot reject it and must halt the group (spec/ledger.md 3).
-    pub(crate) fn of_certified_block(self) -> HaltReason {
-        match self {
-            Self::Fatal(reason) => reason,
-            other => HaltReason::new(HaltCause::Divergence, other),
-        }
-    }
-}
-
-impl From<LedgerError> for AssembleError {
-    fn from(error: LedgerError) -> Self {
-        Self::Fatal(error.into())
-    }
-}
-
-impl From<ExecutionError> for AssembleError {
-    fn from(error: ExecutionError) -> Self {
-        match error {
-            ExecutionError::Cancelled => Self::Cancelled,
-            ExecutionError::State(_) => Self::Fatal(HaltReason::storage(error)),
-            // The EVM passes a failed read of a system contract on as text.
-            ExecutionError::Internal(_) => Self::Fatal(HaltReason::system_or(HaltCause::Internal, error)),
-            ExecutionError::InvalidTransaction { .. }
-            | ExecutionError::OverLimit { .. }
-            | ExecutionError::CoinsCreated { .. } => Self::Invalid(error.to_string()),
-        }
-    }
+/// The inputs of a new block, apart from the pool's transactions.
+pub(crate) struct Draft {
+    /// The parent.
+    pub(crate) tip: Tip,
+    /// The transaction with which the block must begin, if any.
+    pub(crate) first: Option<RecoveredTransaction>,
+    pub(crate) proposer: NodeId,
+    /// The leader's wall clock, in Unix milliseconds.
+    pub(crate) wall_ms: u64,
 }
 
 /// CPU time of each stage of a block, in seconds.
@@ -116,26 +83,6 @@ pub struct StageTimes {
     pub state_root: f64,
     /// What parallel execution has contributed to the first stage.
     pub parallel: ParallelReport,
-}
-
-/// Pool transactions that a newly built block could not include.
-#[derive(Debug, Default)]
-pub struct Exclusions {
-    /// Transactions that can never be included: the pool drops them.
-    pub unusable: Vec<B256>,
-    /// The transaction that was still executing when the leader's time for building the block ran out, if any.
-    pub interrupted: Option<InterruptedTransaction>,
-}
-
-/// A transaction that was left out of a block because the leader's time budget ran out during its execution.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct InterruptedTransaction {
-    pub hash: B256,
-    pub sender: Address,
-    /// The CPU time that the transaction had used when it was interrupted, in microseconds.
-    pub micros: u64,
-    /// Whether the block was still empty, so that the transaction had the whole time budget to itself.
-    pub was_alone: bool,
 }
 
 /// Builds and verifies the blocks of one group by executing their transactions.
@@ -228,7 +175,7 @@ impl Assembler {
     /// none. A block that records a recovery is certified by the sealers that the
     /// recovery names.
     pub(crate) fn carried(&self, tip: &Tip, block: &Block) -> Result<Option<BlockRecovery>, AssembleError> {
-        self.carried_in(tip, block.transactions.first())
+        catch_panic(|| self.carried_in(tip, block.transactions.first()))
     }
 
     fn carried_in(&self, tip: &Tip, first: Option<&Arc<Transaction>>) -> Result<Option<BlockRecovery>, AssembleError> {
@@ -236,7 +183,7 @@ impl Assembler {
         let Some(recovery) = carried_recovery(first).map_err(invalid_recovery)? else {
             return Ok(None);
         };
-        let state = governance(tip.state()).map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
+        let state = governance(tip.state())?;
         let state = state.ok_or_else(|| invalid_recovery(RecoveryRefusal::NoCommittee))?;
         let suite = self.suite.as_ref();
         check_recovery(&state, &recovery, (tip.head().height, tip.head().hash), suite).map_err(invalid_recovery)?;
@@ -246,36 +193,66 @@ impl Assembler {
         }))
     }
 
-    /// Builds a block on `tip` from `first`, if given, and as many of the offered transactions as fit.
-    /// `wall_ms` is the leader's wall clock. Returns the block, the transactions that had to be left out, and the CPU
-    /// time of each stage.
+    pub(crate) fn clock(&self) -> &dyn Clock {
+        &*self.clock
+    }
+
+    /// Returns the time that a leader may spend on filling the next block.
+    pub(crate) fn budget(&self) -> TimeBudget {
+        (self.time_budget)(self.active_config.limits().execution_ms())
+    }
+
+    /// Makes one attempt to build a block from as many transactions of `supply` as fit. Returns the block and the CPU
+    /// time of each stage. `record` learns what was tried, also if the attempt fails.
+    ///
+    /// `retry_until` is set for an attempt that follows a fault. Such an attempt executes serially, and starts no new
+    /// transaction after that monotonic time.
     ///
     /// # Errors
     ///
-    /// Fails if `first` cannot be included, or with a fatal error such as unreadable state.
-    pub fn build(
+    /// Fails if the draft's first transaction cannot be included, with a fault, or with a fatal error.
+    pub(crate) fn build_once(
         &self,
-        tip: &Tip,
-        first: Option<RecoveredTransaction>,
-        offered: Offer,
-        proposer: &NodeId,
-        wall_ms: u64,
-    ) -> Result<(SealedBlock, Exclusions, StageTimes), AssembleError> {
+        draft: &Draft,
+        supply: Supply<'_>,
+        retry_until: Option<Duration>,
+        record: &mut FillRecord,
+    ) -> Result<(SealedBlock, StageTimes), AssembleError> {
+        catch_panic(|| self.build_unguarded(draft, supply, retry_until, record))
+    }
+
+    fn build_unguarded(
+        &self,
+        draft: &Draft,
+        supply: Supply<'_>,
+        retry_until: Option<Duration>,
+        record: &mut FillRecord,
+    ) -> Result<(SealedBlock, StageTimes), AssembleError> {
+        let Draft {
+            tip, first, proposer, ..
+        } = draft;
         let carried = self.carried_in(tip, first.as_ref().map(|first| &first.transaction))?;
         let parent = tip.head();
-        let unix_ms = block_ms(tip, carried.as_ref(), proposer, wall_ms);
+        let unix_ms = block_ms(tip, carried.as_ref(), proposer, draft.wall_ms);
         let config = self.active_config.config();
         let context = self.context(parent.height + 1, unix_ms, Some(proposer), &config);
-        let budget = (self.time_budget)(context.limits.execution_ms());
         let rules = self.rules_after(parent.height).map_err(AssembleError::Fatal)?;
-        let state = Stubbed::new(&rules, tip.state()).map_err(ExecutionError::State)?;
+        let state = Stubbed::new(&rules, tip.state())?;
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = self.clock.cpu_timer();
         let workers = self.parallelism.workers(self.clock.monotonic());
-        let (report, (transactions, mut executed), exclusions) = budget.run(&*self.clock, |last_start, is_over| {
+        let workers = workers.filter(|_| retry_until.is_none());
+        let (report, (transactions, mut executed)) = self.budget().run(&*self.clock, |last_start, is_over| {
             let mut builder = BlockBuilder::new(&rules, &state, &used, &context, is_over).with_workers(workers);
-            let exclusions = fill(&mut builder, &state, first, offered, &*self.clock, last_start);
-            exclusions.and_then(|exclusions| Ok((builder.report(), builder.finish()?, exclusions)))
+            if let Some(first) = first {
+                let pushed = builder.try_push(first)?;
+                if !matches!(pushed, PushOutcome::Included { .. }) {
+                    return Err(invalid(format!("its first transaction cannot be included: {pushed:?}")));
+                }
+            }
+            let deadline = retry_until.unwrap_or(last_start);
+            record.fill(&mut builder, &state, supply, &*self.clock, deadline)?;
+            Ok((builder.report(), builder.finish()?))
         })?;
         drop(used);
         state.add_to(&mut executed.changes);
@@ -285,7 +262,6 @@ impl Assembler {
         sealed.seconds = useful;
         Ok((
             sealed,
-            exclusions,
             StageTimes {
                 execute,
                 parallel: report,
@@ -299,8 +275,7 @@ impl Assembler {
     ///
     /// # Errors
     ///
-    /// Fails if the block is invalid, if `cancel` is set during execution, or with a fatal error such as unreadable
-    /// state.
+    /// Fails if the block is invalid, if `cancel` is set during execution, with a fault, or with a fatal error.
     pub fn verify(
         &self,
         tip: &Tip,
@@ -308,14 +283,55 @@ impl Assembler {
         recovered: Vec<RecoveredTransaction>,
         cancel: &AtomicBool,
     ) -> Result<(SealedBlock, StageTimes), AssembleError> {
-        let unix_ms = block.section.unix_ms;
-        let proposer = block
-            .section
-            .proposer()
-            .ok_or_else(|| invalid("it names no proposer"))?;
+        let proposer = proposer_of(block)?;
         let carried = self.carried(tip, block)?;
+        let turn = check_turn(tip, carried.as_ref(), &proposer, block.section.unix_ms);
+        turn.map_err(|error| invalid(error.to_string()))?;
+        if let Some(workers) = self.parallelism.workers(self.clock.monotonic()) {
+            // Serial execution defines the result, so a bug in parallel execution must not decide a vote.
+            match catch_panic(|| self.execute(tip, block, recovered.clone(), Some(workers), cancel)) {
+                Ok((own, times)) => match compare((own, times), block) {
+                    Err(_) if times.parallel.adopted > 0 => {}
+                    compared => return compared,
+                },
+                Err(AssembleError::Fault(fault)) => warn!("a block is executed again, serially: {fault}"),
+                Err(other) => return Err(other),
+            }
+        }
+        compare(
+            catch_panic(|| self.execute(tip, block, recovered, None, cancel))?,
+            block,
+        )
+    }
+
+    /// Executes a block that this node has built as a voter would, serially, and compares the results.
+    ///
+    /// # Errors
+    ///
+    /// Fails with a fault, which is a mismatch if a voter would find the block invalid, or with a fatal error.
+    pub(crate) fn check(&self, tip: &Tip, built: &SealedBlock) -> Result<(), AssembleError> {
+        let block = &built.block;
+        let recovered = block.transactions.iter().cloned().zip(built.senders.iter().copied());
+        let recovered = recovered.map(|(transaction, sender)| RecoveredTransaction { transaction, sender });
+        let own = catch_panic(|| self.execute(tip, block, recovered.collect(), None, &AtomicBool::new(false)));
+        match own.and_then(|own| compare(own, block)) {
+            Err(AssembleError::Invalid(why)) => Err(AssembleError::fault(FaultKind::Mismatch, why)),
+            other => other.map(drop),
+        }
+    }
+
+    /// Computes the block that has the transactions, the time and the proposer of `block`.
+    fn execute(
+        &self,
+        tip: &Tip,
+        block: &Block,
+        recovered: Vec<RecoveredTransaction>,
+        workers: Option<&Workers>,
+        cancel: &AtomicBool,
+    ) -> Result<(SealedBlock, StageTimes), AssembleError> {
+        let unix_ms = block.section.unix_ms;
+        let proposer = proposer_of(block)?;
         let parent = tip.head();
-        check_turn(tip, carried.as_ref(), &proposer, unix_ms).map_err(|error| invalid(error.to_string()))?;
         let context = self.context(
             parent.height + 1,
             unix_ms,
@@ -323,10 +339,9 @@ impl Assembler {
             &self.active_config.config(),
         );
         let rules = self.rules_after(parent.height).map_err(AssembleError::Fatal)?;
-        let state = Stubbed::new(&rules, tip.state()).map_err(ExecutionError::State)?;
+        let state = Stubbed::new(&rules, tip.state())?;
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = self.clock.cpu_timer();
-        let workers = self.parallelism.workers(self.clock.monotonic());
         let (mut executed, report) = execute_block_on(workers, &rules, &state, &used, &context, &recovered, cancel)?;
         state.add_to(&mut executed.changes);
         let ExecutionTime { total: execute, useful } =
@@ -336,17 +351,14 @@ impl Assembler {
         let root = Some(block.header.transactions_root);
         let (mut sealed, times) = self.seal(tip, unix_ms, &proposer, recovered, executed, root)?;
         sealed.seconds = useful;
-        match difference(&sealed.block, block) {
-            None => Ok((
-                sealed,
-                StageTimes {
-                    execute,
-                    parallel: report,
-                    ..times
-                },
-            )),
-            Some(field) => Err(invalid(field)),
-        }
+        Ok((
+            sealed,
+            StageTimes {
+                execute,
+                parallel: report,
+                ..times
+            },
+        ))
     }
 
     fn seal(
@@ -363,8 +375,7 @@ impl Assembler {
         let parent = tip.head();
         let prepared = tip.prepare(protocol_version, &executed.changes)?;
         let state_root = cpu.seconds();
-        let governance = changed_governance(tip.state(), &executed.changes);
-        let governance = governance.map_err(|error| AssembleError::Fatal(HaltReason::storage(error)))?;
+        let governance = changed_governance(tip.state(), &executed.changes)?;
         let next_config = self.active_config.after(governance.as_ref());
         let next_readers = governance.as_ref().map(ActiveConfig::readers_in);
         let next_members = governance.as_ref().map(members);
@@ -447,66 +458,23 @@ impl Assembler {
     }
 }
 
-/// Adds transactions to the block until it is full, none remain or `deadline` has passed. Returns the transactions that
-/// were unusable or interrupted, so that the pool can deal with them.
-fn fill(
-    builder: &mut BlockBuilder<'_>,
-    state: &dyn StateReader,
-    first: Option<RecoveredTransaction>,
-    mut offered: Offer,
-    clock: &dyn Clock,
-    deadline: Duration,
-) -> Result<Exclusions, AssembleError> {
-    let mut exclusions = Exclusions::default();
-    if let Some(first) = first {
-        let pushed = builder.try_push(&first)?;
-        if !matches!(pushed, PushOutcome::Included { .. }) {
-            return Err(invalid(format!("its first transaction cannot be included: {pushed:?}")));
-        }
-    }
-    loop {
-        builder.speculate(offered.upcoming().take_while(|_| clock.monotonic() < deadline));
-        let Some((origin, recovered)) = offered.take().filter(|_| clock.monotonic() < deadline) else {
-            break;
-        };
-        let hash = recovered.transaction.hash();
-        let cpu = clock.cpu_timer();
-        let pushed = builder.try_push(&recovered)?;
-        let micros = (cpu.seconds() * 1e6) as u64;
-        offered.charge(origin, micros + builder.take_time_ahead().as_micros() as u64);
-        match pushed {
-            PushOutcome::Included { .. } => {}
-            PushOutcome::Skipped(InvalidReason::NonceTooHigh { .. }) => {}
-            // A FISCO-format deployment, an authorisation or delegated code in this block used the nonce. The pool drops the transaction
-            // only if the block is committed.
-            PushOutcome::Skipped(InvalidReason::NonceTooLow { transaction, .. })
-                if is_nonce_unused(state, &recovered.sender, transaction)? => {}
-            PushOutcome::Skipped(_) => exclusions.unusable.push(hash),
-            PushOutcome::Full(Limit::Time) => {
-                exclusions.interrupted = Some(InterruptedTransaction {
-                    hash,
-                    sender: recovered.sender,
-                    micros,
-                    was_alone: builder.transactions().is_empty(),
-                });
-                break;
-            }
-            PushOutcome::Full(_) => break,
-        }
-    }
-    Ok(exclusions)
-}
-
-/// Returns whether `sender` has not yet used `nonce` in `state`.
-fn is_nonce_unused(state: &dyn StateReader, sender: &Address, nonce: u64) -> Result<bool, AssembleError> {
-    let account = state
-        .account(sender)
-        .map_err(|e| AssembleError::Fatal(HaltReason::storage(e)))?;
-    Ok(account.map_or(0, |account| account.nonce) <= nonce)
+fn proposer_of(block: &Block) -> Result<NodeId, AssembleError> {
+    block.section.proposer().ok_or_else(|| invalid("it names no proposer"))
 }
 
 fn invalid(why: impl Into<String>) -> AssembleError {
     AssembleError::Invalid(why.into())
+}
+
+/// Returns this node's result if it equals the proposed `block`.
+fn compare(
+    (sealed, times): (SealedBlock, StageTimes),
+    block: &Block,
+) -> Result<(SealedBlock, StageTimes), AssembleError> {
+    match difference(&sealed.block, block) {
+        None => Ok((sealed, times)),
+        Some(field) => Err(invalid(field)),
+    }
 }
 
 /// Describes the first field in which a proposed block differs from this node's result.

@@ -11,7 +11,7 @@ use althing_consensus::BlockDecoder;
 use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, SYSTEM_CONFIG, Versions, Workers, genesis_changes, recover_call};
 use althing_governance::SystemConfig;
-use althing_ledger::{BlockCommit, Ledger, RocksDb};
+use althing_ledger::{BlockCommit, Ledger, RocksDb, Tip};
 use althing_types::genesis::{Committee, Seat, genesis_hash};
 use althing_types::recovery::AccountSignatureBytes;
 use althing_types::{
@@ -19,8 +19,11 @@ use althing_types::{
     RecoveredTransaction, Recovery, SealerSet, Transaction, U256,
 };
 
-use crate::block::assemble::{AssembleError, Assembler, SealedBlock};
+use crate::block::assemble::{Assembler, Draft, SealedBlock, StageTimes};
 use crate::block::blocks::{BlockCache, read};
+use crate::block::containment::Containment;
+use crate::block::error::AssembleError;
+use crate::block::fill::Exclusions;
 use crate::block::parallel::Parallelism;
 use crate::block::time_budget::TimeBudget;
 use crate::own_account::OwnAccount;
@@ -36,7 +39,7 @@ static NOT_CANCELLED: AtomicBool = AtomicBool::new(false);
 /// The group has no committee, so any account may change its settings.
 const ACCOUNT: Address = Address::repeat_byte(0xac);
 
-fn sealer() -> NodeId {
+pub(crate) fn sealer() -> NodeId {
     NodeId::new([7; 64])
 }
 
@@ -56,6 +59,29 @@ fn genesis() -> Genesis {
 
 fn new_assembler(ledger: &Ledger) -> Assembler {
     Assembler::new(ledger, Versions::RELEASED, Arc::new(TestHost::default())).unwrap()
+}
+
+impl Assembler {
+    /// Builds a block as a leader does that has seen no fault. No transaction may cause one.
+    fn build(
+        &self,
+        tip: &Tip,
+        first: Option<RecoveredTransaction>,
+        offer: Offer,
+        proposer: &NodeId,
+        wall_ms: u64,
+    ) -> Result<(SealedBlock, Exclusions, StageTimes), AssembleError> {
+        let draft = Draft {
+            tip: tip.clone(),
+            first,
+            proposer: *proposer,
+            wall_ms,
+        };
+        let mut containment = Containment::new(self, &draft);
+        let proposal = containment.propose(offer, false)?;
+        assert!(containment.culprits.is_empty(), "{:?}", containment.culprits);
+        Ok((proposal.sealed, proposal.exclusions, proposal.times))
+    }
 }
 
 /// A group with one sealer.
@@ -101,7 +127,7 @@ impl Fixture {
         built.unwrap().0
     }
 
-    fn verify(&self, sealed: &SealedBlock) -> Result<(), AssembleError> {
+    pub(crate) fn verify(&self, sealed: &SealedBlock) -> Result<(), AssembleError> {
         let recovered = sealed.block.transactions.iter().zip(&sealed.senders);
         let recovered = recovered.map(|(transaction, sender)| RecoveredTransaction {
             transaction: Arc::clone(transaction),
@@ -360,7 +386,7 @@ fn block_is_refused_when_its_recovery_is_invalid() {
 }
 
 /// A transaction in FISCO's format; `data` distinguishes those with the same randomid.
-fn fisco(random_id: u64, block_limit: u64, to: TxKind, data: &[u8]) -> RecoveredTransaction {
+pub(crate) fn fisco(random_id: u64, block_limit: u64, to: TxKind, data: &[u8]) -> RecoveredTransaction {
     let request = FiscoRequest {
         random_id: U256::from(random_id),
         block_limit,
@@ -617,13 +643,6 @@ fn peer_gains_one_transaction_when_it_invents_clients() {
         assert_eq!(offer.take().unwrap().0, clients[expected]);
         offer.charge(clients[expected], 60_000);
     }
-}
-
-#[test]
-fn shortage_is_recognised_when_a_system_contract_cannot_read() {
-    let error = althing_execution::ExecutionError::Internal("IO error: Too many open files".to_owned());
-    let reason = AssembleError::from(error).of_certified_block();
-    assert_eq!(reason.cause, althing_types::HaltCause::TooManyOpenFiles);
 }
 
 #[test]

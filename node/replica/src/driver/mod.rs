@@ -21,13 +21,13 @@ mod timers;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, Settings, Start, WorkReason};
+use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, Settings, Slot, Start, WorkReason};
 use althing_ledger::store::Votes;
 use althing_replication::compact::{Offers, Rebuilds};
 use althing_replication::rollback_check::{RollbackCheck, Signer};
 use althing_replication::throttle::Throttle;
 use althing_replication::{Abstention, LostVotes, PoolReport, PoolState, StartLog, WAITING_REPORTED};
-use althing_types::NodeId;
+use althing_types::{B256, HaltCause, NodeId};
 use tracing::{error, info, warn};
 
 use self::adoption::RecoveryState;
@@ -86,6 +86,10 @@ pub(crate) struct Driver {
     rebuilds: Rebuilds,
     /// Limits the rate of log lines about each sealer that signs conflicting messages.
     accusations: Throttle<NodeId>,
+    /// The round and the hash of the last block that this node has built, until that round ends.
+    built: Option<(Slot, B256)>,
+    /// The last proposal that the executor has refused, with the cause to report if it is certified.
+    refused: Option<(B256, HaltCause)>,
 }
 
 impl Task for Driver {
@@ -112,6 +116,10 @@ impl Task for Driver {
         }
         let status = self.consensus.status();
         self.block_debts.set_view(status.failed_rounds);
+        let has_failed = |(slot, _): &mut (Slot, B256)| slot.height == status.height && slot.view < status.view;
+        if let Some((_, hash)) = self.built.take_if(has_failed) {
+            self.job(Job::Check(hash));
+        }
         self.context.consensus.store(Arc::new(status));
         NextPoll::new(!self.events.is_empty() || !self.inbox.is_empty(), self.deadline_ms())
     }
@@ -173,6 +181,8 @@ impl Driver {
             offers: Offers::default(),
             rebuilds: Rebuilds::default(),
             accusations: Throttle::new(EVIDENCE_LOG_INTERVAL_MS),
+            built: None,
+            refused: None,
         }
     }
 
@@ -308,8 +318,14 @@ impl Driver {
                 self.step(Input::Peer { id, up })
             }
             DriverEvent::Pool => self.pool_changed(),
-            DriverEvent::Built { slot, built } => self.step(Input::Built { slot, built }),
-            DriverEvent::Executed { hash, outcome } => self.step(Input::Executed { hash, outcome }),
+            DriverEvent::Built { slot, built } => {
+                self.built = built.as_ref().map(|built| (slot, built.candidate.hash));
+                self.step(Input::Built { slot, built })
+            }
+            DriverEvent::Executed { hash, outcome, cause } => {
+                self.refused = cause.map(|cause| (hash, cause)).or(self.refused);
+                self.step(Input::Executed { hash, outcome })
+            }
             DriverEvent::Imported {
                 head,
                 certificate,

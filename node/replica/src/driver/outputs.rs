@@ -129,8 +129,9 @@ impl Driver {
                 debug!(sender = %sender.short(), reason = reason.name(), "the consensus refused a message");
             }
             Output::Halt { height, hash, reason } => {
+                let refused = self.refused.filter(|(refused, _)| *refused == hash);
                 return Err(HaltReason::new(
-                    HaltCause::Divergence,
+                    refused.map_or(HaltCause::Divergence, |(_, cause)| cause),
                     format!("block {height} {hash} is certified, and this node computes a different result: {reason}"),
                 ));
             }

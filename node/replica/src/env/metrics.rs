@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use althing_consensus::{Evidence, Refusal};
-use althing_types::NodeId;
+use althing_types::{Address, B256, NodeId};
 
 /// Receives a replica's measurements. The node exports them to Prometheus, and the simulator checks some against its invariants.
 #[expect(unused_variables, reason = "each method does nothing by default")]
@@ -39,6 +39,9 @@ pub trait Metrics: Debug + Send + Sync {
 
     /// Counts a transaction that the pool has refused.
     fn pool_refused(&self, reason: &'static str) {}
+
+    /// Records a transaction that has made the execution of a block fail. `cause` is one of a few fixed words.
+    fn faulty_transaction(&self, hash: &B256, sender: &Address, cause: &'static str) {}
 
     /// Counts a peer's message that was refused before it reached the consensus.
     fn message_refused(&self, reason: &'static str) {}

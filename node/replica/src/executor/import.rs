@@ -115,7 +115,7 @@ impl Executor {
             Some(sealed) => sealed,
             None => self.verify_block(&block, &NOT_CANCELLED).map_err(|error| {
                 let action = format!("block {height} {hash} is certified");
-                ImportError::Fatal(error.of_certified_block().context(&action))
+                ImportError::Fatal(error.into_halt_reason().context(&action))
             })?,
         };
         let next_sealers: SealerSet = sealed.next_sealers.clone();
@@ -124,7 +124,8 @@ impl Executor {
             hash,
             unix_ms: block.section.unix_ms,
         };
-        if !self.writer.write(self.decide(sealed, certificate.clone())) {
+        let decided = self.decide(sealed, certificate.clone());
+        if !self.writer.write(decided) {
             return Err(ImportError::Fatal(HaltReason::internal(
                 "the block could not be written",
             )));

@@ -7,6 +7,7 @@
 //! next one meanwhile (ADR 0105). It withholds the answer until the write has succeeded. The consensus therefore gets
 //! the same events in the same order as without the overlap, and never votes on a block whose parent is not durable.
 
+mod faults;
 mod import;
 mod progress;
 mod recovery;
@@ -19,11 +20,15 @@ use std::sync::atomic::AtomicBool;
 use althing_consensus::{BuiltBlock, Candidate, Head, Outcome, Slot};
 use althing_ledger::{BlockCommit, Tip};
 use althing_replication::gossip::GossipEvent;
-use althing_types::{B256, Block, CommitCertificate, RecoveredTransaction};
+use althing_types::{B256, Block, CommitCertificate, HaltCause, RecoveredTransaction, SealerSet};
 use tracing::{debug, warn};
 
+use self::faults::UncheckedBlock;
 use self::writer::{Decided, Writer, WriterTask};
-use crate::block::assemble::{AssembleError, Exclusions, SealedBlock, StageTimes};
+use crate::block::assemble::{SealedBlock, StageTimes};
+use crate::block::containment::{Containment, Culprit};
+use crate::block::error::AssembleError;
+use crate::block::fill::Exclusions;
 use crate::context::Context;
 use crate::event::DriverEvent;
 use crate::halt_reason::HaltReason;
@@ -54,6 +59,12 @@ pub(crate) struct Executor {
     overlap: Option<Overlap>,
     /// The oldest job, if it has left the queue but must wait for the writer task.
     postponed: Option<Job>,
+    /// The last block that this node has built, unless it has been checked as a voter would check it.
+    unchecked: Option<UncheckedBlock>,
+    /// The monotonic time, in milliseconds, until which this node checks each of its blocks before it proposes it.
+    cautious_until_ms: u64,
+    /// The faulty transactions that the last job has found, until the pool is told.
+    culprits: Vec<Culprit>,
 }
 
 /// The executor's state while the writer task writes a block.
@@ -124,6 +135,9 @@ impl Executor {
             writer,
             overlap: None,
             postponed: None,
+            unchecked: None,
+            cautious_until_ms: 0,
+            culprits: Vec::new(),
         };
         (executor, task)
     }
@@ -158,13 +172,17 @@ impl Executor {
                 Err(why) => self.fatal("build a block", why),
             },
             Job::Execute { parent, candidate } => match self.execute(parent, &candidate) {
-                Ok(outcome) => {
+                Ok((outcome, cause)) => {
                     let hash = candidate.hash;
-                    let event = DriverEvent::Executed { hash, outcome };
+                    let event = DriverEvent::Executed { hash, outcome, cause };
                     let exclusions = Exclusions::default();
                     self.answer(Answer { event, exclusions });
                 }
                 Err(why) => self.fatal("execute a block", why),
+            },
+            Job::Check(hash) => match self.check_own_block(hash, &NOT_CANCELLED) {
+                Err(AssembleError::Fatal(why)) => self.fatal("check a block", why),
+                Ok(()) | Err(_) => self.drop_culprits(),
             },
             Job::Discard(hash) => {
                 self.candidates.remove(&hash);
@@ -205,6 +223,7 @@ impl Executor {
             return;
         }
         let Answer { event, exclusions } = answer;
+        self.drop_culprits();
         let context = &self.context;
         context.pool.with(|pool| {
             if let Some(interrupted) = exclusions.interrupted {
@@ -229,8 +248,7 @@ impl Executor {
         may_be_empty: bool,
     ) -> Result<(Option<BuiltBlock>, Exclusions), HaltReason> {
         let nothing = Ok((None, Exclusions::default()));
-        let tip = self.tip();
-        if tip.head().hash != parent.hash {
+        if self.tip().head().hash != parent.hash {
             debug!(
                 height = slot.height,
                 "the parent is no longer the head, nothing is built on it"
@@ -246,12 +264,22 @@ impl Executor {
             return nothing;
         }
         context.gossip.send(GossipEvent::Building);
-        let wall_ms = context.clock.unix_ms();
-        match context.assembler.build(&tip, first, offered, &context.own, wall_ms) {
-            Ok((sealed, exclusions, times)) => {
-                self.record(times);
-                let built = (may_be_empty || !sealed.block.transactions.is_empty()).then(|| self.keep(sealed));
-                Ok((built, exclusions))
+        let draft = self.draft(first, context.clock.unix_ms());
+        let mut containment = Containment::new(&context.assembler, &draft);
+        let proposed = containment.propose(offered, self.is_cautious(&draft));
+        self.culprits.append(&mut containment.culprits);
+        match proposed {
+            Ok(proposal) => {
+                self.record(proposal.times);
+                let sealed = proposal.sealed;
+                let is_wanted = may_be_empty || !sealed.block.transactions.is_empty();
+                self.unchecked = (is_wanted && !proposal.is_checked).then(|| UncheckedBlock {
+                    hash: sealed.hash,
+                    block: Arc::clone(&sealed.block),
+                    first: draft.first,
+                    tried: proposal.tried,
+                });
+                Ok((is_wanted.then(|| self.keep(sealed)), proposal.exclusions))
             }
             Err(AssembleError::Fatal(why)) => Err(why),
             Err(other) => {
@@ -288,32 +316,48 @@ impl Executor {
         }
     }
 
-    fn execute(&mut self, parent: B256, candidate: &Candidate) -> Result<Outcome, HaltReason> {
+    /// Decides whether to vote for a proposal. A refusal comes with the cause with which the group halts if the block
+    /// is certified nevertheless.
+    fn execute(&mut self, parent: B256, candidate: &Candidate) -> Result<(Outcome, Option<HaltCause>), HaltReason> {
         let hash = candidate.hash;
-        let outcome = match self.candidates.get(&hash) {
-            Some(known) => self.check_recovery(known).map(|()| known.next_sealers.clone()),
-            None if parent != self.tip().head().hash => Err(AssembleError::Invalid(
-                "its parent is not the head of this node".to_owned(),
-            )),
-            None => self
-                .verify(candidate, &self.context.execution.begin(hash))
-                .and_then(|sealed| {
-                    self.check_recovery(&sealed)?;
-                    let next_sealers = sealed.next_sealers.clone();
-                    self.insert(sealed);
-                    Ok(next_sealers)
-                }),
-        };
+        let cancel = self.context.execution.begin(hash);
+        let outcome = self.next_sealers_if_valid(parent, candidate, &cancel);
         self.context.execution.end();
         match outcome {
-            Ok(next_sealers) => Ok(Outcome::Valid { next_sealers }),
+            Ok(next_sealers) => Ok((Outcome::Valid { next_sealers }, None)),
             Err(AssembleError::Fatal(why)) => Err(why),
             Err(other) => {
                 warn!(height = candidate.height, %hash, "this node does not vote for a proposed block: {other}");
                 let reason = other.to_string();
-                Ok(Outcome::Invalid { reason })
+                Ok((Outcome::Invalid { reason }, Some(other.halt_cause())))
             }
         }
+    }
+
+    fn next_sealers_if_valid(
+        &mut self,
+        parent: B256,
+        candidate: &Candidate,
+        cancel: &AtomicBool,
+    ) -> Result<SealerSet, AssembleError> {
+        let hash = candidate.hash;
+        if let Err(error) = self.check_own_block(hash, cancel) {
+            self.candidates.remove(&hash);
+            return Err(error);
+        }
+        if let Some(known) = self.candidates.get(&hash) {
+            return self.check_recovery(known).map(|()| known.next_sealers.clone());
+        }
+        if parent != self.tip().head().hash {
+            return Err(AssembleError::Invalid(
+                "its parent is not the head of this node".to_owned(),
+            ));
+        }
+        let sealed = self.verify(candidate, cancel).map_err(|error| self.refuse(error))?;
+        self.check_recovery(&sealed)?;
+        let next_sealers = sealed.next_sealers.clone();
+        self.insert(sealed);
+        Ok(next_sealers)
     }
 
     fn verify(&self, candidate: &Candidate, cancel: &AtomicBool) -> Result<SealedBlock, AssembleError> {
@@ -387,14 +431,15 @@ impl Executor {
                     "block {} {} is certified but cannot be committed",
                     candidate.height, candidate.hash
                 ),
-                error.of_certified_block(),
+                error.into_halt_reason(),
             ),
         }
         self.candidates.retain(|_, kept| kept.block.height() > candidate.height);
     }
 
     /// Records a certified block's randomids and costs, on which the next block depends, and returns what is left to write.
-    fn decide(&self, sealed: SealedBlock, certificate: CommitCertificate) -> Decided {
+    fn decide(&mut self, sealed: SealedBlock, certificate: CommitCertificate) -> Decided {
+        self.unchecked = None;
         let SealedBlock {
             block,
             hash,

@@ -7,8 +7,8 @@ use tracing::warn;
 
 use super::Executor;
 use super::import::ImportError;
-use crate::block::assemble::{AssembleError, SealedBlock};
-use crate::halt_reason::HaltReason;
+use crate::block::assemble::SealedBlock;
+use crate::block::error::AssembleError;
 use crate::recovery::{AdoptedRecovery, BlockRecovery, facts, recording};
 
 impl Executor {
@@ -56,8 +56,9 @@ impl Executor {
         let carried = context.assembler.carried(&self.tip(), block);
         let carried = carried.map_err(|error| match error {
             AssembleError::Invalid(why) => ImportError::Peer(format!("block {}: {why}", block.height())),
-            AssembleError::Fatal(reason) => ImportError::Fatal(reason),
-            other => ImportError::Fatal(HaltReason::internal(other)),
+            // The block's certificate is not verified yet, so the peer may have made the block up.
+            AssembleError::Fault(fault) => ImportError::Peer(format!("block {}: {fault}", block.height())),
+            other => ImportError::Fatal(other.into_halt_reason()),
         })?;
         let found = carried.as_ref().map(|carried| carried.digest);
         let facts = facts(&self.installed, self.adopted.as_ref(), &context.ledger).map_err(ImportError::Fatal)?;

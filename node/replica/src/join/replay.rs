@@ -10,7 +10,8 @@ use althing_types::RecoveredTransaction;
 
 use super::JoinError;
 use super::blocks::{decode, recover_senders, wrong};
-use crate::block::assemble::{AssembleError, Assembler};
+use crate::block::assemble::Assembler;
+use crate::block::error::AssembleError;
 use crate::recovery::recovery_in_force;
 
 /// Verifies the child of the ledger's head, executes it and commits it.
@@ -24,7 +25,7 @@ pub(super) fn execute(
     let head = tip.head();
     let height = head.height + 1;
     let invalid = |error| match error {
-        AssembleError::Fatal(reason) => JoinError::Local(reason),
+        AssembleError::Fatal(_) | AssembleError::Fault(_) => JoinError::Local(error.into_halt_reason()),
         other => wrong(height, other),
     };
     let mut next = decode(ledger, whole, height)?;

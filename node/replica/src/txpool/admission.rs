@@ -62,6 +62,11 @@ pub enum PoolError {
     /// Executing the transaction has repeatedly exceeded a block's time budget.
     #[error("transaction takes longer than a block may; split its work into several transactions")]
     TooLong,
+    /// The transaction has made the execution of a block fail on this node.
+    #[error(
+        "transaction triggers a fault in block execution; tell the node's administrator, and send a different transaction"
+    )]
+    Faulty,
     /// The transaction calls the governance contract's `recover()`. Only a block's leader may make that call, from its
     /// installed quorum-recovery file.
     #[error("recover() is not called by a transaction; install the recovery on the nodes (althing recover)")]
@@ -95,6 +100,7 @@ impl PoolError {
             Self::Unprotected { .. } => "unprotected",
             Self::TipAboveCap => "tip_above_cap",
             Self::TooLong => "too_long",
+            Self::Faulty => "faulty",
             Self::Recovery => "recovery",
             Self::Full => "full",
             Self::NotReady(_) => "not_ready",

@@ -23,6 +23,8 @@ use super::standstill::Standstill;
 const TRIES: u8 = 3;
 /// The capacity of each cache of dropped transactions.
 const DROPPED_KEPT: NonZeroUsize = NonZeroUsize::new(4096).expect("not zero");
+/// The number of faulty transactions that the pool refuses to take again. They need about 100 bytes each.
+const FAULTY_KEPT: NonZeroUsize = NonZeroUsize::new(65_536).expect("not zero");
 
 /// The number and total size of the transactions in a pool.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -58,6 +60,9 @@ pub struct Pool {
     /// For each transaction hash, how often executing it used up a whole block's time budget. The count is kept after
     /// the transaction is dropped, because peers gossip it again.
     too_long: LruCache<B256, u8>,
+    /// The transactions that have made the execution of a block fail. A restart forgets them, because it may bring the
+    /// fix.
+    faulty: LruCache<B256, ()>,
     /// Recently dropped transactions, for clients that request their receipts.
     dropped: LruCache<B256, Dropped>,
     standstill: Standstill,
@@ -79,6 +84,7 @@ impl Pool {
             carried: ClientQuotas::new(),
             block_limits: BTreeSet::new(),
             too_long: LruCache::sparse(DROPPED_KEPT),
+            faulty: LruCache::sparse(FAULTY_KEPT),
             dropped: LruCache::sparse(DROPPED_KEPT),
             standstill: Standstill::default(),
             next_sequence: 0,
@@ -177,6 +183,9 @@ impl Pool {
         }
         if self.too_long.peek(&hash) == Some(&TRIES) {
             return Err(PoolError::TooLong);
+        }
+        if self.faulty.get(&hash).is_some() {
+            return Err(PoolError::Faulty);
         }
         let sender = recovered.sender;
         let slot = Slot::of(&recovered.transaction);
@@ -520,15 +529,26 @@ impl Pool {
     /// Drops a transaction that can never be included, along with its sender's higher nonces, and records the reason so
     /// that clients can query it.
     pub fn drop_unusable(&mut self, hash: &B256) {
+        self.drop_for(hash, Dropped::Unusable);
+    }
+
+    /// Drops a transaction that has made the execution of a block fail, along with its sender's higher nonces. The pool
+    /// refuses it from now on, because peers gossip it again.
+    pub fn drop_faulty(&mut self, hash: B256) {
+        self.faulty.put(hash, ());
+        self.drop_for(&hash, Dropped::Faulty);
+    }
+
+    fn drop_for(&mut self, hash: &B256, reason: Dropped) {
         let Some((sender, slot)) = self.by_hash.get(hash).copied() else {
             return;
         };
         if let (Slot::Nonce(nonce), Some(queue)) = (slot, self.senders.get(&sender)) {
             for (_, later) in queue.waiting.range(nonce..) {
-                self.dropped.put(later.recovered.transaction.hash(), Dropped::Unusable);
+                self.dropped.put(later.recovered.transaction.hash(), reason);
             }
         }
-        self.dropped.put(*hash, Dropped::Unusable);
+        self.dropped.put(*hash, reason);
         self.remove_at(sender, slot);
     }
 

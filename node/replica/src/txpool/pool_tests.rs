@@ -539,6 +539,17 @@ fn nonce_is_missing_again_when_its_transaction_is_dropped() {
 }
 
 #[test]
+fn faulty_transaction_is_banned_and_its_nonce_can_be_used_again() {
+    let mut pool = pool_of(&[(1, 0), (1, 1)]);
+    let hashes = [hash(1, 0, 0), hash(1, 1, 0)];
+    pool.drop_faulty(hashes[0]);
+    assert_eq!(hashes.map(|hash| pool.dropped(&hash)), [Some(Dropped::Faulty); 2]);
+    let mut insert = |nonce, tip| pool.insert(transaction(1, nonce, tip), Origin::OWN, 0, 0);
+    assert_eq!(insert(0, 0), Err(PoolError::Faulty));
+    assert_eq!([insert(0, 1), insert(1, 0)], [Ok(()), Ok(())]);
+}
+
+#[test]
 fn transaction_is_banned_after_three_timeouts_alone() {
     let mut pool = Pool::new(limits());
     let slow = transaction(1, 0, 0);

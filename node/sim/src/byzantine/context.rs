@@ -11,7 +11,6 @@ use althing_consensus::{Candidate, Domains, Head, Slot};
 use althing_crypto::{HashFn, NodeKey};
 use althing_execution::beneficiary;
 use althing_replica::Replica;
-use althing_replica::txpool::Offer;
 use althing_types::Block;
 use althing_types::{NodeId, SealerSet};
 
@@ -150,11 +149,7 @@ impl LiarContext<'_> {
     pub fn block(&mut self) -> Option<Candidate> {
         let tip = self.replica.ledger().tip();
         let unix_ms = self.unix_ms + self.random.below(50);
-        let (sealed, ..) = self
-            .replica
-            .assembler()
-            .build(&tip, None, Offer::default(), &self.id(), unix_ms)
-            .ok()?;
+        let sealed = self.replica.assembler().build_empty(&tip, &self.id(), unix_ms).ok()?;
         Some(self.reseal(Block::clone(&sealed.block)))
     }
 
