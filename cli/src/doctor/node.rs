@@ -2,6 +2,7 @@
 
 use althing_types::HaltCause;
 use althing_types::status::NodeStatus;
+use althing_types::text::printable;
 
 use super::{log, network, store};
 use crate::doctor::{Finding, Subject, Symptom, UP};
@@ -23,6 +24,11 @@ const BLOCK_TIME: &str = "althing_block_timestamp_seconds";
 /// How far a block's timestamp may be in the future before `doctor` warns, in seconds. This is more than a leader's
 /// clock is allowed to be ahead of the other sealers' clocks.
 const BLOCK_AHEAD_SECONDS: f64 = 60.0;
+/// The name of the gauge whose labels name a node's latest faulty transactions. Its value is the time at which the node
+/// found the transaction, in seconds since the Unix epoch.
+const FAULTY_TRANSACTION: &str = "althing_faulty_transaction_timestamp_seconds";
+/// How long `doctor` reports a faulty transaction, in seconds.
+const FAULTY_REPORTED_SECONDS: f64 = 86_400.0;
 
 /// The status, metrics and log that `doctor` examines to check one node.
 pub(super) struct NodeEvidence<'a> {
@@ -44,6 +50,7 @@ pub(super) fn examine(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
     findings.extend(network::refusals(evidence.status.platform, name, metrics, evidence.log));
     findings.extend(forks(name, metrics));
     findings.extend(halted(evidence));
+    findings.extend(faulty_transactions(evidence, jiff::Timestamp::now()));
     findings.extend(recovery_refused(evidence));
     findings.extend(clock_skew(name, metrics));
     findings.extend(reload_failed(name, metrics));
@@ -234,12 +241,41 @@ fn halted(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
             Some(HaltCause::StoreUnavailable) => store::UNAVAILABLE.to_owned(),
             Some(HaltCause::StoreRefused) => store::refused(evidence.status.platform),
             Some(HaltCause::Fenced) => store::fenced(evidence.status.platform, node, group),
+            Some(HaltCause::Internal) => format!("this is a bug in althing-node, and no fault of the disk: report it with the log, and leave the data where they are. Then {restart}; if the group halts again, it needs a release with the fix. Other groups continue"),
+            Some(HaltCause::Divergence) => format!("a quorum has certified a block that this node computes differently. Install the release that the other sealers run, and {restart}. If the group halts again, or on several nodes, this is probably a bug in execution: report it with the log, and keep the data. If only this node halts, its state may be damaged: see docs/guides/disaster-recovery.md; {BACKUPS_ASIDE}"),
             _ if evidence.status.platform == Platform::Cluster => format!("remove the cause that its log names, then {restart}; other groups continue. If the data are damaged, see docs/guides/disaster-recovery.md"),
-            Some(HaltCause::Storage | HaltCause::Divergence | HaltCause::Internal) | None => format!("remove the cause, then {restart}; \
+            Some(HaltCause::Storage) | None => format!("remove the cause, then {restart}; \
                 other groups continue. If the data are damaged, keep data/group{group} for examination and move it away before the \
                 restart: the node restores or fetches the ledger, and abstains until it is safe. If the cause returns: {BACKUPS_ASIDE}"),
         };
         Finding::problem(Subject::member(&evidence.node.name, group), Symptom::Halted, why, advice)
+    });
+    found.collect()
+}
+
+/// Warns about the transactions that have recently made the execution of a block fail on the node.
+fn faulty_transactions(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec<Finding> {
+    let is_recent = |sample: &&Sample| now.as_second() as f64 - sample.value < FAULTY_REPORTED_SECONDS;
+    let found = named(evidence.metrics, FAULTY_TRANSACTION).filter(is_recent).map(|sample| {
+        let transaction = printable(sample.label("transaction"));
+        let sender = printable(sample.label("sender"));
+        let cause = match sample.label("cause") {
+            "panic" => "executing it caused a panic",
+            "mismatch" => "the leader computed another result for its block than the voters",
+            "data" => "executing it needed stored data that is missing or malformed; if no other node reports the transaction, this \
+                node's ledger may be damaged",
+            _ => "executing it, or sealing its block, caused an internal error",
+        };
+        let fields = [("alarm", "faulty_transaction"), ("transaction", transaction.as_str())];
+        let line = log::last_lines_with(evidence.log, &fields, 1);
+        Finding::warning(
+            Subject::member(&evidence.node.name, sample.label("group")),
+            Symptom::FaultyTransaction { transaction, sender },
+            format!("{cause}\n{line}").trim_end(),
+            "the node has left the transaction out, and the group continues. Report this bug with the node's log and the transaction, and \
+             install the release that fixes it. If the sender keeps sending such transactions, freeze its account or take away its \
+             permission to send (docs/guides/troubleshooting.md)",
+        )
     });
     found.collect()
 }
@@ -445,6 +481,27 @@ mod tests {
             "it is not encrypted, but encryption is on for this node",
         );
         assert!(!plain.advice.contains("leave them"), "{plain}");
+    }
+
+    #[test]
+    fn bug_in_execution_is_not_blamed_on_the_disk() {
+        let advice = halted_by(HaltCause::Internal, "execution panicked").advice;
+        assert!(advice.contains("a bug") && !advice.contains("move it away"), "{advice}");
+    }
+
+    #[test]
+    fn faulty_transaction_is_named_with_its_sender_and_cause_for_a_day() {
+        let log = "2026 ERROR execution panicked: overflow group=1 alarm=\"faulty_transaction\" transaction=0xab sender=0xcd\n";
+        let series = r#"althing_faulty_transaction_timestamp_seconds{group="1",cause="panic",transaction="0xab",sender="0xcd"} 1000"#;
+        let at = |log, second| {
+            let case = NodeFixture::new(log, &[series]);
+            faulty_transactions(&case.evidence(), jiff::Timestamp::from_second(second).unwrap())
+        };
+        let found = &at(log, 2_000)[0];
+        assert!(found.what.contains("0xab from 0xcd"), "{found}");
+        assert!(found.why.contains("panicked: overflow"), "{found}");
+        assert_eq!(at("", 2_000)[0].why, "executing it caused a panic");
+        assert_eq!(at(log, 90_000), []);
     }
 
     #[test]

@@ -56,6 +56,8 @@ pub enum Symptom {
     Forked { height: u64 },
     #[error("the group is halted on this node")]
     Halted,
+    #[error("transaction {transaction} from {sender} has triggered a fault in execution")]
+    FaultyTransaction { transaction: String, sender: String },
     #[error("the group is declared, and does not run on this node")]
     GroupStopped,
     #[error("the node is joining the group")]

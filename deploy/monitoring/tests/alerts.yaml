@@ -151,6 +151,23 @@ tests:
               summary: "Node trade/node-0 holds proof that a sealer of group 1 signed conflicting messages"
               description: "Either an identity runs twice or an agency is hostile. `kubectl -n trade logs node-0-0 | grep equivocation` has the sealer's nodeID. Stop the second copy, or vote the sealer out. See docs/reference/alerts.md#althingsealerequivocated"
 
+  - name: a faulty transaction is named for an hour
+    interval: 1m
+    input_series:
+      - series: althing_faulty_transaction_timestamp_seconds{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1", cause="panic", transaction="0xab", sender="0xcd"}
+        values: _x10 600x100
+    alert_rule_test:
+      - eval_time: 11m
+        alertname: AlthingFaultyTransaction
+        exp_alerts:
+          - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", cause: panic, transaction: "0xab", sender: "0xcd", severity: warning}
+            exp_annotations:
+              summary: "Transaction 0xab from 0xcd has triggered a fault in the execution of group 1 (cause: panic)"
+              description: "The node has left the transaction out, and the group continues. This is a bug to report. `kubectl althing doctor -n trade node/node-0` has the details. See docs/reference/alerts.md#althingfaultytransaction"
+      - eval_time: 75m
+        alertname: AlthingFaultyTransaction
+        exp_alerts: []
+
   - name: a state that takes long to hash
     interval: 1m
     input_series:

@@ -1,5 +1,7 @@
 //! Names, units and help texts of all node metrics. Labels are group ids or values from a fixed set, never identities.
+//! The one exception, with a bounded number of series, is in `faulty`.
 
+mod faulty;
 pub(crate) mod store;
 
 use std::path::Path;
@@ -9,7 +11,7 @@ use std::time::Duration;
 
 use althing_consensus::{Evidence, Refusal};
 use althing_types::status::{DiskStatus, GroupRole, GroupStatus};
-use althing_types::{FaultModel, GroupId, NodeId, Snapshots};
+use althing_types::{Address, B256, FaultModel, GroupId, NodeId, Snapshots};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -17,6 +19,7 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
+use self::faulty::FaultyTransactions;
 use crate::os::disk::file_system_of;
 
 const DAY_SECONDS: f64 = 86_400.0;
@@ -52,6 +55,7 @@ struct Families {
     genesis_differs: ByGroup<Gauge>,
     recovery_refused: ByGroup<Gauge>,
     fork: ByGroup<Gauge>,
+    faulty: FaultyTransactions,
     height: ByGroup<Gauge>,
     highest: ByGroup<Gauge>,
     syncing: ByGroup<Gauge>,
@@ -112,6 +116,7 @@ impl NodeMetrics {
     /// Creates the metrics and registers them with the prefix `althing`.
     pub fn register(registry: &mut Registry) -> Self {
         let families = Families::new();
+        families.faulty.register(registry);
         let registry = registry.sub_registry_with_prefix("althing");
         families.register_blocks(registry);
         families.register_sampled(registry);
@@ -165,6 +170,7 @@ impl Families {
             genesis_differs: Family::default(),
             recovery_refused: Family::default(),
             fork: Family::default(),
+            faulty: FaultyTransactions::default(),
             height: Family::default(),
             highest: Family::default(),
             syncing: Family::default(),
@@ -602,6 +608,11 @@ impl althing_replica::env::Metrics for Metrics {
 
     fn pool_refused(&self, reason: &'static str) {
         self.families.pool_refused.get_or_create(&self.reason(reason)).inc();
+    }
+
+    fn faulty_transaction(&self, hash: &B256, sender: &Address, cause: &'static str) {
+        let now = jiff::Timestamp::now().as_second();
+        self.families.faulty.record(self.group, hash, sender, cause, now);
     }
 
     fn message_refused(&self, reason: &'static str) {

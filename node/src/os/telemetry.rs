@@ -1,11 +1,13 @@
 //! Structured logs: lines of text or JSON, to files that rotate by size, or to the console.
 
+use std::backtrace::{Backtrace, BacktraceStatus};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use althing_rpc::audit;
 use althing_types::config::{LogConfig, LogFormat, LogLevel};
+use althing_types::text::{printable, with_ellipsis};
 use file_rotate::compression::Compression;
 use file_rotate::suffix::AppendCount;
 use file_rotate::{ContentLimit, FileRotate};
@@ -17,6 +19,9 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::os::log_limit::LogLimit;
+
+/// The greatest length of a panic's message in the log, in characters.
+const PANIC_CHARS_MAX: usize = 1_000;
 
 /// Why logs cannot be written.
 #[derive(Debug, thiserror::Error)]
@@ -93,7 +98,31 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
             .try_init(),
         LogFormat::Text => builder.finish().with(limit).try_init(),
     };
-    installed.map_err(|e| TelemetryError::AlreadyInstalled(e.to_string()))
+    installed.map_err(|e| TelemetryError::AlreadyInstalled(e.to_string()))?;
+    if config.enable {
+        log_panics();
+    }
+    Ok(())
+}
+
+/// Reports the panics of all threads but the main one in the log, as one line of bounded length.
+///
+/// A group survives a panic in execution, so a client may be able to cause many, and to choose parts of their messages.
+/// Rust's own report would bypass the log's rate limit, and could contain forged lines.
+fn log_panics() {
+    let default_report = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        let thread = std::thread::current();
+        let name = thread.name().unwrap_or("without a name");
+        if name == "main" {
+            return default_report(panic);
+        }
+        let place = panic.location().map(ToString::to_string).unwrap_or_default();
+        let message = with_ellipsis(panic.payload_as_str().unwrap_or_default(), PANIC_CHARS_MAX);
+        let backtrace = Backtrace::capture();
+        let backtrace = (backtrace.status() == BacktraceStatus::Captured).then(|| backtrace.to_string());
+        tracing::error!(backtrace, "thread {name} panicked at {place}: {}", printable(&message));
+    }));
 }
 
 fn open(config: &LogConfig, base: &Path) -> Result<RotatingFile, TelemetryError> {

@@ -13,6 +13,9 @@ pub(super) fn headline(symptom: &Symptom) -> String {
         Symptom::NoQuorum { live, needed } => {
             return format!("无法出块：在线的共识节点只有 {live} 个，需要 {needed} 个");
         }
+        Symptom::FaultyTransaction { transaction, sender } => {
+            return format!("来自 {sender} 的交易 {transaction} 触发了执行故障");
+        }
         Symptom::Forked { height } => return format!("群组在区块 {height} 处分叉"),
         Symptom::Undeclared { nodes } => return format!("正在 {} 上运行，但清单中没有声明", nodes.join("、")),
         Symptom::BlockTimeAhead { seconds } => return format!("最新区块的时间比本机时钟快 {seconds} 秒"),

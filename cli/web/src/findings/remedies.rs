@@ -37,6 +37,9 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         Halted => {
             "请排除详细信息或日志中指出的原因；如果群组没有自行恢复，再重启节点。除非确认数据已损坏，否则不要移动数据。"
         }
+        FaultyTransaction { .. } => {
+            "节点已排除该交易，群组继续出块。请附上节点日志和该交易报告此缺陷，并安装修复后的版本。如果发送方持续发送此类交易，请冻结其账户或收回其发送权限。"
+        }
         GroupStopped => {
             "管理员在此节点上停止或移除了该群组，重新应用清单不会撤销此操作。请运行 `startGroup`；已移除的群组须先运行 `recoverGroup`。"
         }

@@ -107,6 +107,13 @@ spec:
           annotations:
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has halted group {{ $labels.group }}"
             description: "Its disk is full, its ledger is damaged, its data belongs to another node, or a certified block gives a different result on this node. `kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}` says which. See docs/reference/alerts.md#althinggrouphalted"
+        - alert: AlthingFaultyTransaction
+          expr: time() - max by (namespace, consortium, agency, node, group, cause, transaction, sender) (althing_faulty_transaction_timestamp_seconds) < 3600
+          labels:
+            severity: warning
+          annotations:
+            summary: "Transaction {{ $labels.transaction }} from {{ $labels.sender }} has triggered a fault in the execution of group {{ $labels.group }} (cause: {{ $labels.cause }})"
+            description: "The node has left the transaction out, and the group continues. This is a bug to report. `kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}` has the details. See docs/reference/alerts.md#althingfaultytransaction"
         - alert: AlthingRecoveryRefused
           expr: max by (namespace, consortium, agency, node, group) (althing_recovery_refused) == 1
           for: 2m

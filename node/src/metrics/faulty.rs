@@ -1,0 +1,92 @@
+//! The metrics of transactions that have made the execution of a block fail (ADR 0120).
+//!
+//! An alert must name the transaction and its sender, so one gauge has them as labels. It keeps only the latest
+//! transaction for each group and cause, so clients cannot increase the number of its series.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use althing_types::{Address, B256};
+use parking_lot::Mutex;
+use prometheus_client::encoding::EncodeLabelSet;
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::{Registry, Unit};
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct CauseLabel {
+    group: u32,
+    cause: &'static str,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct TransactionLabel {
+    group: u32,
+    cause: &'static str,
+    transaction: String,
+    sender: String,
+}
+
+/// Counts faulty transactions, and names the latest ones.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FaultyTransactions {
+    count: Family<CauseLabel, Counter>,
+    found_at: Family<TransactionLabel, Gauge>,
+    /// The labels of the series in `found_at`.
+    latest: Arc<Mutex<HashMap<CauseLabel, TransactionLabel>>>,
+}
+
+impl FaultyTransactions {
+    pub(super) fn register(&self, registry: &mut Registry) {
+        let r = registry.sub_registry_with_prefix("althing");
+        r.register(
+            "faulty_transactions",
+            "Transactions that made the execution of a block fail while this node was the leader, by cause",
+            self.count.clone(),
+        );
+        r.register_with_unit(
+            "faulty_transaction_timestamp",
+            "When this node found the latest faulty transaction of each cause; the labels name the transaction and its sender",
+            Unit::Seconds,
+            self.found_at.clone(),
+        );
+    }
+
+    /// Records a transaction that was found at `unix_seconds`.
+    pub(super) fn record(&self, group: u32, hash: &B256, sender: &Address, cause: &'static str, unix_seconds: i64) {
+        let kind = CauseLabel { group, cause };
+        self.count.get_or_create(&kind).inc();
+        let label = TransactionLabel {
+            group,
+            cause,
+            transaction: hash.to_string(),
+            sender: sender.to_string(),
+        };
+        let previous = self.latest.lock().insert(kind, label.clone());
+        if let Some(previous) = previous {
+            self.found_at.remove(&previous);
+        }
+        self.found_at.get_or_create(&label).set(unix_seconds);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_latest_transaction_of_each_cause_has_a_series() {
+        let faulty = FaultyTransactions::default();
+        let mut registry = Registry::default();
+        faulty.register(&mut registry);
+        for (byte, cause) in [(1, "panic"), (2, "panic"), (3, "error")] {
+            faulty.record(1, &B256::repeat_byte(byte), &Address::ZERO, cause, 100);
+        }
+        let mut text = String::new();
+        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+        let is_named = [1, 2, 3].map(|byte| text.contains(&B256::repeat_byte(byte).to_string()));
+        assert_eq!(is_named, [false, true, true]);
+        assert!(text.contains("faulty_transactions_total{group=\"1\",cause=\"panic\"} 2"));
+    }
+}
