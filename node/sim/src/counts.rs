@@ -28,6 +28,7 @@ counts! {
     later_views: "blocks decided after a failed round",
     overlaps: "blocks built or verified while their parent was being written",
     transactions: "transactions committed",
+    faulty_transactions: "transactions that a leader found faulty",
     membership_changes: "changes of the sealers",
     recoveries: "recoveries recorded in a block",
     lost_quorums: "stalls that the specification leaves to a recovery",

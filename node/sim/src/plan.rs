@@ -222,7 +222,11 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
     let mut faults: BTreeSet<Fault> = Fault::value_variants()
         .iter()
         .copied()
-        .filter(|fault| random.per_mille(chance(*fault)))
+        .filter(|fault| match fault {
+            // It has a stream of its own, so that the runs without it stay those that the mutants and the tests know.
+            Fault::ExecutionBug => random.clone().fork().per_mille(density),
+            _ => random.per_mille(chance(*fault)),
+        })
         .collect();
     // A false snapshot or chain needs a node that downloads one.
     if faults.contains(&Fault::FalseSnapshot) || faults.contains(&Fault::FalseChain) {

@@ -290,6 +290,11 @@ impl Scenario {
         sizes.iter().map(|bytes| self.0.document(node, *bytes)).collect()
     }
 
+    /// Signs a transaction that is valid at this node and triggers a planted bug, for [`Self::submit_signed`].
+    pub fn invent_faulty(&mut self, node: usize, bug: althing_test_faults::Bug) -> Bytes {
+        self.0.trigger(node, bug)
+    }
+
     /// Lets a member give transactions to one peer alone, as no honest one does.
     pub fn gossip(&mut self, from: usize, to: usize, transactions: &[Bytes]) {
         let replica = self.replica(to);

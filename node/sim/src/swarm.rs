@@ -120,6 +120,8 @@ pub enum Fault {
     UnauthorisedVote,
     /// A client sends a committed transaction again.
     Replay,
+    /// Clients send transactions that trigger a planted bug in execution: a panic, an error or a leader's wrong result.
+    ExecutionBug,
 }
 
 impl Feature {

@@ -217,6 +217,10 @@ impl Cluster {
             Fault::ForgedRecovery => return self.forge_recovery(n),
             Fault::UnauthorisedVote => return self.vote_without_majority(),
             Fault::Replay => return self.replay_transaction(n),
+            Fault::ExecutionBug => {
+                self.trigger_bugs(n);
+                return false;
+            }
         }
         true
     }

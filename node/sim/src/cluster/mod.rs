@@ -10,6 +10,7 @@ mod liars;
 mod lone_commit;
 pub(crate) mod node;
 mod phases;
+mod planted_bugs;
 mod process;
 mod recovery;
 mod sources;

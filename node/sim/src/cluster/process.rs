@@ -10,6 +10,7 @@ use althing_replica::StoreSpec;
 use althing_replica::env::{Clock, Environment};
 use althing_replica::task::{NextPoll, TaskKind};
 use althing_replica::{GroupSpec, HaltReason, OpenGroupError, OpenReplica};
+use althing_test_faults::PlantedBugs;
 use althing_types::HaltCause;
 use althing_types::config::{LedgerSource, NodeConfig};
 
@@ -24,13 +25,18 @@ use crate::env::host::{Effect, SimulatedHost};
 use crate::invariants::require;
 use crate::swarm::{Fault, Feature};
 
+/// The first protocol version, with the bugs that [`Fault::ExecutionBug`] triggers.
+const FIRST: Revision = Revision {
+    hooks: Some(&PlantedBugs { is_quiet: true }),
+    ..Revision::FIRST
+};
 /// The protocol versions of an invented later release.
 pub(super) const NEXT_RELEASE: Versions = Versions(&[
-    Revision::FIRST,
+    FIRST,
     Revision {
         since: PROTOCOL_VERSION_MAX + 1,
         code_bytes_max: 64,
-        ..Revision::FIRST
+        ..FIRST
     },
 ]);
 /// The number of polls within which all tasks of a stopping replica must end.
@@ -99,7 +105,7 @@ impl Cluster {
             versions: if node.is_upgraded {
                 NEXT_RELEASE
             } else {
-                Versions::RELEASED
+                Versions(&[FIRST])
             },
             workers: None,
             verifiers: None,
@@ -319,6 +325,7 @@ impl Cluster {
                         self.check_accusation(n, &sender, reason.name());
                     }
                 }
+                Effect::FaultyTransaction { sender } => self.check_faulty_transaction(n, sender),
                 Effect::VotesLost(height) => self.check_lost_votes(n, height),
                 Effect::Compact { hits, misses } => {
                     self.counts.compact_hits += hits as u64;

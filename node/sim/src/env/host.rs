@@ -47,6 +47,9 @@ pub(crate) enum Effect {
     Equivocation(NodeId),
     Refused(NodeId, Refusal),
     VotesLost(u64),
+    FaultyTransaction {
+        sender: Address,
+    },
     Compact {
         hits: usize,
         misses: usize,
@@ -182,6 +185,10 @@ impl Metrics for SimulatedHost {
 
     fn evidence(&self, evidence: &Evidence) {
         self.emit(Effect::Equivocation(evidence.offender));
+    }
+
+    fn faulty_transaction(&self, _: &B256, sender: &Address, _: &'static str) {
+        self.emit(Effect::FaultyTransaction { sender: *sender });
     }
 
     fn votes_lost(&self, height: u64) {

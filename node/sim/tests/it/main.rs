@@ -7,6 +7,7 @@ mod beginning;
 mod checkpoints;
 mod clocks;
 mod compact;
+mod faulty_transactions;
 mod forks;
 mod overlap;
 mod raft;
