@@ -19,6 +19,7 @@ mod documents;
 mod encryption;
 mod explorer;
 mod faults;
+mod faulty_transactions;
 mod genesis;
 mod go_sdk;
 mod home_chain;
