@@ -11,7 +11,7 @@ endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
 SAMPLE ?= deploy/samples/quickstart
 
-.PHONY: help up down test test-full conformance e2e cluster cluster-down bench screenshot chart sim year soak torture record fuzz dist test-release fmt clippy deny audit docs book
+.PHONY: help up down test test-full conformance e2e cluster cluster-down bench screenshot chart sim programs year soak torture record fuzz dist test-release fmt clippy deny audit docs book
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
@@ -75,6 +75,10 @@ soak: ## Run the images in dist/ under load and faults, with all features in use
 sim: ## Run the simulator with new seeds; MINUTES=10
 	@scripts/setup.sh build
 	@cargo run --package althing-sim -- --seconds $$((60 * $(or $(MINUTES),10)))
+
+programs: ## Check execution on newly generated programs; MINUTES=10
+	@scripts/setup.sh build
+	@cargo run --package althing-program-generator -- --seconds $$((60 * $(or $(MINUTES),10)))
 
 year: ## Run random mistakes, outages and restores on four machines; MINUTES=60, SEED=1
 	@ALTHING_YEAR_MINUTES=$(or $(MINUTES),60) ALTHING_YEAR_SEED=$(or $(SEED),1) ALTHING_PATIENCE=9000 scripts/e2e.sh cluster a_random_year

@@ -37,6 +37,7 @@
 #   scripts/setup.sh poco      iExec's contracts, for the home chain
 #   scripts/setup.sh hyperlane Hyperlane's command line, which reads a bridge
 #   scripts/setup.sh slither   Slither, which analyses the bridge's contracts
+#   scripts/setup.sh specification  Ethereum's executable specification, with which execution is compared
 #   scripts/setup.sh go-sdk    the test program for FISCO's go-sdk
 #   scripts/setup.sh etl       ethereum-etl, which exports traces
 #   scripts/setup.sh geth      a current geth, whose state a test moves into a group
@@ -408,6 +409,10 @@ for part in "$@"; do
     bridge) step "Hyperlane's and Safe's contracts" bridge_contracts ;;
     hyperlane) step "npm packages (Hyperlane's command line)" npm_packages hyperlane ;;
     slither) step 'Python packages (Slither)' python_packages "$root/scripts/setup/slither.txt" "$cache/slither" ;;
+    specification)
+      step "Python packages (Ethereum's executable specification)" \
+        python_packages "$root/scripts/setup/ethereum-execution.txt" "$cache/ethereum-execution"
+      ;;
     go-sdk) step "Go modules (FISCO's go-sdk)" fisco_go_client ;;
     etl) step 'Python packages (ethereum-etl)' python_packages "$root/scripts/setup/ethereum-etl.txt" "$cache/ethereum-etl" ;;
     geth) step 'geth (the first time takes some minutes)' current_geth ;;
@@ -431,7 +436,7 @@ for part in "$@"; do
     conformance) conformance ;;
     *)
       echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, browser, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'postgres, mongodb, vault, seaweedfs, azurite, fake-gcs, images, gitops, cert-manager, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, slither, go-sdk, etl, geth, book, peers, conformance or none' >&2 && exit 2
+        'postgres, mongodb, vault, seaweedfs, azurite, fake-gcs, images, gitops, cert-manager, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, slither, specification, go-sdk, etl, geth, book, peers, conformance or none' >&2 && exit 2
       ;;
   esac
 done

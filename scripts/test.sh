@@ -11,7 +11,7 @@ source "$(dirname "$0")/common.sh"
 cd "$root"
 
 # The tests of these packages compute for minutes, so the fast tier runs them beside the end-to-end cases, which often wait.
-computing='althing-operator althing-sim'
+computing='althing-operator althing-program-generator althing-sim'
 # These test targets need third-party programs that take long to install. Only the part `third-party` runs them.
 third_party_targets='sm_interop pki_peers mongodb'
 
@@ -118,6 +118,12 @@ run_part() {
       try_step 'integration tests of operator and simulator, and its seeds' computing_tests
       ;;
     mutants) step 'planted bugs' scripts/check/mutants.py ;;
+    specification)
+      step "install Ethereum's executable specification" scripts/setup.sh specification
+      step 'build the generator' cargo build --package althing-program-generator
+      step 'generated programs' "$cache/ethereum-execution/bin/python" scripts/check/ethereum_specification.py \
+        "$programs/althing-program-generator" 0..5000
+      ;;
     bridge)
       step 'install Foundry, Slither and the contracts' scripts/setup.sh npm bridge slither
       try_step 'Slither' scripts/check/slither.sh

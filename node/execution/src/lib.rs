@@ -104,7 +104,7 @@ pub use stubs::Stubbed;
 pub use system::{
     CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, GovernanceStateError, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG,
     alive_call, alive_digest, calls_recover, carried_recovery, changed_governance, check_recovery, governance,
-    governance_from_slots, recover_call, recovery_signers, system_addresses,
+    governance_from_slots, recover_call, recovery_signers, system_addresses, system_functions,
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};
 pub use values::VALUE_ACCOUNTS;

@@ -59,7 +59,7 @@ pub(crate) use user_table::creator_slot;
 
 pub use addresses::{CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
 pub use contracts::governance::{alive_call, alive_digest};
-pub use contracts::system_addresses;
+pub use contracts::{system_addresses, system_functions};
 pub use governance_layout::{GovernanceStateError, changed_governance, governance, governance_from_slots};
 pub use recovery::{check_recovery, recovery_signers};
 pub use recovery_transaction::{calls_recover, carried_recovery, recover_call};

@@ -24,7 +24,8 @@ static BY_SM3: LazyLock<BTreeMap<[u8; 4], [u8; 4]>> = LazyLock::new(|| {
 
 /// Returns the signatures of all system contract functions, and of Solidity's `Error` and `Panic`.
 fn known_signatures() -> impl Iterator<Item = &'static str> {
-    contracts::functions().chain([Revert::SIGNATURE, Panic::SIGNATURE])
+    let functions = contracts::system_functions().map(|(_, signature)| signature);
+    functions.chain([Revert::SIGNATURE, Panic::SIGNATURE])
 }
 
 /// Returns the selector of call or revert data, translated to Keccak-256 if it is a known SM3 selector. Returns `None`

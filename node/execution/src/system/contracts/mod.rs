@@ -111,14 +111,12 @@ pub(crate) fn later_addresses(version: u32, options: EvmOptions) -> impl Iterato
     all.filter(move |address| version > 1 && !is_contract(1, options, address))
 }
 
-/// Returns the function signatures of all system contracts, regardless of protocol version and genesis options.
-pub(super) fn functions() -> impl Iterator<Item = &'static str> {
-    CONTRACTS
-        .iter()
-        .map(|(.., contract)| contract)
-        .chain([&handles::CONTRACT])
-        .flat_map(|contract| contract.interfaces)
-        .copied()
-        .flatten()
-        .copied()
+/// Returns the address and the signature of every function of a system contract, regardless of protocol version and
+/// genesis options. The functions of table handles have the zero address.
+pub fn system_functions() -> impl Iterator<Item = (Address, &'static str)> {
+    let all = CONTRACTS.iter().map(|(.., contract)| contract);
+    all.chain([&handles::CONTRACT]).flat_map(|contract| {
+        let signatures = contract.interfaces.iter().copied().flatten();
+        signatures.map(|signature| (contract.address, *signature))
+    })
 }

@@ -1,7 +1,6 @@
 //! Tests run in every edition. [`support`] provides the parts that differ.
 
 mod accounts;
-mod agreement;
 mod atomicity;
 mod authority;
 mod block;
