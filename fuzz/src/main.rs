@@ -25,7 +25,7 @@ use libfuzzer_sys::fuzz_target;
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/check/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 27] = [
+const DECODERS: [(&str, Decoder); 28] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -51,6 +51,7 @@ const DECODERS: [(&str, Decoder); 27] = [
     ("state", althing_cli::fuzzing::state),
     ("genesis_snapshot", execution::genesis_snapshot),
     ("contracts", execution::contracts),
+    ("programs", execution::programs),
     ("signer", signer),
     ("bridge", bridge),
 ];

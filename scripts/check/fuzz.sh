@@ -19,8 +19,11 @@ build() {
 
 # New inputs that reach new code are kept in the cache; those of the checkout are where each run begins.
 run() {
+  # An input of this target is several blocks, each of which is executed many times.
+  local input_seconds=1
+  [ "$1" != programs ] || input_seconds=30
   mkdir -p "$found/corpus/$1" "$found/failures"
-  "$found/target/$target/debug/althing-fuzz" -max_total_time="$seconds" -runs="${RUNS:--1}" -timeout=1 -rss_limit_mb=512 -max_len="${BYTES:-65536}" \
+  "$found/target/$target/debug/althing-fuzz" -max_total_time="$seconds" -runs="${RUNS:--1}" -timeout="$input_seconds" -rss_limit_mb=512 -max_len="${BYTES:-65536}" \
     -entropic_scale_per_exec_time=1 -print_final_stats=1 -verbosity=0 -artifact_prefix="$found/failures/$1-" "$found/corpus/$1" "$root/fuzz/corpus/$1" 2>&1 | grep -v '^#'
 }
 
