@@ -8,6 +8,8 @@ use althing_types::{Address, B256, Bytes, StateError, StateReader, U256};
 
 /// The number of contracts. Each is so large that it fills a chunk.
 const CONTRACTS: u8 = 4;
+/// The total of all balances, in wei. Each contract has as many as its number.
+pub(crate) const COINS: u8 = CONTRACTS * (CONTRACTS + 1) / 2;
 const CODE_BYTES: usize = 29 << 10;
 
 /// The hash of the snapshot, and the input of the transaction of each chunk.

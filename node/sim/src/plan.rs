@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use althing_consensus::{Protocol, protocol_of};
 use althing_types::config::StorageEngine;
 use althing_types::config::{GroupConfig, Retention};
-use althing_types::genesis::{Committee, ConsensusKind, Cryptography, Seat, StateKind};
+use althing_types::genesis::{AccountText, Committee, ConsensusKind, Cryptography, Seat, StateKind};
 use althing_types::{BLOCK_LIMIT_BLOCKS, FaultModel, Genesis, GroupId, NodeId, SealerSet};
 use clap::ValueEnum;
 
@@ -18,6 +18,10 @@ use crate::trace::Verbosity;
 pub(crate) const SEALERS_MAX: usize = 7;
 /// The numbers of the accounts that have seats in the committee. Any two of them are a majority.
 pub(crate) const SEATS: [u64; 3] = [1, 2, 3];
+/// The number of the account that signs the transactions of clients.
+pub(crate) const CLIENT: u64 = 10;
+/// The wei with which that account starts, if it sends generated programs and the genesis names no snapshot.
+const CLIENT_BALANCE: u64 = 1_000;
 const PROTOCOLS: [(Feature, ConsensusKind); 3] = [
     (Feature::Pbft, ConsensusKind::Pbft),
     (Feature::Raft, ConsensusKind::Raft),
@@ -153,6 +157,13 @@ impl Plan {
         }
         if has(Feature::GenesisSnapshot) {
             self.genesis.snapshot = Some(crate::genesis_snapshot::named());
+        } else if has(Feature::Programs) {
+            let client = AccountText {
+                address: format!("{:#x}", self.crypto.account(CLIENT).address()),
+                balance: Some(CLIENT_BALANCE.to_string()),
+                ..AccountText::default()
+            };
+            self.genesis.accounts = vec![client].try_into().expect("one account with a balance is valid");
         }
         if has(Feature::Retention) {
             self.history += BLOCK_LIMIT_BLOCKS + 10;
@@ -238,8 +249,9 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
 
     let mut features: BTreeSet<Feature> = options.features.iter().copied().collect();
     let is_drawn = |feature: &&Feature| match feature {
-        // It has a stream of its own, so that the runs without it stay those that the mutants and the tests know.
+        // These have streams of their own, so that the runs without them stay those that the mutants and the tests know.
         Feature::GenesisSnapshot => random.clone().fork().per_mille(chance_of(**feature)),
+        Feature::Programs => random.clone().fork().fork().per_mille(chance_of(**feature)),
         _ => random.per_mille(chance_of(**feature)),
     };
     features.extend(Feature::value_variants().iter().filter(is_drawn));
@@ -281,6 +293,7 @@ const fn chance_of(feature: Feature) -> u64 {
         | Feature::Trie
         | Feature::Encryption
         | Feature::SoleFounder
+        | Feature::Programs
         | Feature::ProtocolUpgrade
         | Feature::Replacements => 300,
         Feature::Snapshots | Feature::MembershipChanges | Feature::Checkpoints => 500,

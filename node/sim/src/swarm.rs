@@ -51,6 +51,8 @@ pub enum Feature {
     GenesisSnapshot,
     /// Clients send more calls than a block holds, so that nodes execute a block while they write its parent.
     Backlog,
+    /// Clients deploy and call generated programs, which move coins and use the system contracts.
+    Programs,
 }
 
 /// Something that goes wrong.

@@ -92,7 +92,11 @@ impl Cluster {
             .process
             .as_ref()
             .map(|process| process.engines.open(&Path::new(FOLDER).join(LEDGER)));
-        let digest = ledgers::state_digest(ledger, &*stored(storage.transpose(), "the ledger")?)?;
+        let storage = stored(storage.transpose(), "the ledger")?;
+        if let Some(total) = ledgers::total_balance(ledger, &*storage)? {
+            self.history.compare_balances(ledger.head().hash, total)?;
+        }
+        let digest = ledgers::state_digest(ledger, &*storage)?;
         self.history.compare_state(ledger.head().hash, digest)
     }
 

@@ -6,9 +6,8 @@ use althing_governance::{Ballot, ChangeRequest, Governance, PROTOCOL_VERSION, Ro
 use althing_types::NodeId;
 
 use super::process::NEXT_RELEASE;
-use super::workload::CLIENT;
 use super::{Cluster, Phase};
-use crate::plan::{SEALERS_MAX, SEATS};
+use crate::plan::{CLIENT, SEALERS_MAX, SEATS};
 use crate::swarm::Feature;
 
 impl Cluster {

@@ -1,10 +1,11 @@
-//! The clients: they deploy contracts, write and clear storage, send documents, and replace waiting transactions.
+//! The clients: they deploy contracts, write and clear storage, send documents and generated programs, and replace waiting transactions.
 
 use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, TxKind, hex};
 use althing_crypto::Signer;
 use althing_execution::fisco_signature;
+use althing_program_generator::{Action, Choices, Scope, bytes_of_seed};
 use althing_replica::txpool::Origin;
 use althing_replication::WAITING_REPORTED;
 use althing_types::{Address, Bytes, FiscoRequest, U256};
@@ -12,10 +13,9 @@ use althing_types::{Address, Bytes, FiscoRequest, U256};
 use super::event::Event;
 use super::{Cluster, Phase};
 use crate::genesis_snapshot;
+use crate::plan::CLIENT;
 use crate::swarm::Feature;
 
-/// The number of the account that signs the transactions of clients.
-pub(super) const CLIENT: u64 = 10;
 /// The interval between replacements, which is shorter than the shortest round.
 const REPLACE_MS: u64 = 100;
 /// An address without code.
@@ -58,6 +58,9 @@ impl Cluster {
             (0..self.random.between(1, 8))
                 .map(|_| self.document(n, bytes))
                 .collect()
+        } else if is_wanted(Feature::Programs) && self.random.per_mille(600) {
+            self.reached.features.insert(Feature::Programs);
+            (0..self.random.between(1, 3)).map(|_| self.program(n)).collect()
         } else if self.contracts.len() < 8 && self.random.per_mille(200) {
             // The longer contracts exceed the limit of the next protocol version, so the version decides their result.
             let padding = vec![0; self.random.index(96)];
@@ -83,6 +86,15 @@ impl Cluster {
             .map_or(NOBODY, |contract| TxKind::Call(*contract));
         let words = [self.random.below(4), self.random.below(3)].map(|word| U256::from(word).to_be_bytes::<32>());
         self.sign(n, CLIENT, contract, words.concat().into())
+    }
+
+    /// Returns a new transaction for node `n` that deploys a generated program, or calls a contract of any kind.
+    fn program(&mut self, n: usize) -> Bytes {
+        let sender = self.plan.crypto.account(CLIENT).address();
+        let scope = Scope::of_client(sender, &self.contracts);
+        let bytes = bytes_of_seed(self.random.any());
+        let action = Action::draw(&mut Choices::new(&bytes), &scope, sender);
+        self.sign_with_value(n, CLIENT, action.to, action.value, action.input())
     }
 
     /// If node `n` lacks a part of the genesis snapshot, submits some random chunks to it and returns true. They may be pending
@@ -111,10 +123,15 @@ impl Cluster {
 
     /// Signs a new transaction in FISCO's format, with a block limit that suits the height of node `n`.
     pub(super) fn sign(&mut self, n: usize, account: u64, to: TxKind, input: Bytes) -> Bytes {
+        self.sign_with_value(n, account, to, U256::ZERO, input)
+    }
+
+    fn sign_with_value(&mut self, n: usize, account: u64, to: TxKind, value: U256, input: Bytes) -> Bytes {
         let request = FiscoRequest {
             random_id: U256::from(self.random.any()),
             block_limit: self.nodes[n].height() + 500,
             to,
+            value,
             input,
             chain_id: self.plan.genesis.chain_id,
             group_id: self.plan.genesis.group_id.get().into(),

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use alloy_primitives::U512;
 use althing_consensus::RecoveredHeight;
 use althing_execution::governance;
 use althing_governance::Governance;
@@ -60,6 +61,8 @@ pub(crate) struct History {
     inclusions: HashMap<B256, B256>,
     /// The digest of the whole state after some of the blocks.
     states: HashMap<B256, u64>,
+    /// The total of all balances after some of the blocks.
+    balances: HashMap<B256, U512>,
 }
 
 impl History {
@@ -88,6 +91,17 @@ impl History {
             require(!is_repeated, "validity", "it repeats a transaction")?;
         }
         Ok(())
+    }
+
+    /// Records the total of all balances after a block. It must not exceed the last one that is known for an ancestor.
+    pub(crate) fn compare_balances(&mut self, block: B256, total: U512) -> Verdict {
+        let earlier = self.branch(&block).find_map(|it| self.balances.get(&it.hash)).copied();
+        self.balances.insert(block, total);
+        require(
+            earlier.is_none_or(|earlier| total <= earlier),
+            "no new coins",
+            "the total of all balances has risen",
+        )
     }
 
     /// Compares the digest of a node's state after a block with that of the first node.

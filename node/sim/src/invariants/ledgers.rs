@@ -2,7 +2,8 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use alloy_primitives::keccak256;
+use alloy_primitives::{U512, keccak256};
+use althing_execution::genesis_snapshot::Progress;
 use althing_ledger::Ledger;
 use althing_ledger::storage::{Column, Storage};
 use althing_types::{Address, BLOCK_LIMIT_BLOCKS, StateReader};
@@ -38,6 +39,30 @@ pub(crate) fn state_digest(ledger: &Ledger, storage: &dyn Storage) -> Result<u64
         }
     }
     Ok(hasher.finish())
+}
+
+/// Requires that the latest state has no more coins than the genesis and its snapshot. Returns their total, or `None` while the
+/// snapshot's chunks may still raise it.
+pub(crate) fn total_balance(ledger: &Ledger, storage: &dyn Storage) -> Result<Option<U512>, Violation> {
+    let state = ledger.state_latest();
+    let mut total = U512::ZERO;
+    for row in storage.iterate(Column::Accounts, &[]) {
+        let (key, _) = stored(row.map(Some), "the state")?;
+        total += U512::from(stored(state.account(&Address::from_slice(&key)), "an account")?.balance);
+    }
+    let genesis = ledger.genesis();
+    let mut supply: U512 = genesis.accounts.iter().map(|(_, it)| U512::from(it.balance)).sum();
+    let mut is_loading = false;
+    if genesis.snapshot.is_some() {
+        supply += U512::from(genesis_snapshot::COINS);
+        is_loading = !stored(Progress::of(&state).map(Some), "the state")?.is_complete();
+    }
+    require(
+        total <= supply,
+        "no new coins",
+        format_args!("it has {total} wei, and began with {supply}"),
+    )?;
+    Ok((!is_loading).then_some(total))
 }
 
 /// Requires that the ledger has each block, certificate and receipt that it claims, as they were first acknowledged (spec/safety.md 6).
