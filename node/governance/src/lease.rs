@@ -58,7 +58,7 @@ impl Governance {
         if role == Role::Free {
             return Err(GovernanceRefusal::NotAMember(node));
         }
-        if !(now.unix_ms + 1..=now.unix_ms + LEASE_MS_MAX).contains(&until_ms) {
+        if !(1..=LEASE_MS_MAX).contains(&until_ms.saturating_sub(now.unix_ms)) {
             return Err(GovernanceRefusal::Range {
                 what: "the expiry of the lease",
                 found: until_ms,

@@ -148,6 +148,17 @@ fn only_who_asked_gives_a_lease_back_or_asks_again() {
     );
 }
 
+/// A read-only call can override the block's time with any value.
+#[test]
+fn a_lease_is_refused_at_the_latest_possible_time() {
+    let mut fixture = Fixture::new(4, 4);
+    let request = request(&fixture, 1, 1);
+    let mut now = fixture.now;
+    now.unix_ms = u64::MAX;
+    let outcome = fixture.group.ask_lease(now, account(1), &request);
+    assert!(matches!(outcome, Err(GovernanceRefusal::Range { .. })), "{outcome:?}");
+}
+
 #[test]
 fn a_lease_has_an_end_within_an_hour_and_a_reason_of_a_line() {
     let mut fixture = Fixture::new(4, 4);
