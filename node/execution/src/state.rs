@@ -129,12 +129,14 @@ impl<'a> StateCache<'a> {
 
     /// Caches an account that another thread has read from the parent's state, unless it is cached already.
     pub(crate) fn remember_account(&mut self, address: Address, parent: Option<Account>) {
-        self.accounts.entry(address).or_insert(Cached::unchanged(parent));
+        self.accounts
+            .entry(address)
+            .or_insert_with(|| Cached::unchanged(parent));
     }
 
     /// Caches a slot that another thread has read from the parent's state, unless it is cached already.
     pub(crate) fn remember_slot(&mut self, key: (Address, U256), parent: U256) {
-        self.slots.entry(key).or_insert(Cached::unchanged(parent));
+        self.slots.entry(key).or_insert_with(|| Cached::unchanged(parent));
     }
 
     /// Forgets all accounts and slots, so that the next transaction reads them again. Nothing may have been committed.
