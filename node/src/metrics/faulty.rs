@@ -1,9 +1,9 @@
 //! The metrics of transactions that have made the execution of a block fail (ADR 0120).
 //!
-//! An alert must name the transaction and its sender, so one gauge has them as labels. It keeps only the latest
-//! transaction for each group and cause, so clients cannot increase the number of its series.
+//! An alert must name the transaction and its sender, so one gauge has them as labels. It keeps only each sender's
+//! latest transaction of each cause, and a fixed number for a group, so clients cannot create ever more series.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 use althing_types::{Address, B256};
@@ -13,6 +13,9 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
+
+/// The maximum number of transactions that the gauge names for one group.
+const NAMED_MAX: usize = 16;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct CauseLabel {
@@ -33,8 +36,8 @@ struct TransactionLabel {
 pub(super) struct FaultyTransactions {
     count: Family<CauseLabel, Counter>,
     found_at: Family<TransactionLabel, Gauge>,
-    /// The labels of the series in `found_at`.
-    latest: Arc<Mutex<HashMap<CauseLabel, TransactionLabel>>>,
+    /// The labels of the series in `found_at` for each group, oldest first.
+    latest: Arc<Mutex<HashMap<u32, VecDeque<TransactionLabel>>>>,
 }
 
 impl FaultyTransactions {
@@ -47,7 +50,7 @@ impl FaultyTransactions {
         );
         r.register_with_unit(
             "faulty_transaction_timestamp",
-            "When this node found the latest faulty transaction of each cause; the labels name the transaction and its sender",
+            "When this node found a faulty transaction; the labels name it and its sender. It covers the latest of each sender and cause, and at most 16 in a group",
             Unit::Seconds,
             self.found_at.clone(),
         );
@@ -63,10 +66,16 @@ impl FaultyTransactions {
             transaction: hash.to_string(),
             sender: sender.to_string(),
         };
-        let previous = self.latest.lock().insert(kind, label.clone());
-        if let Some(previous) = previous {
-            self.found_at.remove(&previous);
+        let mut latest = self.latest.lock();
+        let named = latest.entry(group).or_default();
+        let same = named
+            .iter()
+            .position(|other| other.sender == label.sender && other.cause == cause);
+        let oldest = (named.len() == NAMED_MAX).then_some(0);
+        if let Some(replaced) = same.or(oldest).and_then(|index| named.remove(index)) {
+            self.found_at.remove(&replaced);
         }
+        named.push_back(label.clone());
         self.found_at.get_or_create(&label).set(unix_seconds);
     }
 }
@@ -76,17 +85,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_latest_transaction_of_each_cause_has_a_series() {
+    fn only_the_latest_transaction_of_each_sender_and_cause_has_a_series() {
         let faulty = FaultyTransactions::default();
         let mut registry = Registry::default();
         faulty.register(&mut registry);
         for (byte, cause) in [(1, "panic"), (2, "panic"), (3, "error")] {
             faulty.record(1, &B256::repeat_byte(byte), &Address::ZERO, cause, 100);
         }
-        let mut text = String::new();
-        prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
-        let is_named = [1, 2, 3].map(|byte| text.contains(&B256::repeat_byte(byte).to_string()));
-        assert_eq!(is_named, [false, true, true]);
-        assert!(text.contains("faulty_transactions_total{group=\"1\",cause=\"panic\"} 2"));
+        faulty.record(1, &B256::repeat_byte(4), &Address::repeat_byte(0xff), "panic", 100);
+        let encoded = || {
+            let mut text = String::new();
+            prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
+            text
+        };
+        let text = encoded();
+        let is_named = [1, 2, 3, 4].map(|byte| text.contains(&B256::repeat_byte(byte).to_string()));
+        assert_eq!(is_named, [false, true, true, true]);
+        assert!(text.contains("faulty_transactions_total{group=\"1\",cause=\"panic\"} 3"));
+
+        for byte in 10..100 {
+            faulty.record(1, &B256::repeat_byte(byte), &Address::repeat_byte(byte), "panic", 100);
+        }
+        assert_eq!(encoded().matches("transaction=").count(), NAMED_MAX);
     }
 }

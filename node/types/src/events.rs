@@ -39,7 +39,8 @@ pub enum Dropped {
     /// Executing the transaction, or an earlier one from the same account, triggered a bug in the node.
     #[error(
         "the transaction was dropped from this node's pool: it or an earlier one of its account triggers a fault in block execution; \
-         tell the node's administrator, check the account's nonce, and do not send the faulty transaction again"
+         tell the node's administrator. Other nodes may still hold the account's later transactions, and include them once the nonce is \
+         used, so look for their receipts before you send them again under other nonces"
     )]
     Faulty,
 }
