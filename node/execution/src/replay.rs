@@ -8,6 +8,10 @@ use althing_types::{RecoveredTransaction, StateReader};
 use crate::recorder::{Recorder, Trace, TraceTooLong, Tracer};
 use crate::{BlockBuilder, BlockContext, ExecutionError, Limit, PushOutcome, RandomIds, Rules};
 
+/// The recording of a transaction is never stopped below this fraction of the limit for its block, however many traces
+/// before it were too large. With the default limit, that is 1 MiB.
+const SHARES_MAX: usize = 32;
+
 /// Re-executes `transactions`, a prefix of a block, on the parent's `state`, and traces those from index `first` on.
 ///
 /// The traces together take at most `bytes_max` in JSON, and about twice as much memory while they are recorded. If they
@@ -77,8 +81,8 @@ impl BlockTraces {
 
     /// Returns the size at which the recording of the next transaction stops. It falls with each incomplete trace, or a
     /// block of many cheap transactions could make the node record and discard `bytes_max` for every one of them.
-    const fn next_bytes_max(&self) -> usize {
-        self.bytes_max / (self.incomplete + 1)
+    fn next_bytes_max(&self) -> usize {
+        self.bytes_max / (self.incomplete + 1).min(SHARES_MAX)
     }
 
     /// Adds a trace, and shortens the largest ones until all fit.

@@ -6,7 +6,7 @@ use althing_types::text::with_ellipsis;
 use althing_types::{Address, U256};
 use revm::Inspector;
 use revm::bytecode::opcode::SELFDESTRUCT;
-use revm::context::TxEnv;
+use revm::context::{JournalTr, TxEnv};
 use revm::handler::FrameResult;
 use revm::interpreter::interpreter_types::{InputsTr, Jumps};
 use revm::interpreter::{FrameInput, InstructionResult, Interpreter, InterpreterResult};
@@ -29,6 +29,8 @@ pub(super) struct Calls {
     config: CallConfig,
     /// Whether the result is a list in Parity's format, instead of a tree.
     is_flat: bool,
+    /// Whether inner calls of precompiled contracts are left out unless they send value, as is the default for a list.
+    hides_precompiles: bool,
     inspector: TracingInspector,
     /// Records only the top call, and does so even after the size budget is exhausted.
     top_call: TracingInspector,
@@ -47,6 +49,7 @@ impl Calls {
         Self {
             config,
             is_flat: false,
+            hides_precompiles: false,
             inspector: TracingInspector::new(TracingInspectorConfig::from_geth_call_config(&config)),
             top_call: TracingInspector::new(TracingInspectorConfig::from_geth_call_config(&CallConfig::default())),
             top_call_bytes: FRAME_BYTES,
@@ -59,15 +62,23 @@ impl Calls {
     pub(super) fn flat(config: FlatCallConfig) -> Self {
         Self {
             is_flat: true,
+            hides_precompiles: config.include_precompiles != Some(true),
             inspector: TracingInspector::new(TracingInspectorConfig::from_flat_call_config(&config)),
             ..Self::new(CallConfig::default())
         }
     }
 
-    /// Returns whether the innermost call frame appears in the trace. Frames hidden by `onlyTopCall` do not count
-    /// towards the size limit.
-    fn is_shown(&self) -> bool {
-        self.open.len() == 1 || self.config.only_top_call != Some(true)
+    /// Returns whether the innermost call frame appears in the trace. A hidden frame does not count towards the size limit.
+    fn is_shown(&self, host: &Host<'_>) -> bool {
+        match self.open.as_slice() {
+            [_] => true,
+            _ if self.config.only_top_call == Some(true) => false,
+            [.., FrameInput::Call(call)] if self.hides_precompiles && call.call_value().is_zero() => !host
+                .journaled_state
+                .precompile_addresses()
+                .contains(&call.bytecode_address),
+            _ => true,
+        }
     }
 
     pub(super) fn begin(&mut self, host: &mut Host<'_>, input: &FrameInput, room: &mut Room) {
@@ -88,7 +99,7 @@ impl Calls {
         };
         // The recorder has charged the top frame in advance.
         let frame_bytes = if self.open.len() == 1 { 0 } else { FRAME_BYTES };
-        if self.is_shown() && room.take(frame_bytes + path_bytes + data_bytes) {
+        if self.is_shown(host) && room.take(frame_bytes + path_bytes + data_bytes) {
             begin_frame(&mut self.inspector, host, input);
         }
     }
@@ -97,7 +108,7 @@ impl Calls {
         // System contracts emit events without any instruction.
         self.take_events(host, room);
         let output_bytes = self.output_bytes(result.interpreter_result());
-        let is_shown = self.is_shown() && room.take(output_bytes);
+        let is_shown = self.is_shown(host) && room.take(output_bytes);
         let Some(input) = self.open.pop() else { return };
         if is_shown {
             end_frame(&mut self.inspector, host, &input, result);
@@ -136,7 +147,7 @@ impl Calls {
         if host.journaled_state.inner.logs.len() != self.events {
             self.take_events(host, room);
         }
-        if end == Some(InstructionResult::SelfDestruct) && self.is_shown() && room.take(FRAME_BYTES) {
+        if end == Some(InstructionResult::SelfDestruct) && self.is_shown(host) && room.take(FRAME_BYTES) {
             let (contract, heir, balance) = self.bequest;
             Inspector::<Host<'_>>::selfdestruct(&mut self.inspector, contract, heir, balance);
         }
@@ -147,7 +158,7 @@ impl Calls {
     fn take_events(&mut self, host: &mut Host<'_>, room: &mut Room) {
         let all = &host.journaled_state.inner.logs;
         let seen = std::mem::replace(&mut self.events, all.len());
-        if self.config.with_log == Some(true) && self.is_shown() && !room.is_exceeded() {
+        if self.config.with_log == Some(true) && self.is_shown(host) && !room.is_exceeded() {
             let new = all.get(seen..).unwrap_or_default().to_vec();
             for event in new {
                 if room.take(EVENT_BYTES + hex(event.data.data.len())) {
@@ -210,8 +221,13 @@ impl Calls {
     fn tree(self, gas_used: u64, excess: Option<String>) -> CallFrame {
         let mut top = self.inspector.geth_builder().geth_call_traces(self.config, gas_used);
         top.error = excess.or(top.error);
+        let has_failed = top.error.is_some();
         let mut frames = vec![&mut top];
         while let Some(frame) = frames.pop() {
+            // The library keeps the events of a failed top call, although they were reverted.
+            if has_failed {
+                frame.logs.clear();
+            }
             frame.revert_reason = frame
                 .revert_reason
                 .take()

@@ -245,6 +245,33 @@ fn largest_traces_of_a_block_give_way_and_the_others_stay_as_they_are() {
 }
 
 #[test]
+fn many_large_traces_leave_room_for_a_later_small_one() {
+    let state = state_with(&[(place(1), CALLER)]);
+    // The last trace has more than a hundredth of the limit.
+    let block = block_of_callers(&[[70; 100].as_slice(), &[1]].concat());
+    for options in call_tracers() {
+        let traces = traces_within(4 << 20, &state, &block, 0, options);
+        assert!(traces[100].is_complete && !traces[99].is_complete);
+    }
+}
+
+#[test]
+fn hidden_calls_of_precompiles_take_no_room() {
+    // Calls the identity contract 5,000 times.
+    let code = hex!("611388 5b 5f5f5f5f60045afa50 60019003 80600357");
+    let flat = |config| trace_of(&code, json!({"tracer": "flatCallTracer", "tracerConfig": config}));
+    assert_eq!(flat(json!({})).unwrap().as_array().unwrap().len(), 1);
+    assert_eq!(flat(json!({"includePrecompiles": true})), None);
+}
+
+#[test]
+fn failed_transaction_shows_no_events() {
+    let with_log = |code: &[u8]| trace_of(code, calls(json!({"withLog": true}))).unwrap()["logs"].take();
+    assert!(with_log(&hex!("5f5fa0")).is_array());
+    assert_eq!(with_log(&hex!("5f5fa0 5f5ffd")), Value::Null);
+}
+
+#[test]
 fn transaction_after_an_incomplete_trace_sees_its_effects() {
     let state = state_with(&[(place(1), CALLER)]);
     let traces = traces_within(
