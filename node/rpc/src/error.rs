@@ -7,11 +7,15 @@ use althing_types::rpc_code::{
     DUPLICATE, INTERNAL, INVALID_PARAMS, LIMIT_EXCEEDED, METHOD_NOT_FOUND, NO_STATE, NOT_FOUND, NOT_ON_ALLOWLIST,
     PRUNED, RESPONSE_TOO_LARGE, REVERTED, SERVER, SYNCING, UNAUTHORIZED, UNAVAILABLE, UNSUPPORTED,
 };
-use althing_types::text::shortened;
+use althing_types::text::{shortened, with_ellipsis};
 use jsonrpsee::types::ErrorObjectOwned;
 use jsonrpsee::types::error::OVERSIZED_RESPONSE_MSG;
 
 use crate::backend::{BackendError, CallFailure, Dropped, GroupUnavailable, SubmitError};
+
+/// The maximum length of an error's message, in characters. Some messages quote a request, whose characters JSON can
+/// escape to several times their size.
+const MESSAGE_CHARS_MAX: usize = 2_048;
 
 /// A JSON-RPC error to return to the client.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -28,11 +32,11 @@ pub(crate) struct RpcError {
 }
 
 impl RpcError {
-    /// Creates an error without a `data` member.
+    /// Creates an error without a `data` member. A long message is cut.
     pub(crate) fn new(code: i32, message: impl Into<String>) -> Self {
         Self {
             code,
-            message: message.into(),
+            message: with_ellipsis(&message.into(), MESSAGE_CHARS_MAX),
             data: None,
             is_timeout: false,
         }

@@ -47,9 +47,13 @@ impl ResponseBudget {
 
     /// Opens the account of a new connection of this client.
     pub(crate) fn account(&self, client_id: &ClientId) -> Arc<Account> {
-        let client = self
-            .clients
-            .get_or_insert_with(client_id, || Pool::new(self.client_bytes_max));
+        // Local clients cannot be told apart, so only the node's total limits them.
+        let share = if *client_id == ClientId::Local {
+            usize::MAX
+        } else {
+            self.client_bytes_max
+        };
+        let client = self.clients.get_or_insert_with(client_id, || Pool::new(share));
         Arc::new(Account {
             node: Arc::clone(&self.node),
             client,
@@ -152,7 +156,7 @@ impl Account {
 
     /// Waits in the queues until `bytes` are free, and reserves them. It reserves at most the client's whole share.
     pub(crate) async fn reserve(self: &Arc<Self>, bytes: usize) -> Reservation {
-        let bytes = bytes.min(self.client.bytes_max);
+        let bytes = bytes.min(self.client.bytes_max).min(self.node.bytes_max);
         // The client's queue comes first, so that each client has at most one response in the node's queue.
         let _of_client = self.client.wait_for(bytes).await;
         let _of_node = self.node.wait_for(bytes).await;
@@ -313,6 +317,14 @@ mod tests {
         assert_eq!(of_one.len() + of_others.len(), RESPONSES_PER_NODE);
         drop((of_one, of_others));
         assert_eq!(fill(&budget, 0..100).len(), RESPONSES_PER_NODE);
+    }
+
+    #[test]
+    fn local_clients_together_may_use_the_whole_budget() {
+        let budget = budget();
+        let reserve = |_| try_reserve(&budget.account(&ClientId::Local), LARGEST);
+        let held: Vec<_> = (0..100).filter_map(reserve).collect();
+        assert_eq!(held.len(), RESPONSES_PER_NODE);
     }
 
     #[test]

@@ -135,6 +135,16 @@ async fn error_is_subject_to_the_limit_of_a_response() {
     }
 }
 
+#[tokio::test]
+async fn error_does_not_repeat_a_long_argument() {
+    let server = start(Limits::default()).await;
+    let submission = request("eth_sendRawTransaction", &json!(["\u{7f}".repeat(100_000)]));
+    for body in [submission.clone(), json!([submission])] {
+        let answer = server.post("/", body.to_string()).await.1.to_string();
+        assert!(answer.contains("-32602") && answer.len() < 16 << 10, "{answer:.300}");
+    }
+}
+
 /// Sends an `eth_call` from 127.0.0.`host`, which is a client with a share of its own.
 async fn call_from(server: &TestServer, host: u8, params: &Value) -> TcpStream {
     let socket = TcpSocket::new_v4().unwrap();
