@@ -262,9 +262,15 @@ fn faulty_transactions(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec
         let cause = match sample.label("cause") {
             "panic" => "executing it caused a panic",
             "mismatch" => "the leader computed another result for its block than the voters",
-            "data" => "executing it needed stored data that is missing or malformed; if no other node reports the transaction, this \
-                node's ledger may be damaged",
+            "data" => "executing it needed a contract's code or a table's row that this node's ledger lacks",
             _ => "executing it, or sealing its block, caused an internal error",
+        };
+        let advice = match sample.label("cause") {
+            "data" => "if no other node reports the transaction, this node's ledger is probably damaged: replace its disk \
+                (docs/guides/disaster-recovery.md). Otherwise report this bug with the node's log and the transaction",
+            _ => "the node has left the transaction out, and the group continues. Report this bug with the node's log and the transaction, and \
+             install the release that fixes it. If the sender keeps sending such transactions, freeze its account or take away its \
+             permission to send (docs/guides/troubleshooting.md)",
         };
         let fields = [("alarm", "faulty_transaction"), ("transaction", transaction.as_str())];
         let line = log::last_lines_with(evidence.log, &fields, 1);
@@ -272,9 +278,7 @@ fn faulty_transactions(evidence: &NodeEvidence<'_>, now: jiff::Timestamp) -> Vec
             Subject::member(&evidence.node.name, sample.label("group")),
             Symptom::FaultyTransaction { transaction, sender },
             format!("{cause}\n{line}").trim_end(),
-            "the node has left the transaction out, and the group continues. Report this bug with the node's log and the transaction, and \
-             install the release that fixes it. If the sender keeps sending such transactions, freeze its account or take away its \
-             permission to send (docs/guides/troubleshooting.md)",
+            advice,
         )
     });
     found.collect()

@@ -97,6 +97,10 @@ pub enum LedgerError {
         what: String,
         why: String,
     },
+    /// No contract code or table row is stored under this hash. Unlike other missing data, this can also result from a
+    /// bug in execution, which chooses the hash.
+    #[error("the stored code {0} is missing")]
+    MissingCode(B256),
     /// An earlier write failed; what is on disk is unknown until the ledger is opened again.
     #[error("the ledger takes no more blocks since a write failed: {0}; fix the cause, then restart the group")]
     Halted(String),

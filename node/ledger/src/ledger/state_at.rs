@@ -132,7 +132,7 @@ impl StateAt {
             .engine()
             .get(Column::Code, code_hash.as_slice())
             .during("read code")?;
-        let code = stored.ok_or_else(|| LedgerError::corrupt(format!("code {code_hash}"), "it is missing"))?;
+        let code = stored.ok_or(LedgerError::MissingCode(*code_hash))?;
         let code = Bytes::from(code);
         self.inner.cache.insert_code(*code_hash, &code);
         Ok(code)

@@ -49,7 +49,7 @@ pub enum FaultKind {
     Panic,
     /// Execution or sealing ended with an error that no block should be able to cause.
     Error,
-    /// Stored data was missing or malformed, although the storage engine reported no failure.
+    /// The ledger has no code or table row under a hash that execution asked for.
     Data,
     /// The leader's result differs from the result that a voter computes.
     Mismatch,
@@ -70,7 +70,7 @@ impl FaultKind {
         match self {
             Self::Panic => "execution panicked",
             Self::Error => "execution failed",
-            Self::Data => "execution found missing or malformed data",
+            Self::Data => "execution needed data that the ledger lacks",
             Self::Mismatch => "voters would compute another block than the leader",
         }
     }
@@ -110,8 +110,8 @@ impl AssembleError {
     fn of_ledger(error: &LedgerError, message: impl Display) -> Self {
         match error {
             LedgerError::Storage { source, .. } => Self::Fatal(HaltReason::of_storage(source, message)),
-            LedgerError::Halted(_) => Self::Fatal(HaltReason::storage(message)),
-            LedgerError::Corrupt { .. } => Self::fault(FaultKind::Data, message),
+            LedgerError::Halted(_) | LedgerError::Corrupt { .. } => Self::Fatal(HaltReason::storage(message)),
+            LedgerError::MissingCode(_) => Self::fault(FaultKind::Data, message),
             _ => Self::fault(FaultKind::Error, message),
         }
     }
@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_failure_of_the_storage_engine_is_fatal() {
+    fn only_a_failing_or_damaged_ledger_is_fatal() {
         let read = |error: LedgerError| AssembleError::from(ExecutionError::State(error.into()));
         let engine = read(LedgerError::Storage {
             action: "read",
@@ -187,10 +187,13 @@ mod tests {
         assert!(matches!(engine, AssembleError::Fatal(_)));
         assert_eq!(engine.halt_cause(), HaltCause::TooManyOpenFiles);
 
-        let missing = read(LedgerError::Corrupt {
-            what: "code".to_owned(),
-            why: "it is missing".to_owned(),
+        let damaged = read(LedgerError::Corrupt {
+            what: "slot".to_owned(),
+            why: "it is too long".to_owned(),
         });
+        assert!(matches!(damaged, AssembleError::Fatal(_)));
+
+        let missing = read(LedgerError::MissingCode(althing_types::B256::ZERO));
         let unsealed = AssembleError::from(LedgerError::StorageWithoutAccount(Address::ZERO));
         // A transaction may choose the text, so it must not select the cause.
         let internal = AssembleError::from(ExecutionError::Internal("No space left".to_owned()));
