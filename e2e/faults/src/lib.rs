@@ -24,20 +24,23 @@ pub enum Bug {
     SealingError,
     /// The leader includes the transaction, and computes another state than the voters.
     Residue,
-    /// The leader undoes the transaction and leaves it out, but a change remains.
+    /// The leader leaves the transaction out, but a change remains.
     ResidueOfUndo,
     /// Like [`Self::ResidueOfUndo`], but the change appears only if the leader tries another transaction afterwards.
     LatentResidue,
+    /// The transaction creates one wei, for the leader and the voters alike.
+    Mint,
 }
 
 impl Bug {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Panic,
         Self::Error,
         Self::SealingError,
         Self::Residue,
         Self::ResidueOfUndo,
         Self::LatentResidue,
+        Self::Mint,
     ];
 
     /// Returns the recipient of the transactions that trigger this bug.
@@ -75,7 +78,7 @@ impl Hooks for PlantedBugs {
         Ok(())
     }
 
-    fn undoes(&self, transaction: &RecoveredTransaction) -> bool {
+    fn skips(&self, transaction: &RecoveredTransaction) -> bool {
         Bug::ResidueOfUndo.is_triggered_by(transaction) || Bug::LatentResidue.is_triggered_by(transaction)
     }
 
@@ -96,6 +99,14 @@ impl Hooks for PlantedBugs {
     }
 
     fn after_verifying(&self, transactions: &[RecoveredTransaction], changes: &mut ChangeSet) {
+        if Bug::Mint.is_among(transactions) {
+            let minted = Account {
+                nonce: 0,
+                balance: U256::from(1),
+                code_hash: althing_types::state::EMPTY_CODE_HASH,
+            };
+            changes.accounts.insert(Bug::Mint.address(), Some(minted));
+        }
         if Bug::SealingError.is_among(transactions) {
             changes.storage.insert((VICTIM, U256::ZERO), U256::from(1));
         }

@@ -8,13 +8,14 @@ use anyhow::ensure;
 use crate::room;
 
 /// Each bug, with the words by which `doctor` names it.
-const BUGS: [(Bug, &str); 5] = [
+const BUGS: [(Bug, &str); 6] = [
     // The residue comes first, while no leader checks its blocks before it proposes them.
     (Bug::Residue, "stateRoot is"),
     (Bug::Panic, "execution panicked: a planted panic"),
     (Bug::Error, "execution failed: a planted error"),
     (Bug::SealingError, "storage was written for account"),
     (Bug::ResidueOfUndo, "stateRoot is"),
+    (Bug::Mint, "it creates 1 wei"),
 ];
 
 #[tokio::test(flavor = "multi_thread")]

@@ -20,7 +20,7 @@ use crate::random_ids::{RandomId, RandomIds, check_block_limit};
 use crate::receipt::{BloomHashes, status};
 use crate::state::{AncestorPolicy, StateCache};
 use crate::transaction::{check_group, environment, intrinsic_gas, reason};
-use crate::{BlockContext, InvalidReason, Limit, ResourceLimits, Rules, Usage};
+use crate::{BlockContext, Hooks, InvalidReason, Limit, ResourceLimits, Rules, Usage};
 
 /// The result of executing a block.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -345,10 +345,16 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// Completes the block, and fails if it has created coins.
-    fn finish(self) -> Result<ExecutedBlock, ExecutionError> {
+    /// Completes the block, and fails if it has created coins. `plant` lets the hooks of a test program edit its changes.
+    fn finish(self, plant: impl FnOnce(&dyn Hooks, &mut ChangeSet)) -> Result<ExecutedBlock, ExecutionError> {
         let state = &self.machine.ctx.journaled_state.database;
-        let created = state.coins_created().saturating_sub(U512::from(self.loaded_coins));
+        let mut changes = state.changes();
+        if let Some(hooks) = self.rules.hooks() {
+            plant(hooks, &mut changes);
+        }
+        let created = state
+            .coins_created(&changes)
+            .saturating_sub(U512::from(self.loaded_coins));
         if !created.is_zero() {
             let amount = created.saturating_to();
             return Err(ExecutionError::CoinsCreated { amount });
@@ -356,7 +362,7 @@ impl<'a> Execution<'a> {
         Ok(ExecutedBlock {
             receipts: self.receipts,
             usage: self.usage,
-            changes: state.changes(),
+            changes,
             gas_used: self.gas_used,
             logs_bloom: self.logs_bloom,
         })
@@ -417,10 +423,7 @@ pub fn execute_block_on(
         }
     }
     let report = execution.report();
-    let mut executed = execution.finish()?;
-    if let Some(hooks) = rules.hooks() {
-        hooks.after_verifying(transactions, &mut executed.changes);
-    }
+    let executed = execution.finish(|hooks, changes| hooks.after_verifying(transactions, changes))?;
     Ok((executed, report))
 }
 
@@ -512,7 +515,7 @@ impl<'a> BlockBuilder<'a> {
     pub fn try_push(&mut self, recovered: &RecoveredTransaction) -> Result<PushOutcome, ExecutionError> {
         if let Some(hooks) = self.execution.rules.hooks() {
             self.offered.push(recovered.clone());
-            if hooks.undoes(recovered) {
+            if hooks.skips(recovered) {
                 return Ok(PushOutcome::Skipped(InvalidReason::NonceTooHigh {
                     transaction: 1,
                     account: 0,
@@ -570,11 +573,9 @@ impl<'a> BlockBuilder<'a> {
     ///
     /// Fails if the block as a whole is invalid, which only a bug in execution can cause.
     pub fn finish(self) -> Result<(Vec<RecoveredTransaction>, ExecutedBlock), ExecutionError> {
-        let hooks = self.execution.rules.hooks();
-        let mut executed = self.execution.finish()?;
-        if let Some(hooks) = hooks {
-            hooks.after_building(&self.offered, &mut executed.changes);
-        }
+        let executed = self
+            .execution
+            .finish(|hooks, changes| hooks.after_building(&self.offered, changes))?;
         Ok((self.transactions, executed))
     }
 }

@@ -1,8 +1,7 @@
 //! Implements EIP-7702: an account signs an *authorisation*, and from then on calls to it run the code of a contract,
 //! its *delegate* (ADR 0061).
 //!
-//! revm's implementation is not used. It does not know about permissions, editions or `evmHash`, and it treats an empty
-//! account as existing if an earlier transaction of the block touched it.
+//! revm's implementation is not used. It does not know about permissions, editions or `evmHash`.
 
 use std::sync::atomic::Ordering;
 

@@ -43,13 +43,13 @@ impl Effects {
         for (address, account) in journal {
             let info = &account.info;
             let old = before(address);
-            // Neither kind of account has stored slots: only the transaction that creates an account can destroy it
-            // (EIP-6780), and an empty one (EIP-161) has neither the code nor the nonce that slots need.
-            if account.is_selfdestructed() || info.is_empty() {
+            // Only the transaction that creates an account can destroy it (EIP-6780), so none of its slots is stored.
+            if account.is_selfdestructed() {
                 effects.accounts.extend(old.map(|_| (*address, None)));
                 continue;
             }
-            let new = Some(Account {
+            // An empty account is deleted (EIP-161). It has no stored slots, because those need code or a nonce.
+            let new = (!info.is_empty()).then_some(Account {
                 nonce: info.nonce,
                 balance: info.balance,
                 code_hash: info.code_hash,

@@ -190,13 +190,12 @@ impl<'a> StateCache<'a> {
         self.values.extend(effects.values);
     }
 
-    /// Returns by how many wei the committed transactions have raised the total of all balances, or zero if they have
-    /// not.
-    pub(crate) fn coins_created(&self) -> U512 {
+    /// Returns by how many wei the block's `changes` raise the total of all balances, or zero if they do not.
+    pub(crate) fn coins_created(&self, changes: &ChangeSet) -> U512 {
         let balance = |account: Option<Account>| account.map_or(U512::ZERO, |account| U512::from(account.balance));
-        let changed = || self.accounts.values().filter(|known| known.current != known.parent);
-        let before: U512 = changed().map(|known| balance(known.parent)).sum();
-        let after: U512 = changed().map(|known| balance(known.current)).sum();
+        let parent = |address| self.accounts.get(address).and_then(|known| known.parent);
+        let before: U512 = changes.accounts.keys().map(parent).map(balance).sum();
+        let after: U512 = changes.accounts.values().copied().map(balance).sum();
         after.saturating_sub(before)
     }
 
@@ -313,7 +312,7 @@ mod tests {
                 accounts: vec![(first, holding(left)), (second, holding(received))],
                 ..Effects::default()
             });
-            state.coins_created()
+            state.coins_created(&state.changes())
         };
         assert_eq!(created(U256::MAX - U256::ONE, U256::ONE), U512::ZERO);
         assert_eq!(created(U256::ZERO, U256::ONE), U512::ZERO, "coins may be burned");

@@ -12,7 +12,7 @@ use revm::primitives::TxKind;
 use crate::evm::{Purpose, machine, transact};
 use crate::host::effects;
 use crate::state::{AncestorPolicy, StateCache};
-use crate::{BlockContext, BlockLimits, ChainIds, Rules, decode_revert_reason};
+use crate::{BlockContext, BlockLimits, ChainIds, Rules, decode_revert_reason, system_addresses};
 
 /// The reason why a constructor created no contract.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -82,5 +82,8 @@ pub fn run_constructor(
     let mut changes = state.changes();
     // The creation has only raised the nonce of its sender.
     changes.accounts.remove(&Address::ZERO);
+    // The other chain had no system contracts. One of them has recorded the sender as the new contract's manager.
+    let system: Vec<_> = system_addresses(rules.version(), rules.options()).collect();
+    changes.storage.retain(|(owner, _), _| !system.contains(owner));
     Ok(changes)
 }

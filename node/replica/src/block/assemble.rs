@@ -287,33 +287,40 @@ impl Assembler {
         let carried = self.carried(tip, block)?;
         let turn = check_turn(tip, carried.as_ref(), &proposer, block.section.unix_ms);
         turn.map_err(|error| invalid(error.to_string()))?;
-        if let Some(workers) = self.parallelism.workers(self.clock.monotonic()) {
+        let compared = |recovered, workers| {
+            let own = catch_panic(|| self.execute(tip, block, recovered, workers, cancel))?;
+            compare(own, block)
+        };
+        let Some(workers) = self.parallelism.workers(self.clock.monotonic()) else {
+            return compared(recovered, None);
+        };
+        match compared(recovered.clone(), Some(workers)) {
             // Serial execution defines the result, so a bug in parallel execution must not decide a vote.
-            match catch_panic(|| self.execute(tip, block, recovered.clone(), Some(workers), cancel)) {
-                Ok((own, times)) => match compare((own, times), block) {
-                    Err(_) if times.parallel.adopted > 0 => {}
-                    compared => return compared,
-                },
-                Err(AssembleError::Fault(fault)) => warn!("a block is executed again, serially: {fault}"),
-                Err(other) => return Err(other),
+            Err(error @ (AssembleError::Invalid(_) | AssembleError::Fault(_))) => {
+                compared(recovered, None).inspect(|_| {
+                    warn!("a valid block has failed in parallel execution; report this bug with the log: {error}")
+                })
             }
+            other => other,
         }
-        compare(
-            catch_panic(|| self.execute(tip, block, recovered, None, cancel))?,
-            block,
-        )
     }
 
     /// Executes a block that this node has built as a voter would, serially, and compares the results.
     ///
     /// # Errors
     ///
-    /// Fails with a fault, which is a mismatch if a voter would find the block invalid, or with a fatal error.
-    pub(crate) fn check(&self, tip: &Tip, built: &SealedBlock) -> Result<(), AssembleError> {
-        let block = &built.block;
-        let recovered = block.transactions.iter().cloned().zip(built.senders.iter().copied());
+    /// Fails with a fault, which is a mismatch if a voter would find the block invalid, if `cancel` is set, or with a
+    /// fatal error.
+    pub(crate) fn check(
+        &self,
+        tip: &Tip,
+        block: &Block,
+        senders: &[Address],
+        cancel: &AtomicBool,
+    ) -> Result<(), AssembleError> {
+        let recovered = block.transactions.iter().cloned().zip(senders.iter().copied());
         let recovered = recovered.map(|(transaction, sender)| RecoveredTransaction { transaction, sender });
-        let own = catch_panic(|| self.execute(tip, block, recovered.collect(), None, &AtomicBool::new(false)));
+        let own = catch_panic(|| self.execute(tip, block, recovered.collect(), None, cancel));
         match own.and_then(|own| compare(own, block)) {
             Err(AssembleError::Invalid(why)) => Err(AssembleError::fault(FaultKind::Mismatch, why)),
             other => other.map(drop),

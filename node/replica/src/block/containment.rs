@@ -8,6 +8,7 @@
 //! The search has a time limit, after which the longest prefix that has passed is proposed. The limit applies only once
 //! a culprit is found or that prefix has a transaction, so every block makes progress.
 
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use althing_ledger::Tip;
@@ -33,8 +34,8 @@ pub(crate) struct Culprit {
     pub(crate) fault: Fault,
     /// The CPU time that finding the transaction took, in microseconds.
     pub(crate) micros: u64,
-    /// Whether the pool drops the transaction. It does not if the fault arose only from undoing a transaction that did
-    /// not fit, because other senders can fill a block so that any transaction is undone.
+    /// Whether the pool drops the transaction. It does not if the fault arose only from leaving out a transaction that did
+    /// not fit, because other senders can fill a block so that any transaction is left out.
     pub(crate) is_dropped: bool,
 }
 
@@ -44,7 +45,7 @@ pub(crate) struct Proposal {
     pub(crate) sealed: SealedBlock,
     pub(crate) times: StageTimes,
     pub(crate) exclusions: Exclusions,
-    /// The transactions from which the block was built, including those that were undone.
+    /// The transactions from which the block was built, including those that were left out.
     pub(crate) tried: Vec<Tried>,
     /// Whether the leader has checked the block as a voter would.
     pub(crate) is_checked: bool,
@@ -251,7 +252,7 @@ impl<'a> Containment<'a> {
     /// Returns the index of the transaction that has caused `failure`, whose transactions pass without the last one.
     /// Returns `None` if the probes contradict each other or are interrupted.
     ///
-    /// The last transaction is innocent if it fails only after a skipped one, whose undo has left something behind.
+    /// The last transaction is innocent if it fails only after a skipped one, which has left something behind.
     fn culprit_of(&self, failure: &Failure, search: &Search) -> Result<Option<usize>, HaltReason> {
         let tried = &failure.record.tried;
         let last = search.passed;
@@ -310,7 +311,8 @@ impl<'a> Containment<'a> {
         let built = self.assembler.build_once(self.draft, supply, retry_until, &mut record);
         let checked = built.and_then(|(sealed, times)| {
             if is_checked {
-                self.assembler.check(&self.draft.tip, &sealed)?;
+                self.assembler
+                    .check(&self.draft.tip, &sealed.block, &sealed.senders, &AtomicBool::new(false))?;
             }
             Ok((sealed, times))
         });

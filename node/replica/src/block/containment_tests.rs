@@ -99,7 +99,7 @@ fn leader_drops_exactly_the_faulty_transaction_at_any_position() {
     for bug in Bug::ALL {
         let kind = match bug {
             Bug::Panic => FaultKind::Panic,
-            Bug::Error | Bug::SealingError => FaultKind::Error,
+            Bug::Error | Bug::SealingError | Bug::Mint => FaultKind::Error,
             Bug::Residue | Bug::ResidueOfUndo | Bug::LatentResidue => FaultKind::Mismatch,
         };
         let positions = innocent.len() + usize::from(bug != Bug::LatentResidue);
@@ -231,24 +231,46 @@ fn voter_refuses_a_faulty_block_and_blames_no_disk_if_it_is_certified() {
     }
 }
 
+#[test]
+fn voter_refuses_a_block_that_creates_coins() {
+    let fixture = buggy_fixture();
+    let healthy = Assembler::new(&fixture.ledger, Versions::RELEASED, Arc::new(TestHost::default())).unwrap();
+    let sealed = fixture.build(&healthy, &[trigger(Bug::Mint, 1)]);
+    let error = fixture.verify(&sealed).unwrap_err();
+    assert_eq!(error.to_string(), "the block is invalid: it creates 1 wei");
+}
+
+/// Makes a block invalid only the first time that a voter executes it, which is in parallel.
+#[derive(Debug)]
+struct MintsOnce(AtomicBool);
+
+impl Hooks for MintsOnce {
+    fn after_verifying(&self, transactions: &[RecoveredTransaction], changes: &mut ChangeSet) {
+        if !self.0.swap(true, Ordering::Relaxed) {
+            BUGS.after_verifying(transactions, changes);
+        }
+    }
+}
+
+#[test]
+fn block_that_is_invalid_only_in_parallel_execution_gets_the_vote() {
+    static HOOKS: MintsOnce = MintsOnce(AtomicBool::new(false));
+    let mut fixture = fixture_with(&HOOKS, Arc::new(TestHost::default()));
+    let workers = Box::leak(Box::new(Workers::new(2, Duration::default).unwrap().eager()));
+    fixture.assembler = fixture.assembler.with_parallelism(Parallelism::on(Some(workers)));
+    let (proposal, _) = propose(&fixture, &[trigger(Bug::Mint, 1)][..], false);
+    fixture.verify(&proposal.sealed).unwrap();
+    assert!(HOOKS.0.load(Ordering::Relaxed));
+}
+
 /// Makes every block panic at its end.
 #[derive(Debug)]
 struct BreaksEveryBlock;
 
 impl Hooks for BreaksEveryBlock {
-    fn before_transaction(&self, _: &RecoveredTransaction) -> Result<(), String> {
-        Ok(())
-    }
-
-    fn undoes(&self, _: &RecoveredTransaction) -> bool {
-        false
-    }
-
     fn after_building(&self, _: &[RecoveredTransaction], _: &mut ChangeSet) {
         panic!("no block can be built");
     }
-
-    fn after_verifying(&self, _: &[RecoveredTransaction], _: &mut ChangeSet) {}
 }
 
 #[test]

@@ -43,9 +43,9 @@ pub(crate) enum Fate {
     /// Its execution has not returned a result.
     Aborted,
     Included,
-    /// It was invalid at its position, and was undone.
+    /// It was invalid at its position, and was left out.
     Skipped,
-    /// It did not fit into the block, and was undone.
+    /// It did not fit into the block, and was left out.
     NoRoom,
 }
 

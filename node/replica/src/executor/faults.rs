@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use althing_types::{B256, Block, RecoveredTransaction};
+use althing_types::{Address, B256, Block, RecoveredTransaction};
 use tracing::{error, warn};
 
 use super::Executor;
@@ -24,6 +24,7 @@ const CAUTION_MS: u64 = 60_000;
 pub(super) struct UncheckedBlock {
     pub(super) hash: B256,
     pub(super) block: Arc<Block>,
+    pub(super) senders: Vec<Address>,
     pub(super) first: Option<RecoveredTransaction>,
     pub(super) tried: Vec<Tried>,
 }
@@ -67,8 +68,12 @@ impl Executor {
         let Some(own) = self.unchecked.take_if(|own| own.hash == hash) else {
             return Ok(());
         };
-        let error = match self.verify_block(&own.block, cancel) {
-            Ok(_) => return Ok(()),
+        let error = match self
+            .context
+            .assembler
+            .check(&self.tip(), &own.block, &own.senders, cancel)
+        {
+            Ok(()) => return Ok(()),
             Err(error @ (AssembleError::Cancelled | AssembleError::Fatal(_))) => return Err(error),
             Err(error) => error,
         };

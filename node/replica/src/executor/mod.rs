@@ -276,6 +276,7 @@ impl Executor {
                 self.unchecked = (is_wanted && !proposal.is_checked).then(|| UncheckedBlock {
                     hash: sealed.hash,
                     block: Arc::clone(&sealed.block),
+                    senders: sealed.senders.clone(),
                     first: draft.first,
                     tried: proposal.tried,
                 });

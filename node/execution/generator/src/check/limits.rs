@@ -33,14 +33,25 @@ impl Resource {
 
     /// Returns the limit on this resource.
     pub(crate) const fn limit(self, limits: &ResourceLimits) -> u64 {
+        // This pattern fails to compile when a limit is added, which then needs a variant and a place in a list above.
+        let ResourceLimits {
+            transaction_work,
+            call_work: _,
+            block_work,
+            memory_bytes,
+            event_bytes,
+            transaction_code_bytes,
+            block_code_bytes,
+            block_json_bytes,
+        } = *limits;
         match self {
-            Self::Work => limits.transaction_work,
-            Self::Memory => limits.memory_bytes as u64,
-            Self::Events => limits.event_bytes as u64,
-            Self::Code => limits.transaction_code_bytes,
-            Self::BlockWork => limits.block_work,
-            Self::BlockCode => limits.block_code_bytes,
-            Self::BlockJson => limits.block_json_bytes as u64,
+            Self::Work => transaction_work,
+            Self::Memory => memory_bytes as u64,
+            Self::Events => event_bytes as u64,
+            Self::Code => transaction_code_bytes,
+            Self::BlockWork => block_work,
+            Self::BlockCode => block_code_bytes,
+            Self::BlockJson => block_json_bytes as u64,
         }
     }
 
