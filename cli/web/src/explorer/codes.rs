@@ -5,13 +5,18 @@ use althing_cli::console::decoding;
 use crate::t;
 use crate::words::Language;
 
-pub(super) fn status_meaning(language: Language, status: u64) -> String {
+/// Describes the status of a failed transaction. `reason` is the text in its output, if it has one.
+pub(super) fn status_meaning(language: Language, status: u64, reason: Option<&str>) -> String {
     match status {
         10 => t!(
             language,
             "It met a bad instruction, as after a failed assert",
             "遇到非法指令，例如断言失败"
         ),
+        // The limits on work, memory, code and events share this status with the limit on gas.
+        12 if reason.is_some_and(|reason| reason.contains("limit exceeded")) => {
+            t!(language, "It exceeded a limit", "超出了资源上限")
+        }
         12 => t!(language, "It ran out of gas", "Gas 已耗尽"),
         21 => t!(language, "A system contract refused it", "被系统合约拒绝"),
         22 => t!(language, "The contract reverted it", "已被合约回滚"),
@@ -67,4 +72,16 @@ pub(super) fn code_meaning(language: Language, code: i64) -> String {
         _ => "合约不接受此请求",
     };
     format!("未作任何更改：{meaning}。")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exceeded_limit_is_not_called_a_lack_of_gas() {
+        let meaning = |reason| status_meaning(Language::English, 12, reason);
+        assert_eq!(meaning(None), "It ran out of gas");
+        assert_eq!(meaning(Some("event limit exceeded: divide it")), "It exceeded a limit");
+    }
 }

@@ -57,17 +57,23 @@ struct Frame {
     gas_used: U256,
     error: Option<String>,
     calls: Vec<Frame>,
+    /// Whether the node has left out the inner calls.
+    #[serde(skip)]
+    is_incomplete: bool,
 }
 
 impl Frame {
-    /// Returns this top call, or fails if the node has left out its inner calls. It would otherwise be shown as failed.
-    fn complete(self) -> anyhow::Result<Self> {
-        let is_incomplete = self
+    /// Moves the node's mark of an incomplete trace out of this top call's error. The call would otherwise be shown as failed.
+    fn without_mark(mut self) -> Self {
+        if let Some(own) = self
             .error
             .as_ref()
-            .is_some_and(|error| error.ends_with(INCOMPLETE_TRACE));
-        anyhow::ensure!(!is_incomplete, INCOMPLETE_TRACE);
-        Ok(self)
+            .and_then(|error| error.strip_suffix(INCOMPLETE_TRACE))
+        {
+            self.error = own.strip_suffix("; ").map(str::to_owned);
+            self.is_incomplete = true;
+        }
+        self
     }
 
     /// Returns this call and all nested calls in execution order, each with its nesting depth.
@@ -126,7 +132,7 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
     let trace = chain
         .ask::<Frame>(("debug_traceTransaction", json!([hash, {"tracer": "callTracer"}])))
         .await
-        .and_then(Frame::complete);
+        .map(Frame::without_mark);
     let frames = trace.as_ref().map(Frame::flattened);
     let first = |field| cx.address.query.parsed(field).unwrap_or(0);
     let mut addresses: Vec<_> = summary.to.or(summary.contract_address).into_iter().collect();
@@ -256,8 +262,12 @@ fn facts(view: View<'_>, signed: &Signed, summary: &Summary, receipt: &Receipt) 
 pub(super) fn failure(view: View<'_>, to: Option<Address>, receipt: &Receipt) -> Markup {
     if receipt.status != 0 {
         let reason = revert_reason(view.known.interfaces(to), &receipt.output);
-        let body = html! { @if let Some(reason) = reason { p #reason { (value(&reason)) } } };
-        return ui::callout(Tone::Bad, status_meaning(view.language(), receipt.status), body);
+        let body = html! { @if let Some(reason) = &reason { p #reason { (value(reason)) } } };
+        return ui::callout(
+            Tone::Bad,
+            status_meaning(view.language(), receipt.status, reason.as_deref()),
+            body,
+        );
     }
     let fields = to
         .and_then(system_contract)
@@ -371,6 +381,14 @@ fn call_tree(view: View<'_>, frames: &Result<Vec<(usize, &Frame)>, &anyhow::Erro
             let list = portion(view, "calls", "tree", frames, |_, (depth, frame)| {
                 branch(view, *depth, frame)
             });
+            if frames.first().is_some_and(|(_, top)| top.is_incomplete) {
+                let note = t!(
+                    view,
+                    "The inner calls are left out, because the trace is too large.",
+                    "调用跟踪过大，已省略内部调用。"
+                );
+                return ui::card("calls", title, html! { (list) p.muted { (note) } });
+            }
             ui::card_with("calls", title, html! { (all) }, list)
         }
         Err(why) => {
@@ -419,6 +437,23 @@ fn branch(view: View<'_>, depth: usize, frame: &Frame) -> Markup {
                     @if let Some(reason) = revert_reason(view.known.interfaces(called), &frame.output) { ": " (value(&reason)) }
                 }
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn top_call_of_an_incomplete_trace_keeps_only_its_own_error() {
+        for (error, own, is_incomplete) in [
+            (INCOMPLETE_TRACE.to_owned(), None, true),
+            (format!("out of gas; {INCOMPLETE_TRACE}"), Some("out of gas"), true),
+            ("out of gas".to_owned(), Some("out of gas"), false),
+        ] {
+            let top = Frame::deserialize(json!({"error": error})).unwrap().without_mark();
+            assert_eq!((top.error.as_deref(), top.is_incomplete), (own, is_incomplete));
         }
     }
 }
