@@ -98,7 +98,7 @@ pub(super) async fn card(
         };
         table.row(format!("{contract}-{id:?}"), cells);
     }
-    let is_whole_ledger = before.is_none() && next.is_none() && found.crowded.or(found.pruned).is_none();
+    let is_whole_ledger = before.is_none() && next.is_none() && found.oversized.or(found.pruned).is_none();
     let body = html! {
         @if !table.is_empty() {
             (table)

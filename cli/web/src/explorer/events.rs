@@ -108,9 +108,9 @@ fn list(view: View<'_>, found: &Found, names_contracts: bool) -> Markup {
 /// Renders the notices about blocks that a search could not read.
 pub(super) fn omissions(view: View<'_>, found: &Found) -> Markup {
     html! {
-        @if let Some(height) = found.crowded {
-            (ui::callout(Tone::Warning, t!(view, "A block has too many events to list", "某个区块的事件过多，无法列出"), html! {
-                p { (t!(view, "Its transactions show them: block ", "请在其交易中查看：区块 ")) (view.block(height)) }
+        @if let Some(height) = found.oversized {
+            (ui::callout(Tone::Warning, t!(view, "The events of a transaction are left out", "某笔交易的事件未列出"), html! {
+                p { (t!(view, "Its receipt exceeds the node's limit on responses. It is in block ", "其回执超出节点的响应大小上限。所在区块：")) (view.block(height)) }
             }))
         }
         @if let Some(height) = found.pruned {

@@ -42,7 +42,7 @@ pub(super) async fn excerpt(
     let Found {
         entries,
         remaining,
-        crowded,
+        oversized,
         pruned,
     } = scan.search(chain, ROWS_MAX).await?;
     let has_more = entries.len() > ROWS_MAX;
@@ -55,7 +55,7 @@ pub(super) async fn excerpt(
         } else {
             remaining
         },
-        unread: crowded.or(pruned).filter(|_| !has_more),
+        unread: oversized.or(pruned).filter(|_| !has_more),
     })
 }
 

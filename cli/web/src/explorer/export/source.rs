@@ -2,8 +2,6 @@
 
 use std::collections::VecDeque;
 
-use althing_types::B256;
-
 use super::rows::{self, Row};
 use crate::explorer::known::{Known, Memory};
 use crate::explorer::view::recipients;
@@ -49,36 +47,22 @@ impl Batch {
     }
 }
 
-/// The rest of a block whose events do not fit into one response, and are therefore read from its receipts.
-struct CrowdedBlock {
-    /// The transactions whose receipts remain to be read, the oldest first. There is at least one.
-    transactions: Vec<B256>,
-    /// The position before which the list continues.
-    before: Position,
-}
-
 /// Reads a [`Source`], and records what no node could provide.
 pub(super) struct Reader {
     source: Source,
-    crowded: Option<CrowdedBlock>,
     gaps: Vec<String>,
 }
 
 impl Reader {
     pub(super) const fn new(source: Source) -> Self {
-        Self {
-            source,
-            crowded: None,
-            gaps: vec![],
-        }
+        Self { source, gaps: vec![] }
     }
 
     /// Returns the position before which the list continues, or `None` if it has ended.
     pub(super) fn remaining(&self) -> Option<Position> {
-        match (&self.crowded, &self.source) {
-            (Some(block), _) => Some(block.before),
-            (None, Source::Events(scan)) => scan.remaining(),
-            (None, Source::Transactions { remaining, .. }) => *remaining,
+        match &self.source {
+            Source::Events(scan) => scan.remaining(),
+            Source::Transactions { remaining, .. } => *remaining,
         }
     }
 
@@ -91,7 +75,7 @@ impl Reader {
     pub(super) async fn next(&mut self, chain: Chain<'_>, memory: &Memory) -> anyhow::Result<Batch> {
         let (items, contracts, gap) = match &mut self.source {
             Source::Events(scan) => {
-                let (entries, gap) = events(scan, &mut self.crowded, chain).await?;
+                let (entries, gap) = events(scan, chain).await?;
                 let contracts = entries.iter().map(|it| it.log.address).collect();
                 (entries.into_iter().map(Item::Event).collect(), contracts, gap)
             }
@@ -120,31 +104,15 @@ impl Reader {
 }
 
 /// Fetches the next events, and describes those that had to be left out.
-async fn events(
-    scan: &mut Scan,
-    crowded: &mut Option<CrowdedBlock>,
-    chain: Chain<'_>,
-) -> anyhow::Result<(Vec<Entry>, Option<String>)> {
-    if let Some(mut block) = crowded.take()
-        && let Some(hash) = block.transactions.pop()
-    {
-        let Some(entries) = scan.in_receipt(chain, hash).await? else {
-            *crowded = Some(block).filter(|it| !it.transactions.is_empty());
-            return Ok((vec![], Some(format!("transaction {hash} has too many events to read"))));
-        };
-        block.before = entries.last().map_or(block.before, Entry::position);
-        *crowded = Some(block).filter(|it| !it.transactions.is_empty());
-        return Ok((entries, None));
-    }
-    let before = scan.remaining();
+async fn events(scan: &mut Scan, chain: Chain<'_>) -> anyhow::Result<(Vec<Entry>, Option<String>)> {
     Ok(match scan.step(chain).await? {
         Step::Events(entries) => (entries, None),
-        Step::Crowded(height) => {
-            let transactions = chain.transaction_hashes(height).await?;
-            let before = before.filter(|_| !transactions.is_empty());
-            *crowded = before.map(|before| CrowdedBlock { transactions, before });
-            (vec![], None)
-        }
+        Step::Oversized(height) => (
+            vec![],
+            Some(format!(
+                "a receipt in block {height} exceeds the node's rpc.max_response_bytes"
+            )),
+        ),
         Step::Pruned(height) => (vec![], Some(format!("no reachable node has the blocks up to {height}"))),
     })
 }
