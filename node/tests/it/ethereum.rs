@@ -27,7 +27,7 @@ fn receipt_is_an_error_when_its_transaction_has_expired() {
     account.nonce = 1;
     let hash = account.send_to(TxKind::Create, vec![], 100_000).unwrap();
     running.until_said("are dropped");
-    let answer = running.ask("eth_getTransactionReceipt", json!([hash]));
+    let answer = running.ask("getTransactionReceipt", json!([1, hash]));
     assert!(
         answer["error"]["message"].as_str().unwrap().contains("waited too long"),
         "{answer}"

@@ -66,11 +66,15 @@ pub(super) fn raw_by_index(call: &Call<'_>) -> Answer {
 
 /// Handles `eth_getTransactionReceipt`, after [`wait_for_receipts`] has run. Returns null until the transaction is
 /// committed, and an error if the pool has dropped it.
+///
+/// A client that may be ethers.js gets null then too, as from an Ethereum node. That library polls in the background, where
+/// an error is an unhandled rejection that ends the process.
 pub(super) fn receipt(call: &Call<'_>) -> Answer {
     let hash: B256 = call.arguments.required(0, "transaction hash")?;
     let group = call.group()?;
     let found = group.receipt(&hash)?;
     if found.is_none()
+        && !call.session.may_cache()
         && let Some(reason) = group.dropped(&hash)
     {
         return Err(RpcError::dropped(reason));

@@ -9,6 +9,7 @@ use alloy_primitives::{Address, B256, Bloom, Bytes, U256, address, b256};
 use alloy_sol_types::{Revert, SolError};
 use althing_rpc::backend::*;
 use althing_types::call::{AccessListOutcome, CallRequest, Simulation};
+use althing_types::events::Dropped;
 use althing_types::genesis::{ConsensusKind, StateKind};
 use althing_types::permissions::Grantees;
 use althing_types::query::{
@@ -38,6 +39,9 @@ pub(crate) const RICH: Address = address!("0000000000000000000000000000000000000
 pub(crate) const COMMITS: Address = address!("00000000000000000000000000000000000000ff");
 pub(crate) const TRANSFER: B256 = b256!("ddf252ad1be2c89b69c2b068fc378daa952ba7f163c4a11628f55a4df523b3ef");
 pub(crate) const CHAIN_ID: u64 = 20_260 * 32_768 + 1;
+
+/// The hash of a transaction that every group has dropped from its pool.
+pub(crate) const EXPIRED: B256 = B256::repeat_byte(0xd7);
 
 pub(crate) fn group_id(id: u32) -> GroupId {
     GroupId::try_from(id).unwrap()
@@ -243,6 +247,10 @@ impl GroupBackend for MemoryGroup {
 
     fn allows(&self, _: Option<&NodeId>) -> bool {
         !self.has_allowlist.load(Ordering::Relaxed)
+    }
+
+    fn dropped(&self, hash: &B256) -> Option<Dropped> {
+        (*hash == EXPIRED).then_some(Dropped::Expired)
     }
 
     fn requests_per_second(&self) -> Option<u32> {

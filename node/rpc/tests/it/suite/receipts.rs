@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use althing_rpc::Limits;
 use serde_json::{Value, json};
 
-use super::chain::{COMMITS, REVERTS, TOKEN, TRANSFER, dynamic_fee, legacy};
+use super::chain::{COMMITS, EXPIRED, REVERTS, TOKEN, TRANSFER, dynamic_fee, legacy};
 use super::server::{PATIENCE, TestServer, soon, start};
 use super::websocket::Socket;
 
@@ -144,6 +144,18 @@ async fn ask_as(server: &TestServer, agent: Option<&str>, method: &str, params: 
     }
     let answer = soon(asking.json(&request(1, method, params)).send()).await.unwrap();
     answer.json::<Value>().await.unwrap()["result"].clone()
+}
+
+#[tokio::test]
+async fn dropped_transactions_receipt_is_an_error_unless_the_client_may_be_ethers() {
+    let server = start(long()).await;
+    let asked = request(1, RECEIPT, json!([EXPIRED]));
+    let (_, answer) = server.post("/", asked.to_string()).await;
+    assert_eq!(answer.get("result"), Some(&Value::Null), "{answer}");
+
+    let of_curl = server.client.post(server.url("/")).header("user-agent", "curl/8");
+    let answer: Value = soon(of_curl.json(&asked).send()).await.unwrap().json().await.unwrap();
+    assert!(answer["error"]["message"].as_str().unwrap().contains("waited too long"));
 }
 
 #[tokio::test]
