@@ -1,15 +1,17 @@
 //! Executes JSON-RPC batches. All calls of a batch share one deadline and one limit on the size of their responses.
+//!
+//! Every call gets a response with its id. A long one that exceeds the limit is replaced by an error, and short ones are
+//! always sent, so the limit on the number of calls bounds the excess.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use jsonrpsee::core::middleware::{BatchEntry, BatchEntryErr};
 use jsonrpsee::server::{BatchResponseBuilder, MethodResponse};
-use jsonrpsee::types::{Id, Request};
+use jsonrpsee::types::Request;
 use tokio::time::Instant;
 
 use crate::dispatch::{Subscriptions, admit, execute, observe, params_of, queue, response};
-use crate::error::RpcError;
 use crate::methods::Method;
 use crate::response_writer::ResponseWriter;
 use crate::session::{Answer, Session};
@@ -38,13 +40,11 @@ pub(crate) async fn answer_batch(
     let limit = session.limits().response_bytes as usize;
     let steps: Vec<_> = entries.into_iter().map(|entry| step(session, entry)).collect();
     let mut batched = run_batch_handlers(session, group_by_method(&steps), deadline).await;
-    let mut answers = Answers::new(limit);
+    let mut answers = Answers::default();
     let writer = session.writer();
     let mut deferred = Vec::new();
     for step in steps {
-        if !answers.may_grow(&writer, deadline).await {
-            break;
-        }
+        answers.charge(&writer, deadline).await;
         match step {
             Step::Call(method, request) if matches!(method.work, Work::ReadAfter(..)) => {
                 deferred.push((answers.reserve(), method, request));
@@ -60,9 +60,7 @@ pub(crate) async fn answer_batch(
         }
     }
     for (slot, method, request) in deferred {
-        if !answers.may_grow(&writer, deadline).await {
-            break;
-        }
+        answers.charge(&writer, deadline).await;
         answers.put(
             slot,
             execute(session, method, request, subscriptions, &writer, deadline).await,
@@ -86,7 +84,7 @@ fn step<'a>(session: &Session, entry: Entry<'a>) -> Step<'a> {
 
 /// Responds to a batch that contains only malformed entries and notifications, and so needs no session.
 pub(crate) fn answer_without_calls(entries: Vec<Entry<'_>>) -> MethodResponse {
-    let mut answers = Answers::new(usize::MAX);
+    let mut answers = Answers::default();
     for entry in entries {
         match entry {
             Ok(_) => answers.notified = true,
@@ -142,27 +140,15 @@ async fn run_batch_handlers(
     batched
 }
 
-/// Collects the responses of a batch in request order, and limits their total size.
+/// Collects the responses of a batch in request order.
+#[derive(Default)]
 struct Answers {
     slots: Vec<Option<MethodResponse>>,
     bytes: usize,
-    limit: usize,
     notified: bool,
-    /// Whether the batch failed to reserve memory for its responses, so that it is answered with a single error.
-    is_refused: bool,
 }
 
 impl Answers {
-    fn new(limit: usize) -> Self {
-        Self {
-            slots: Vec::new(),
-            bytes: 0,
-            limit,
-            notified: false,
-            is_refused: false,
-        }
-    }
-
     /// Appends an empty slot for a response that is computed later, and returns its index.
     fn reserve(&mut self) -> usize {
         self.slots.push(None);
@@ -181,21 +167,15 @@ impl Answers {
         }
     }
 
-    /// Reserves memory from the node's budget for the responses so far, and returns whether the batch may continue.
-    /// Returns false if the size limit is exceeded or the reservation fails.
-    async fn may_grow(&mut self, writer: &ResponseWriter, deadline: Instant) -> bool {
-        if !self.is_refused && self.bytes <= self.limit {
-            let reserved = tokio::time::timeout_at(deadline, writer.set_written(self.bytes)).await;
-            self.is_refused = reserved != Ok(true);
-        }
-        !self.is_refused && self.bytes <= self.limit
+    /// Counts the responses so far against the size limit and the memory budget of `writer`.
+    async fn charge(&self, writer: &ResponseWriter, deadline: Instant) {
+        // If the deadline passes, the remaining calls report it.
+        let _ = tokio::time::timeout_at(deadline, writer.set_written(self.bytes)).await;
     }
 
     fn finish(self) -> MethodResponse {
-        if self.is_refused {
-            return MethodResponse::error(Id::Null, RpcError::no_memory());
-        }
-        let mut answers = BatchResponseBuilder::new_with_limit(self.limit);
+        // The writer has already applied the limit.
+        let mut answers = BatchResponseBuilder::new_with_limit(usize::MAX);
         for response in self.slots.into_iter().flatten() {
             if let Err(too_large) = answers.append(response) {
                 return too_large;

@@ -114,7 +114,7 @@ pub(crate) async fn execute(
             .await
         }
         Work::Trace(handler) => run(session, &session.context.traces, handler, params, writer, deadline).await,
-        Work::Async(handler) => handler(session, params, deadline).await,
+        Work::Async(handler) => writer.require_room_for(handler(session, params, deadline).await),
         Work::Batched(handler) => {
             let answer = handler(session, &[params], &[name], deadline).await.pop();
             answer.unwrap_or_else(|| Err(RpcError::new(INTERNAL, "the handler gave no answer")))

@@ -1,7 +1,5 @@
 //! RPC errors, with the codes and texts that Ethereum's and FISCO's tools expect.
 
-use std::ops::RangeInclusive;
-
 use althing_types::Part;
 use althing_types::rpc_code::{
     DUPLICATE, INTERNAL, INVALID_PARAMS, LIMIT_EXCEEDED, METHOD_NOT_FOUND, NO_STATE, NOT_FOUND, NOT_ON_ALLOWLIST,
@@ -9,7 +7,7 @@ use althing_types::rpc_code::{
 };
 use althing_types::text::{shortened, with_ellipsis};
 use jsonrpsee::types::ErrorObjectOwned;
-use jsonrpsee::types::error::OVERSIZED_RESPONSE_MSG;
+use jsonrpsee::types::error::{OVERSIZED_RESPONSE_MSG, TOO_BIG_BATCH_RESPONSE_CODE};
 
 use crate::backend::{BackendError, CallFailure, Dropped, GroupUnavailable, SubmitError};
 
@@ -60,18 +58,12 @@ impl RpcError {
         }
     }
 
-    /// Creates the error for a search over too many blocks. `limit` is the exceeded limit with its unit, and `fitting`
-    /// is the beginning of the requested range that stays within it.
-    ///
-    /// Clients retry with a shorter range only if they find certain words. FireFly's connector looks for "Response size
-    /// is larger than" followed by "limit", and Subsquid for "query returned more than". Subsquid and Ponder then read
-    /// the range from the last sentence.
-    pub(crate) fn range_too_large(limit: &str, fitting: RangeInclusive<u64>) -> Self {
-        let (first, last) = fitting.into_inner();
-        Self::limit(format!(
-            "Response size is larger than the limit of {limit}: the query returned more than one response can cover. \
-             Try with this block range [{first:#x}, {last:#x}]"
-        ))
+    /// Creates the error for a response that does not fit into what its batch has left of `limit` bytes.
+    pub(crate) fn batch_full(limit: usize) -> Self {
+        Self::new(
+            TOO_BIG_BATCH_RESPONSE_CODE,
+            format!("the responses of this batch together exceed {limit} bytes; send this request alone"),
+        )
     }
 
     /// Creates the error for a response for which the node has no memory at the moment.

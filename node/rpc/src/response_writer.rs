@@ -23,6 +23,9 @@ const WAIT_BYTES_MIN: usize = 2 << 20;
 /// The most memory that a batch may hold while it waits for more. Batches that each hold a large part of the budget could
 /// otherwise wait for each other.
 const WAITER_BYTES_MAX: usize = ALLOWANCE_BYTES;
+/// The size up to which a value is written even if its batch has reached the size limit. Hashes, numbers and most errors
+/// are this short.
+const FULL_BATCH_VALUE_BYTES: usize = 1 << 10;
 
 /// Writes the JSON of one response, batch or page of notifications, and holds the memory for it until it is queued for
 /// sending.
@@ -37,6 +40,8 @@ struct State {
     reservation: Reservation,
     /// The bytes of JSON that have been written.
     written: usize,
+    /// The maximum size of the next value. In a batch, the earlier responses reduce it.
+    room: usize,
     /// The size of the reservation that the budget has refused, if it has.
     refused: Option<usize>,
 }
@@ -59,6 +64,7 @@ impl ResponseWriter {
         let state = State {
             reservation: account.reservation(),
             written: 0,
+            room: bytes_max as usize,
             refused: None,
         };
         Arc::new(Self {
@@ -90,28 +96,49 @@ impl ResponseWriter {
         self.admit(&(&error.message, &error.data)).err().unwrap_or(error)
     }
 
+    /// Subjects an answer that was not written by this writer to the room that its batch has left.
+    pub(crate) fn require_room_for(&self, answer: Result<Box<RawValue>, RpcError>) -> Result<Box<RawValue>, RpcError> {
+        let json = answer?;
+        self.require_room(json.get().len())?;
+        Ok(json)
+    }
+
     /// Reserves the memory for a value of up to `bytes` that is written next.
     pub(crate) fn reserve(&self, bytes: usize) -> Result<(), RpcError> {
+        self.require_room(bytes)?;
         self.state.lock().reserve(bytes)
     }
 
+    /// Fails if the earlier responses of a batch leave less room than `bytes`.
+    fn require_room(&self, bytes: usize) -> Result<(), RpcError> {
+        let room = self.state.lock().room;
+        if room < self.bytes_max && bytes > room {
+            return Err(RpcError::batch_full(self.bytes_max));
+        }
+        Ok(())
+    }
+
     /// Records that a batch has `bytes` so far, with its envelopes and without discarded values, and reserves them.
-    /// Returns false if the budget has no memory for them, and the batch [holds too much to wait](WAITER_BYTES_MAX).
-    pub(crate) async fn set_written(&self, bytes: usize) -> bool {
+    /// If the budget has no memory for them and the batch [holds too much to wait](WAITER_BYTES_MAX), they stay
+    /// unreserved, and count against the next values.
+    pub(crate) async fn set_written(&self, bytes: usize) {
         let held = {
             let mut state = self.state.lock();
             state.written = bytes;
+            state.room = self
+                .bytes_max
+                .saturating_sub(bytes)
+                .max(FULL_BATCH_VALUE_BYTES)
+                .min(self.bytes_max);
             state.refused = None;
             if state.reservation.try_grow_to(bytes) {
-                return true;
+                return;
             }
             state.reservation.bytes()
         };
-        let may_wait = held <= WAITER_BYTES_MAX;
-        if may_wait {
+        if held <= WAITER_BYTES_MAX {
             self.wait_for(bytes - held).await;
         }
-        may_wait
     }
 
     pub(crate) fn written(&self) -> usize {
@@ -146,12 +173,15 @@ impl ResponseWriter {
     fn admit(&self, value: &(impl Serialize + ?Sized)) -> Result<Measured, RpcError> {
         let mut measured = Measured {
             length: 0,
-            length_max: self.bytes_max,
+            length_max: self.state.lock().room,
             bytes: Vec::with_capacity(128),
         };
         match serde_json::to_writer(&mut measured, value) {
             Ok(()) => {}
-            Err(error) if error.is_io() => return Err(RpcError::response_too_large(self.bytes_max)),
+            Err(error) if error.is_io() => {
+                self.require_room(measured.length)?;
+                return Err(RpcError::response_too_large(self.bytes_max));
+            }
             Err(error) => return Err(failed(error)),
         }
         let mut state = self.state.lock();

@@ -5,6 +5,7 @@ use althing_types::query::{LogEntry, LogFilter, LogQuery, PageEnd};
 use crate::backend::{Cancel, GroupBackend, LogCursor};
 use crate::error::RpcError;
 use crate::eth::objects::LogObject;
+use crate::eth::range_advice::range_too_large;
 use crate::session::{Answer, Call};
 use crate::types::{LogArguments, RangeQuery};
 
@@ -34,7 +35,7 @@ pub(super) fn search(call: &Call<'_>, group: &dyn GroupBackend, range: &RangeQue
         PageEnd::Full(next) => (format!("{} bytes", search.bytes_max), next),
         PageEnd::Work(next) => (format!("{} database reads", search.work), next),
     };
-    Err(RpcError::range_too_large(&limit, from..=next.saturating_sub(1)))
+    Err(range_too_large(&limit, from..=to, next))
 }
 
 /// Serialises logs as the JSON result of a call.

@@ -16,6 +16,7 @@ mod nonce_queries;
 mod objects;
 mod parity_trace;
 mod pool;
+mod range_advice;
 mod raw;
 mod receipt_wait;
 mod simulate;

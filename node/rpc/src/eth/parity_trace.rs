@@ -17,6 +17,7 @@ use super::call::{context_at, request};
 use super::trace::{bounded, bytes_max, of_block};
 use crate::backend::{GethDebugTracingOptions, GethTrace, GroupBackend, TraceOptions};
 use crate::error::RpcError;
+use crate::eth::range_advice::range_too_large;
 use crate::session::{Answer, Call};
 use crate::types::{BlockSelector, Quantity};
 
@@ -111,7 +112,7 @@ pub(super) fn filter(call: &Call<'_>) -> Answer {
     }
     if last - first >= FILTER_BLOCKS_MAX {
         let limit = format!("{FILTER_BLOCKS_MAX} blocks");
-        return Err(RpcError::range_too_large(&limit, first..=first + FILTER_BLOCKS_MAX - 1));
+        return Err(range_too_large(&limit, first..=last, first + FILTER_BLOCKS_MAX));
     }
     let addresses = TraceFilter::default()
         .from_address(filter.from_address.unwrap_or_default())
@@ -135,7 +136,7 @@ pub(super) fn filter(call: &Call<'_>) -> Answer {
         }
         if height > first && began.elapsed() > time_max {
             let limit = format!("{} seconds of tracing", time_max.as_secs_f64());
-            return Err(RpcError::range_too_large(&limit, first..=height - 1));
+            return Err(range_too_large(&limit, first..=last, height));
         }
         for traced in calls_of(call, &*group, height, None)? {
             if !matcher.matches(&traced.trace) || found.len() == count {
@@ -148,10 +149,7 @@ pub(super) fn filter(call: &Call<'_>) -> Answer {
             bytes += serde_json::to_vec(&traced).map_or(0, |json| json.len()) + ",".len();
             // The traces of one block always fit, because they were recorded within the same limit.
             if height > first && bytes >= bytes_max {
-                return Err(RpcError::range_too_large(
-                    &format!("{bytes_max} bytes"),
-                    first..=height - 1,
-                ));
+                return Err(range_too_large(&format!("{bytes_max} bytes"), first..=last, height));
             }
             found.push(traced);
         }

@@ -83,11 +83,11 @@ fn events_come_from_the_ledger_up_to_the_block_that_is_named() {
     let ask = |to: &str| {
         running.ask(
             "eth_getLogs",
-            json!([{"address": emitter, "fromBlock": "0x0", "toBlock": to}]),
+            json!([{"address": emitter, "fromBlock": last, "toBlock": to}]),
         )
     };
     let message = ask("latest")["error"]["message"].take();
-    let advice = format!("Try with this block range [0x0, {last}]");
+    let advice = format!("with this block range [{last}, {last}]");
     assert!(message.as_str().unwrap().ends_with(&advice), "{message}");
     assert_eq!(ask(&last)["result"].as_array().unwrap().len(), 12_000);
 }

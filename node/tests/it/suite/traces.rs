@@ -128,15 +128,15 @@ fn trace_filter_over_its_limit_names_a_range_that_works() {
         let hash = account.send(hasher, vec![0; 10_000], 1_000_000).unwrap();
         number(&receipt(&running, &hash)["blockNumber"])
     });
+    let last = format!("{:#x}", second - 1);
     let ask = |to: &str| {
         running.ask(
             "trace_filter",
-            json!([{"fromBlock": "0x0", "toBlock": to, "toAddress": [hasher]}]),
+            json!([{"fromBlock": last, "toBlock": to, "toAddress": [hasher]}]),
         )
     };
-    let last = format!("{:#x}", second - 1);
     let message = ask("latest")["error"]["message"].take();
-    let advice = format!("Try with this block range [0x0, {last}]");
+    let advice = format!("with this block range [{last}, {last}]");
     assert!(message.as_str().unwrap().ends_with(&advice), "{message}");
     assert_eq!(ask(&last)["result"].as_array().unwrap().len(), 1);
 }

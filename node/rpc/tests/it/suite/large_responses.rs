@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpSocket, TcpStream};
 
-use super::chain::{LARGE, REVERTS_AT_LENGTH, TOKEN, legacy};
+use super::chain::{LARGE, REVERTS_AT_LENGTH, TOKEN, access_list, legacy};
 use super::server::{PATIENCE, TestServer, soon, start};
 use super::transactions::execute;
 use super::websocket::Socket;
@@ -143,6 +143,49 @@ async fn error_does_not_repeat_a_long_argument() {
         let answer = server.post("/", body.to_string()).await.1.to_string();
         assert!(answer.contains("-32602") && answer.len() < 16 << 10, "{answer:.300}");
     }
+}
+
+#[tokio::test]
+async fn full_batch_refuses_long_responses_one_by_one_and_keeps_the_short_ones() {
+    let server = start(Limits {
+        response_bytes: 10_000,
+        ..Limits::default()
+    })
+    .await;
+    let polled = server.result("eth_newFilter", json!([{"fromBlock": "0x3"}])).await;
+    server.group.commit((30..40).map(access_list).collect());
+    let long = request(
+        "eth_call",
+        &json!([{"to": TOKEN, "data": format!("0x{}", "ab".repeat(2_400))}]),
+    );
+    let sent = legacy(7);
+    let mut batch = vec![long; 3];
+    batch.push(request("eth_call", &long_revert(2_000)));
+    batch.push(request("eth_getFilterChanges", &json!([polled])));
+    batch.push(request("eth_sendRawTransaction", &json!([sent.transaction.raw()])));
+    batch.extend(vec![request("eth_getBalance", &json!([TOKEN, "latest"])); 20]);
+    for (id, request) in batch.iter_mut().enumerate() {
+        request["id"] = json!(id);
+    }
+
+    let (_, answers) = server.post("/", json!(batch).to_string()).await;
+    for id in 0..batch.len() {
+        let answer = &answers[id];
+        assert_eq!(answer["id"], id, "{answers}");
+        if (2..5).contains(&id) {
+            assert_eq!(answer["error"]["code"], -32011, "{answer}");
+            assert!(
+                answer["error"]["message"]
+                    .as_str()
+                    .unwrap()
+                    .ends_with("send this request alone")
+            );
+        } else {
+            assert!(answer["result"].is_string(), "{answer}");
+        }
+    }
+    let events = server.result("eth_getFilterChanges", json!([polled])).await;
+    assert_eq!(events[0]["logIndex"], "0x0", "the refused poll has lost no event");
 }
 
 /// Sends an `eth_call` from 127.0.0.`host`, which is a client with a share of its own.

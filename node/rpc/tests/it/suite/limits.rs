@@ -40,7 +40,7 @@ async fn an_over_long_batch_is_refused() {
 }
 
 #[tokio::test]
-async fn an_over_long_answer_is_refused_alone_and_in_a_batch() {
+async fn an_over_long_answer_is_refused() {
     let server = start(Limits {
         response_bytes: 150_000,
         ..Limits::default()
@@ -52,9 +52,6 @@ async fn an_over_long_answer_is_refused_alone_and_in_a_batch() {
         data.as_str().unwrap().starts_with("Exceeded max limit of 150"),
         "{data}"
     );
-    let block = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_getBlockByNumber", "params": ["0x1", true]});
-    let (_, answer) = server.post("/", Value::Array(vec![block; 200]).to_string()).await;
-    assert_eq!(answer["error"]["code"], -32011);
 }
 
 #[tokio::test]
