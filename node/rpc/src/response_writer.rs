@@ -259,7 +259,10 @@ mod tests {
     fn endless_result_and_escaped_error_end_at_the_limit() {
         let writer = ResponseWriter::new(&account(), LIMIT);
         assert_eq!(writer.write(&Numbers(u64::MAX)).unwrap_err().code, RESPONSE_TOO_LARGE);
-        let zeros = RpcError::invalid("\0".repeat(LIMIT as usize / 5));
+        let zeros = RpcError {
+            data: Some("\0".repeat(LIMIT as usize / 5)),
+            ..RpcError::invalid("zeros")
+        };
         assert_eq!(writer.admit_error(zeros).code, RESPONSE_TOO_LARGE);
     }
 
