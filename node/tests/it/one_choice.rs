@@ -16,7 +16,7 @@ const ASKING: [&str; 8] = [
 ];
 
 /// Where an edition is what a file is about, and why.
-const ABOUT_EDITIONS: [(&str, &str); 15] = [
+const ABOUT_EDITIONS: [(&str, &str); 16] = [
     ("sim/src/", "draws one for each run, and is in no node's path"),
     ("src/app.rs", "chooses"),
     (
@@ -26,6 +26,7 @@ const ABOUT_EDITIONS: [(&str, &str); 15] = [
     ("src/tls/rpc.rs", "TLS of clients is of the standard kind in both"),
     ("src/tls/channel.rs", "reads a key on secp256k1 in both"),
     ("src/fuzzing.rs", "gives the fuzzer one suite, and is in no node's path"),
+    ("rpc/src/longest.rs", "holds test data, and is compiled only for tests"),
     ("crypto/src/", "is the two suites"),
     ("network/src/edition.rs", "is what they bring to TLS"),
     (
