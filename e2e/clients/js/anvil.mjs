@@ -79,9 +79,15 @@ function add(request) {
   return getCreateAddress({ from: wallet.address, nonce: nonce++ });
 }
 
+/** Removes the events from a call trace whose top call failed. geth and the group leave them out, and anvil keeps them. */
+function withoutRevertedEvents(result) {
+  return result?.error ? JSON.parse(JSON.stringify(result), (key, value) => (key === 'logs' ? undefined : value)) : result;
+}
+
 /** Asks both, and returns the answer, which must be the same in the part that `view` selects. */
 async function both(view, method, ...params) {
-  const [ours, theirs] = await Promise.all([group, anvil].map(async (ask) => view(await ask(method, ...params))));
+  const answers = await Promise.all([group(method, ...params), anvil(method, ...params).then(withoutRevertedEvents)]);
+  const [ours, theirs] = answers.map((answer) => view(answer));
   try {
     deepStrictEqual(ours, theirs);
   } catch (error) {
