@@ -45,7 +45,7 @@ def build(sources):
     target = Path(json.loads(output_of("cargo", "metadata", "--no-deps", "--format-version", "1"))["target_directory"])
     copy = target / "mutants"
     # The copy shares the compiled dependencies. With another version and another name for the program, it overwrites nothing.
-    for manifest in "Cargo.toml", "features/Cargo.toml":
+    for manifest in "Cargo.toml", "workspace-hack/Cargo.toml":
         sources[manifest] = re.sub(r'(?m)^(version = "[^"]+)', r"\1+mutants", (ROOT / manifest).read_text())
     for file in output_of("git", "ls-files", "--cached", "--others", "--exclude-standard").splitlines():
         if not (ROOT / file).is_file():

@@ -33,7 +33,7 @@ def licences_in(package):
 
 def crates_of(packages):
     """The crates that are linked into these packages, as {(name, "v" + version)}."""
-    tree = ["cargo", "tree", "--locked", "--edges=normal", "--prune=althing-features", "--prefix=none", "--format={p}"]
+    tree = ["cargo", "tree", "--locked", "--edges=normal", "--prune=althing-workspace-hack", "--prefix=none", "--format={p}"]
     tree += [option for name in packages for option in ("--package", name)]
     return {tuple(line.split()[:2]) for line in output(tree).splitlines() if line}
 

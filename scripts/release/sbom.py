@@ -3,7 +3,7 @@
 
     scripts/release/sbom.py althing-node FILE
 
-It removes the crates that only `althing-features` depends on, which are compiled but not linked, and adds the standard libraries of Rust, C and
+It removes the crates that only `althing-workspace-hack` depends on, which are compiled but not linked, and adds the standard libraries of Rust, C and
 C++ that a static program contains.
 """
 

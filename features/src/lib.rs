@@ -1,1 +1,0 @@
-//! Nothing: this package is its list of dependencies, see `features/Cargo.toml`.
