@@ -21,7 +21,7 @@ pauses() {
 
 part=${1:-}
 # Package and program.
-node=althing-node=althing-node cli=althing-local=althing bench=althing-bench=althing-bench operator=althing-kubernetes=althing-operator
+node=althing-node=althing-node cli=althing-local=althing bench=althing-bench=althing-bench operator=althing-operator=althing-operator
 case $part in
   pauses) pauses "${@:2}" ;;
   throughput | latency | idle | memory | restart | editions | attacks | wan | sealers | compare) needs=(npm) measured=("$node" "$bench") drivers=("$cli") ;;

@@ -11,7 +11,7 @@ source "$(dirname "$0")/common.sh"
 cd "$root"
 
 # The tests of these packages compute for minutes, so the fast tier runs them beside the end-to-end cases, which often wait.
-computing='althing-operator althing-program-generator althing-sim'
+computing='althing-planner althing-program-generator althing-sim'
 # These test targets need third-party programs that take long to install. Only the part `third-party` runs them.
 third_party_targets='sm_interop pki_peers mongodb'
 
@@ -136,7 +136,7 @@ run_part() {
       # The tests that depend on the edition are in a module `suite`, except in the operator, where all do.
       try_step 'suites of the node in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --no-fail-fast --workspace --test it -- suite::
       try_step 'block assembly in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-replica --lib assemble_tests::
-      try_step 'the operator in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-operator --test it
+      try_step 'the operator in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-planner --test it
       try_step 'execution with SM3 in the EVM' env ALTHING_TEST_EDITION=sm-evm cargo test --package althing-execution --test it -- suite::
       ;;
     local-* | cluster-*) step 'end-to-end cases' scripts/e2e.sh part "$1" ;;

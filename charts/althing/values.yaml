@@ -54,7 +54,7 @@ watch:
 clusterDomain: cluster.local
 
 log:
-  # error, warn, info, debug or trace, or directives such as info,althing_kubernetes=debug.
+  # error, warn, info, debug or trace, or directives such as info,althing_operator=debug.
   level: info
   # json or text.
   format: json

@@ -8,10 +8,10 @@ use std::path::Path;
 use std::pin::Pin;
 use std::time::Duration;
 
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, NodeName};
-use althing_operator::pki::PrivateKey;
-use althing_operator::plan::Identity;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{AgencyName, GroupName, NodeName};
+use althing_planner::pki::PrivateKey;
+use althing_planner::plan::Identity;
 use althing_types::genesis::Cryptography;
 use althing_types::{Genesis, GroupId};
 use futures::future::LocalBoxFuture;

@@ -2,7 +2,7 @@
 //!
 //! They select the nodes, and run `althing-node backup` with each node's configuration to do the work.
 
-use althing_operator::name::NodeName;
+use althing_planner::name::NodeName;
 use althing_types::backup::BackupStatus;
 use althing_types::text::printable;
 use anyhow::ensure;

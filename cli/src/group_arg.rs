@@ -4,8 +4,8 @@
 use std::fmt::Display;
 
 use althing_crds::v1alpha1::Group;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{GroupName, suggestion};
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{GroupName, suggestion};
 use althing_types::GroupId;
 use anyhow::Context;
 

@@ -7,8 +7,8 @@ use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-use althing_operator::pki::{KeyError, PrivateKey};
-use althing_operator::plan::KeyPurpose;
+use althing_planner::pki::{KeyError, PrivateKey};
+use althing_planner::plan::KeyPurpose;
 use anyhow::{Context, ensure};
 use zeroize::Zeroizing;
 

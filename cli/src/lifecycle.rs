@@ -1,8 +1,8 @@
 //! The parts of `restart` and `stop` that both programs share. Both commands only make a request. The planner decides when the
 //! node may go down, by the rules of a rolling restart.
 
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::NodeName;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::NodeName;
 use anyhow::ensure;
 use clap::Args;
 

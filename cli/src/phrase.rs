@@ -9,9 +9,9 @@ use std::str::FromStr;
 
 use alloy_primitives::{B256, keccak256};
 use althing_crds::v1alpha1::Agency;
-use althing_operator::controller::claims::effective_account;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::pki::{inspect, request};
+use althing_planner::controller::claims::effective_account;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::pki::{inspect, request};
 use althing_types::NodeId;
 use anyhow::Context;
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use althing_operator::name::NodeName;
+use althing_planner::name::NodeName;
 use anyhow::ensure;
 use clap::{Args, Subcommand};
 use serde_json::Value;

@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use std::io::Read;
 
 use althing_crds::v1alpha1::AgencyTokens;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::AgencyName;
-use althing_operator::plan::Identity;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::AgencyName;
+use althing_planner::plan::Identity;
 use althing_tokens::{AgencyToken, looks_like_token, revocation_of};
 use althing_types::GroupId;
 use althing_types::tokens::{NAME_BYTES_MAX, Revocation, Rights, Role, is_name};
@@ -274,7 +274,7 @@ fn group_id(manifests: &NamespaceManifests, wanted: &str) -> anyhow::Result<Grou
 #[cfg(test)]
 mod tests {
     use althing_crds::examples;
-    use althing_operator::name::{GroupName, Namespace, NodeName};
+    use althing_planner::name::{GroupName, Namespace, NodeName};
     use clap::Parser;
 
     use super::*;

@@ -34,7 +34,7 @@ mod session;
 pub mod table;
 mod times;
 // The operator's file, and not its crate, which the harness would have to wait for in every build.
-#[path = "../../operator/kubernetes/src/tls_provider.rs"]
+#[path = "../../operator/src/tls_provider.rs"]
 pub mod tls_provider;
 pub mod token;
 mod wait;

@@ -12,9 +12,9 @@ use althing_bridge::{Deployment, Message, Signature};
 use althing_bridge_types::{Side, Sides};
 use althing_consensus::{BlockSummary, Limits, PROTOCOLS};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
-use althing_kubernetes::key_backup::archive::Archive;
-use althing_operator::name::Namespace;
-use althing_operator::{bundle_gossip, manifest, pki};
+use althing_operator::key_backup::archive::Archive;
+use althing_planner::name::Namespace;
+use althing_planner::{bundle_gossip, manifest, pki};
 use althing_signer_types::protocol::{Open, Reply, line};
 use althing_signer_types::{KeyReference, KeyUri, TokenUri};
 use althing_types::{

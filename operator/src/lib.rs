@@ -1,66 +1,83 @@
-//! The operator's planning logic. It turns the manifests of a namespace into the keys, certificates, files, processes
-//! and votes that run its ledgers.
+//! The Althing operator for Kubernetes, and its program `althing-operator`.
+//!
+//! The crate `althing-planner` computes a *plan* from manifests and observations, without I/O. This crate gathers that
+//! input from a cluster and applies the plan to it. One pass through this diagram *reconciles* a namespace:
 //!
 //! ```text
-//! YAML ─▶ manifest ─▶ pipeline (controller, pki, genesis, node_files, governance) ─▶ plan::NamespacePlan
-//!                        ▲                                                                  │
-//!                  plan::Observed ◀────────── an edge applies, then observes ◀──────────────┘
+//! API server ─▶ cache ───────┬─▶ observe ─▶ plan ─▶ lower ─▶ diff ─▶ apply ─▶ API server, and back into the cache
+//! nodes ──────▶ node_client ─┘   └──────────── no I/O ──────────┘
 //! ```
 //!
-//! [`plan_namespace`] is a pure function of the manifests, the observed state, the nodes' addresses and the time. An
-//! *edge* does the I/O: it observes, applies the plan and plans again, until a plan has no steps. The two edges are the
-//! packages `althing-local-edge` and `althing-kubernetes`. Nothing outside [`edge`] may use a socket, a disk, a
-//! process, a clock or a client.
+//! The unit of work is a whole namespace, because a namespace is a trust boundary. It contains everything that a
+//! decision needs, such as committee seats, quorums and the order of restarts, and other namespaces must not affect it.
 //!
-//! An agency or node is *local* (`own` in identifiers) if its private keys are in the namespace, and *external* if only
-//! its public data is.
+//! # Terms
+//!
+//! - A *manifest* is a Consortium, Agency, Node, Group or Bridge object.
+//! - A *child* is a Kubernetes object that the operator generates for a manifest. To *lower* a plan is to translate it
+//!   into children.
+//! - A *node* is a ledger node. A Kubernetes node is called a *machine*.
+//! - A *tenant* is whoever can write objects in a namespace. Tenants are not trusted, so the memory, time and traffic
+//!   of each namespace are limited.
 //!
 //! # Modules
 //!
-//! Start reading at `pipeline`, which lists the stages of planning in order.
+//! Start reading at `driver`, which runs the reconciliations that `queue` schedules. It also retries failures, polls
+//! nodes and replaces pods.
 //!
-//! - `manifest` parses YAML into typed objects, and `name` has their validated names.
-//! - `pipeline` computes the plan of a namespace.
-//! - `controller` validates and plans each kind of object.
-//! - `plan` has the input and output types. `plan::disruption` decides which nodes may be restarted or stopped now, and
-//!   tries a new image on a canary node first (ADR 0091).
-//! - `governance` derives an agency's votes from the difference between manifests and chain. `permissions` converts the
-//!   read, send and deploy permissions between the two.
-//! - `transaction` signs transactions, and `recovery` signs recovery documents.
-//! - `pki` issues, inspects and revokes certificates (ADR 0024). `clients` selects the certificates for RPC (ADR 0028),
-//!   and `suite` selects an edition's algorithms.
-//! - `bundle_gossip` has the signed bundles of public data that agencies exchange through their nodes.
-//! - `genesis` and `accounts` build a group's genesis. `node_files` renders a node's files, and `sdk` those for an
-//!   application.
-//! - `verification` schedules the trial restores of ledger backups.
-//! - `status` has the objects' conditions, and `severity` classifies them for `doctor` and `status`.
-//! - `quantity` compares Kubernetes resource quantities.
-//! - `disk` decides when a node's disk needs more space.
-//! - `edge` has the traits and the reconciliation round of a synchronous edge.
+//! These modules read the cluster:
+//!
+//! - `cache` watches objects and holds them within a memory budget. Of Secrets, it holds only the metadata.
+//! - `response` and `json` read and parse responses within memory limits.
+//! - `secrets` locates and decodes keys. `secret_cache` caches certificates and public keys.
+//! - `node_client` fetches the status of nodes and bridge agents, reads chain state and submits votes.
+//! - `observe` converts all of this into the planner's input. `placement` adds the addresses, ports and images of
+//!   nodes.
+//!
+//! These modules apply the plan:
+//!
+//! - `lower` builds the desired objects, using `child`, `names` and `settings`.
+//! - `backup_pod` builds the short-lived pods that connect to backup targets.
+//! - `diff` compares them with the existing objects to derive writes, conflicts and deletions.
+//! - `apply` sends the writes at a limited rate, and creates keys and certificates.
+//! - `key_backup` decides when keys and records are backed up, and encrypts them.
+//! - `events` and `metrics` report the results.
+//!
+//! These modules run the process:
+//!
+//! - `program`, `cli`, `run` and `tls_provider` parse the command line and start everything.
+//! - `leader` elects the active replica. `namespace_claim` assigns each namespace to one operator (ADR 0044).
+//! - `admin` serves the health probes and metrics.
 
-pub mod accounts;
-pub mod bundle_gossip;
-pub mod clients;
-pub mod controller;
-pub mod disk;
-pub mod edge;
-pub mod genesis;
-pub mod governance;
-pub mod manifest;
-pub mod name;
-pub mod node_files;
-pub mod permissions;
-mod pipeline;
-pub mod pki;
-pub mod plan;
-pub mod quantity;
-pub mod recovery;
-pub mod sdk;
-pub mod severity;
-pub mod status;
-pub mod suite;
-pub mod transaction;
-pub mod verification;
+pub mod admin;
+pub mod apply;
+pub mod backup_pod;
+pub mod cache;
+pub mod child;
+pub mod cli;
+pub mod diff;
+pub mod driver;
+pub mod events;
+mod json;
+pub mod key_backup;
+pub mod leader;
+pub mod lower;
+pub mod metrics;
+pub mod names;
+pub mod namespace_claim;
+pub mod node_client;
+pub mod observe;
+pub mod placement;
+mod program;
+pub mod queue;
+mod response;
+mod run;
+pub mod secret_cache;
+pub mod secrets;
+pub mod settings;
+#[cfg(test)]
+mod testing;
+pub mod tls_provider;
 
-pub use controller::group::inventory::id_of as group_id;
-pub use pipeline::{EffectiveManifests, in_force, plan, plan_namespace};
+pub use program::main;
+pub use run::run;

@@ -72,7 +72,7 @@ archive() {
 images() {
   local image limit megabytes file
   mkdir -p "$dist/images"
-  scripts/release/licences.py althing-node althing-kubernetes althing-bridge althing-kubectl >"$dist/images/THIRD-PARTY-LICENCES"
+  scripts/release/licences.py althing-node althing-operator althing-bridge althing-kubectl >"$dist/images/THIRD-PARTY-LICENCES"
   scripts/release/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
   for image in node=62 operator=44 bridge=16 console=66; do
     limit=${image#*=} image=${image%=*}

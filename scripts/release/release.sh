@@ -16,7 +16,7 @@ dist=$root/dist
 name=althing-$version-linux-$arch
 
 # Package and program.
-released=(althing-node=althing-node althing-local=althing althing-bridge=althing-bridge althing-kubectl=kubectl-althing althing-kubernetes=althing-operator)
+released=(althing-node=althing-node althing-local=althing althing-bridge=althing-bridge althing-kubectl=kubectl-althing althing-operator=althing-operator)
 
 # build_release OPTION… builds the one program that these options of cargo name. Every amd64 processor since 2009 is x86-64-v2; it has the
 # instructions for RocksDB's checksums.

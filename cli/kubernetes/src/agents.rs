@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use althing_bridge_types::{PORT, STATUS_PATH};
 use althing_cli::status::{Agents, OwnAgent};
-use althing_kubernetes::names;
+use althing_operator::names;
 use futures::future::join_all;
 
 use crate::reports::{self, within};

@@ -1,9 +1,9 @@
 //! Runs the node's program in the node's pod, which has the credentials for its database and its backup target.
 
 use althing_cli::terminal::output;
-use althing_kubernetes::lower::CONTAINER;
-use althing_kubernetes::names;
-use althing_operator::name::NodeName;
+use althing_operator::lower::CONTAINER;
+use althing_operator::names;
+use althing_planner::name::NodeName;
 use anyhow::{Context, anyhow};
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;

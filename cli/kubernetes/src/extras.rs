@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use althing_cli::backend::{ABI_FILES_MAX, AbiFile};
 use althing_cli::status::{Gap, Observation};
-use althing_kubernetes::{names, secrets};
-use althing_operator::name::AgencyName;
-use althing_operator::plan::{Identity, IdentityKind};
+use althing_operator::{names, secrets};
+use althing_planner::name::AgencyName;
+use althing_planner::plan::{Identity, IdentityKind};
 use anyhow::anyhow;
 use futures::future::join_all;
 use k8s_openapi::api::authorization::v1::{ResourceAttributes, SelfSubjectAccessReview, SelfSubjectAccessReviewSpec};

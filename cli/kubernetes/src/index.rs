@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use althing_cli::status::NamespaceIndex;
 use althing_crds::v1alpha1::SignedRequests;
-use althing_operator::controller::attestation::check_requests;
-use althing_operator::governance::{AgencyRequest, requested_entries};
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, NodeName};
-use althing_operator::pki::inspect::first;
+use althing_planner::controller::attestation::check_requests;
+use althing_planner::governance::{AgencyRequest, requested_entries};
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{AgencyName, GroupName, NodeName};
+use althing_planner::pki::inspect::first;
 use althing_types::{Address, NodeId};
 
 /// Builds an index of the namespace's nodeIDs and governance accounts, and of the governance changes that its manifests

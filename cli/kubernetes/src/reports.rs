@@ -11,14 +11,14 @@ use althing_cli::status::{
 };
 use althing_client::http::Connection;
 use althing_crds::v1alpha1::Node;
-use althing_kubernetes::lower::LiveFacts;
-use althing_kubernetes::placement::placement;
-use althing_kubernetes::settings::Settings;
-use althing_operator::genesis::consensus_kind;
-use althing_operator::group_id;
-use althing_operator::manifest::status::read_all;
-use althing_operator::name::{AgencyName, NodeName};
-use althing_operator::plan::Placement;
+use althing_operator::lower::LiveFacts;
+use althing_operator::placement::placement;
+use althing_operator::settings::Settings;
+use althing_planner::genesis::consensus_kind;
+use althing_planner::group_id;
+use althing_planner::manifest::status::read_all;
+use althing_planner::name::{AgencyName, NodeName};
+use althing_planner::plan::Placement;
 use althing_types::genesis::Cryptography;
 use futures::future::join_all;
 use kube::Client;
@@ -145,15 +145,15 @@ pub(crate) fn observation(snapshot: &NamespaceSnapshot, answers: Answers) -> Obs
 }
 
 /// Returns the `host:port` at which pods reach the JSON-RPC listener of `node`.
-pub(crate) fn rpc_address(namespace: &althing_operator::name::Namespace, node: &NodeName, port: u16) -> String {
-    format!("{}.{namespace}.svc:{port}", althing_kubernetes::names::node(node))
+pub(crate) fn rpc_address(namespace: &althing_planner::name::Namespace, node: &NodeName, port: u16) -> String {
+    format!("{}.{namespace}.svc:{port}", althing_operator::names::node(node))
 }
 
 fn own_node(
     snapshot: &NamespaceSnapshot,
     name: &NodeName,
     node: &Node,
-    endpoint: Option<&althing_operator::plan::Endpoint>,
+    endpoint: Option<&althing_planner::plan::Endpoint>,
     answer: &Answer,
 ) -> OwnNode {
     let names = node.status.iter().flat_map(|status| &status.groups);
@@ -257,7 +257,7 @@ mod tests {
 
     #[tokio::test]
     async fn node_is_not_blamed_when_its_tunnel_never_opens() {
-        althing_kubernetes::tls_provider::install();
+        althing_operator::tls_provider::install();
         let mute = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = format!("http://{}", mute.local_addr().unwrap());
         let client = Client::try_from(kube::Config::new(address.parse().unwrap())).unwrap();

@@ -7,12 +7,12 @@ use std::path::PathBuf;
 
 use althing_cli::sdk::{SdkArgs, SdkFolder};
 use althing_cli::terminal::output::{self, Format};
-use althing_kubernetes::names::{self, label};
-use althing_kubernetes::secrets;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::AgencyName;
-use althing_operator::plan::Identity;
-use althing_operator::sdk;
+use althing_operator::names::{self, label};
+use althing_operator::secrets;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::AgencyName;
+use althing_planner::plan::Identity;
+use althing_planner::sdk;
 use althing_types::config::Blacklist;
 use anyhow::{anyhow, ensure};
 use clap::{ArgGroup, Args};
@@ -169,7 +169,7 @@ fn admits(manifests: &NamespaceManifests, agency: &AgencyName, namespace: &str) 
 #[cfg(test)]
 mod tests {
     use althing_crds::examples;
-    use althing_operator::name::{ConsortiumName, GroupName, Namespace, NodeName};
+    use althing_planner::name::{ConsortiumName, GroupName, Namespace, NodeName};
     use serde_json::{from_value, json};
 
     use super::*;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use althing_cli::ExitStatus;
 use althing_cli::status::StatusClient;
-use althing_operator::plan::console::{CLIENT_SECRET_FILE, CONFIG_VARIABLE, Config, FOLDER};
+use althing_planner::plan::console::{CLIENT_SECRET_FILE, CONFIG_VARIABLE, Config, FOLDER};
 use anyhow::Context;
 use tokio::signal::unix::{SignalKind, signal};
 

@@ -4,9 +4,9 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use althing_crypto::{SignError, SigningKey};
-use althing_kubernetes::names;
-use althing_operator::name::SignerName;
-use althing_operator::pki::PrivateKey;
+use althing_operator::names;
+use althing_planner::name::SignerName;
+use althing_planner::pki::PrivateKey;
 use althing_signer_client::RemoteKey;
 use althing_signer_types::{KeyReference, PORT};
 use anyhow::{Context, anyhow};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1;
-use althing_kubernetes::names::{self, label};
-use althing_operator::manifest::{Manifest, NamespaceManifests};
-use althing_operator::name::{Namespace, NodeName};
+use althing_operator::names::{self, label};
+use althing_planner::manifest::{Manifest, NamespaceManifests};
+use althing_planner::name::{Namespace, NodeName};
 use anyhow::bail;
 use futures::FutureExt;
 use futures::future::try_join_all;

@@ -3,7 +3,7 @@
 use althing_cli::status::{Answer, Answers, ChainRole, NamespaceStatus, Unreachable, render};
 use althing_cli::terminal::paint::Painter;
 use althing_cli::terminal::wrap::COLUMNS;
-use althing_operator::name::{GroupName, NodeName};
+use althing_planner::name::{GroupName, NodeName};
 use althing_types::status::GroupStatus;
 
 use crate::reports::observation;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use althing_cli::manual::GLOBAL_OPTIONS;
-use althing_operator::name::Namespace;
+use althing_planner::name::Namespace;
 use anyhow::{Context, bail};
 use clap::Args;
 use kube::config::{KubeConfigOptions, Kubeconfig};
@@ -123,6 +123,6 @@ fn client(mut config: Config, read_timeout: Option<Duration>) -> anyhow::Result<
     config.connect_timeout = Some(CONNECT_TIMEOUT);
     config.read_timeout = read_timeout;
     config.default_retry = false;
-    althing_kubernetes::tls_provider::install();
+    althing_operator::tls_provider::install();
     Client::try_from(config).context("make a client")
 }

@@ -5,7 +5,7 @@
 mod manifests;
 
 use althing_cli::status::{Answer, Answers};
-use althing_operator::name::NodeName;
+use althing_planner::name::NodeName;
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use althing_types::{GroupId, NodeId};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use althing_operator::name::NodeName;
+use althing_planner::name::NodeName;
 use althing_types::rpc_code::{NOT_ON_ALLOWLIST, UNAUTHORIZED};
 use anyhow::bail;
 use serde_json::Value;

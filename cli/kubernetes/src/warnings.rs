@@ -5,12 +5,12 @@
 
 use althing_cli::status::{NamespaceStatus, NodeState};
 use althing_cli::terminal::output;
-use althing_kubernetes::leader::LEASE;
-use althing_kubernetes::namespace_claim;
-use althing_operator::manifest::{NamespaceManifests, status};
-use althing_operator::name::Namespace;
-use althing_operator::severity::Severity;
-use althing_operator::status::{Condition, ConditionStatus, ObjectRef};
+use althing_operator::leader::LEASE;
+use althing_operator::namespace_claim;
+use althing_planner::manifest::{NamespaceManifests, status};
+use althing_planner::name::Namespace;
+use althing_planner::severity::Severity;
+use althing_planner::status::{Condition, ConditionStatus, ObjectRef};
 use althing_types::text::printable;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::coordination::v1::Lease;

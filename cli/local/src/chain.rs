@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use althing_local_edge::{LocalNode, LocalView};
-use althing_operator::governance::{Act, ChainView, by_account, keep_newest, rpc, sign_acts};
-use althing_operator::name::{GroupName, Namespace, NodeName};
-use althing_operator::pki::PrivateKey;
+use althing_planner::governance::{Act, ChainView, by_account, keep_newest, rpc, sign_acts};
+use althing_planner::name::{GroupName, Namespace, NodeName};
+use althing_planner::pki::PrivateKey;
 use althing_types::GroupId;
 use althing_types::status::NodeStatus;
 use anyhow::Context;

@@ -8,7 +8,7 @@ use std::path::Path;
 use althing_cli::terminal::output::{self, Format};
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
-use althing_operator::name::AgentName;
+use althing_planner::name::AgentName;
 use anyhow::{Context, bail};
 use clap::Args;
 use serde::Serialize;
@@ -154,7 +154,7 @@ fn confirm(directory: &Path) -> anyhow::Result<bool> {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::{AgencyName, BridgeName, Namespace};
+    use althing_planner::name::{AgencyName, BridgeName, Namespace};
 
     use super::*;
 

@@ -10,11 +10,11 @@
 
 use alloy_primitives::{Address, Bytes};
 use althing_governance::abi;
-use althing_operator::edge::entropy;
-use althing_operator::governance::rpc;
-use althing_operator::pki::PrivateKey;
-use althing_operator::plan::{KeyKind, KeyPurpose};
-use althing_operator::transaction::{ChainTarget, SignedTransaction, UnsignedTransaction, sign};
+use althing_planner::edge::entropy;
+use althing_planner::governance::rpc;
+use althing_planner::pki::PrivateKey;
+use althing_planner::plan::{KeyKind, KeyPurpose};
+use althing_planner::transaction::{ChainTarget, SignedTransaction, UnsignedTransaction, sign};
 use althing_types::Genesis;
 use anyhow::Context;
 
@@ -74,7 +74,7 @@ fn signed_transfer(genesis: &Genesis, height: u64) -> anyhow::Result<SignedTrans
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::suite;
+    use althing_planner::suite;
     use althing_types::genesis::Cryptography;
     use althing_types::{FiscoTransaction, GroupId, NodeId, SealerSet, Transaction};
 

@@ -10,8 +10,8 @@ use althing_cli::founding::Common;
 use althing_cli::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use althing_cli::terminal::output::{self, Format};
 use althing_local_edge::{LocalSettings, LocalView};
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::Namespace;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::Namespace;
 use clap::Args;
 
 use crate::args::GlobalArgs;

@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 
 use althing_cli::sdk::{SdkArgs, SdkFolder};
 use althing_local_edge::LocalView;
-use althing_operator::clients::ClientSet;
-use althing_operator::pki::inspect;
-use althing_operator::plan::Identity;
-use althing_operator::sdk;
-use althing_operator::status::ObjectStatus;
+use althing_planner::clients::ClientSet;
+use althing_planner::pki::inspect;
+use althing_planner::plan::Identity;
+use althing_planner::sdk;
+use althing_planner::status::ObjectStatus;
 use althing_types::config::{NodeConfig, parse_node_config};
 use anyhow::{Context, ensure};
 use clap::Args;

@@ -6,9 +6,9 @@ use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
 use althing_local_edge::LocalView;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{ConsortiumName, Namespace};
-use althing_operator::status::{ObjectRef, ObjectStatus};
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{ConsortiumName, Namespace};
+use althing_planner::status::{ObjectRef, ObjectStatus};
 use anyhow::{Context, bail};
 
 use crate::args::GlobalArgs;

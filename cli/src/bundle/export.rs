@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::API_VERSION;
 use althing_crds::v1alpha1::{Agency, Group, MemberRole, Node, NodeSpec, SignedGenesis, SignedRequests};
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{GroupName, NodeName};
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{GroupName, NodeName};
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
@@ -284,8 +284,8 @@ pub fn yaml(documents: &[Value]) -> anyhow::Result<String> {
 #[cfg(test)]
 mod tests {
     use althing_crds::v1alpha1::GenesisSeat;
-    use althing_operator::manifest::{SourceFile, read};
-    use althing_operator::name::Namespace;
+    use althing_planner::manifest::{SourceFile, read};
+    use althing_planner::name::Namespace;
 
     use super::*;
     use crate::testing::bundle::certified;

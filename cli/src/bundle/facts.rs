@@ -2,11 +2,11 @@
 //! signature (attestation) over them before they are exported.
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
-use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{self, Baseline, Statement};
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::NodeName;
-use althing_operator::pki::inspect;
+use althing_planner::controller::Hold;
+use althing_planner::controller::attestation::{self, Baseline, Statement};
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::NodeName;
+use althing_planner::pki::inspect;
 
 /// The reason why the public manifest of an Agency or a Node cannot be exported yet.
 #[derive(Debug, thiserror::Error)]

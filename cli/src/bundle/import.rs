@@ -1,8 +1,8 @@
 //! Plans the import of a bundle into a namespace, and prints the plan.
 
 use althing_crds::v1alpha1::{Agency, Group, Node};
-use althing_operator::manifest::{Manifests, NamespaceManifests};
-use althing_operator::name::Namespace;
+use althing_planner::manifest::{Manifests, NamespaceManifests};
+use althing_planner::name::Namespace;
 use jiff::Timestamp;
 use kube_core::ApiResource;
 use serde_json::{Value, json};

@@ -1,15 +1,15 @@
 //! Lists the contents of a bundle and checks their consistency, without a cluster.
 
 use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedRequests};
-use althing_operator::accounts;
-use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
-use althing_operator::controller::claims::effective_account;
-use althing_operator::manifest::{Manifests, NamespaceManifests};
-use althing_operator::name::Namespace;
-use althing_operator::pki::inspect::{first, verify_issued_by};
-use althing_operator::pki::request;
-use althing_operator::plan::PublicKey;
+use althing_planner::accounts;
+use althing_planner::controller::Hold;
+use althing_planner::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
+use althing_planner::controller::claims::effective_account;
+use althing_planner::manifest::{Manifests, NamespaceManifests};
+use althing_planner::name::Namespace;
+use althing_planner::pki::inspect::{first, verify_issued_by};
+use althing_planner::pki::request;
+use althing_planner::plan::PublicKey;
 use anyhow::Context;
 use jiff::Timestamp;
 use serde::Serialize;
@@ -209,7 +209,7 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
             report.add_fact("option", option);
         }
     }
-    for (permission, entries) in althing_operator::permissions::of_genesis(spec.genesis.permissions.as_ref()) {
+    for (permission, entries) in althing_planner::permissions::of_genesis(spec.genesis.permissions.as_ref()) {
         report.add_fact("permission", &format!("{permission}: [{}]", entries.join(", ")));
     }
     match accounts::of_spec(&spec.genesis.accounts) {

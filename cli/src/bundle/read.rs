@@ -3,8 +3,8 @@
 use std::io::Read;
 use std::path::Path;
 
-use althing_operator::manifest::{FILE_BYTES_MAX, Manifests, SourceFile, read};
-use althing_operator::name::Namespace;
+use althing_planner::manifest::{FILE_BYTES_MAX, Manifests, SourceFile, read};
+use althing_planner::name::Namespace;
 use anyhow::{Context, bail, ensure};
 use serde_json::Value;
 

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 
 use alloy_primitives::{Bytes, TxKind, U256, hex};
 use althing_crypto::{AccountSignature, Signer};
-use althing_operator::pki::PrivateKey;
-use althing_operator::plan::{KeyKind, KeyPurpose};
-use althing_operator::suite;
-use althing_operator::transaction::{ChainTarget, SignedTransaction, VALID_BLOCKS};
+use althing_planner::pki::PrivateKey;
+use althing_planner::plan::{KeyKind, KeyPurpose};
+use althing_planner::suite;
+use althing_planner::transaction::{ChainTarget, SignedTransaction, VALID_BLOCKS};
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, FiscoRequest, FiscoSignature};
 use anyhow::Context;

@@ -1,6 +1,6 @@
 //! Parses a line of console input into a command with typed arguments. This module performs no I/O.
 
-use althing_operator::governance::Names;
+use althing_planner::governance::Names;
 
 use super::argument::Argument;
 use super::escape::truncated;

@@ -1,7 +1,7 @@
 //! Formats the results of console commands, either as text in the style of FISCO's console or, for `-o json`, as one
 //! JSON value on one line.
 
-use althing_operator::governance::Names;
+use althing_planner::governance::Names;
 use serde_json::{Value, json};
 
 use super::answer::{Answer, SentTransaction, Tally};

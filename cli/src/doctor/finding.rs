@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use althing_operator::severity::Severity;
+use althing_planner::severity::Severity;
 use serde::Serialize;
 
 use super::location::{Location, Subject};

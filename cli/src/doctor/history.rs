@@ -1,7 +1,7 @@
 //! Finds outdated checkpoints and missing old states.
 
-use althing_operator::controller::node::is_archive;
-use althing_operator::status::abridge_list;
+use althing_planner::controller::node::is_archive;
+use althing_planner::status::abridge_list;
 
 use super::finding::Finding;
 use super::location::Subject;

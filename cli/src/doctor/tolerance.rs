@@ -1,7 +1,7 @@
 //! The check that no single agency has more power over a group than is unavoidable or accepted.
 
 use althing_crds::v1alpha1::{AgencyPowers, Power};
-use althing_operator::governance::tolerance::{caveats, unaccepted};
+use althing_planner::governance::tolerance::{caveats, unaccepted};
 
 use super::finding::Finding;
 use super::location::Subject;
@@ -72,8 +72,8 @@ mod tests {
     use std::sync::Arc;
 
     use althing_governance::{BlockTime, Governance};
-    use althing_operator::governance::ChainView;
-    use althing_operator::name::{AgencyName, GroupName};
+    use althing_planner::governance::ChainView;
+    use althing_planner::name::{AgencyName, GroupName};
     use althing_types::genesis::Seat;
     use althing_types::{Address, B256, Genesis, SealerSet};
 

@@ -4,7 +4,7 @@
 //! it. This module performs no I/O.
 
 use althing_crds::v1alpha1::{Agency, AgreedMember, MemberRole, RequestedSeat};
-use althing_operator::manifest::NamespaceManifests;
+use althing_planner::manifest::NamespaceManifests;
 use anyhow::{Context, bail, ensure};
 use serde_json::{Value, json};
 

@@ -5,7 +5,7 @@
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use althing_operator::name::{AgencyName, ConsortiumName, NameError, NodeName};
+use althing_planner::name::{AgencyName, ConsortiumName, NameError, NodeName};
 use clap::{Args, Subcommand};
 
 use crate::phrase::Phrase;

@@ -8,8 +8,8 @@ use std::fs;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use althing_operator::manifest::{FILE_BYTES_MAX, NamespaceManifests, SourceFile, read};
-use althing_operator::name::Namespace;
+use althing_planner::manifest::{FILE_BYTES_MAX, NamespaceManifests, SourceFile, read};
+use althing_planner::name::Namespace;
 use anyhow::{Context, anyhow, ensure};
 use serde_json::{Value, json};
 

@@ -1,8 +1,8 @@
 //! Fuzzes the parser of invitations, applications and welcomes, and the checks of their content.
 
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::Namespace;
-use althing_operator::pki::inspect;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::Namespace;
+use althing_planner::pki::inspect;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! Generates the manifests of a new consortium for `init`, and those of an agency and its nodes for `init` and `join`.
 //! This module performs no I/O.
 
-use althing_operator::name::{AgencyName, NodeName};
+use althing_planner::name::{AgencyName, NodeName};
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 

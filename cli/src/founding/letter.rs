@@ -6,8 +6,8 @@
 
 use alloy_primitives::{B256, keccak256};
 use althing_crds::v1alpha1::{Cryptography, Revocations, Trust};
-use althing_operator::manifest::FILE_BYTES_MAX;
-use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use althing_planner::manifest::FILE_BYTES_MAX;
+use althing_planner::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use anyhow::{Context, anyhow, ensure};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -5,15 +5,15 @@
 //! manifests, and builds the welcome with that agency's certificate.
 
 use althing_crds::v1alpha1::{Consortium, SignedGenesis, Trust};
-use althing_operator::controller::attestation::{
+use althing_planner::controller::attestation::{
     Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
 };
-use althing_operator::controller::claims::Claims;
-use althing_operator::controller::edition;
-use althing_operator::genesis::{self, GenesisDocument, GenesisInputs};
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, ConsortiumName, GroupName, NodeName};
-use althing_operator::pki::{Request, request};
+use althing_planner::controller::claims::Claims;
+use althing_planner::controller::edition;
+use althing_planner::genesis::{self, GenesisDocument, GenesisInputs};
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use althing_planner::pki::{Request, request};
 use althing_types::GroupId;
 use anyhow::{Context, bail, ensure};
 use jiff::Timestamp;

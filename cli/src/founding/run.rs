@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use althing_operator::manifest::FILE_BYTES_MAX;
-use althing_operator::name::{AgencyName, GroupName};
+use althing_planner::manifest::FILE_BYTES_MAX;
+use althing_planner::name::{AgencyName, GroupName};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 use jiff::Timestamp;

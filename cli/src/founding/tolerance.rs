@@ -1,10 +1,10 @@
 //! The notes in which the founding commands say what single agencies can do to a group. This module performs no I/O.
 
 use althing_crds::v1alpha1::{AgencyTolerance, Agreed, AgreedSeat};
-use althing_operator::governance::entries;
-use althing_operator::governance::tolerance::{Owners, Shares, ToleranceChange, describe, small_group_note};
-use althing_operator::name::AgencyName;
-use althing_operator::status::abridge_list;
+use althing_planner::governance::entries;
+use althing_planner::governance::tolerance::{Owners, Shares, ToleranceChange, describe, small_group_note};
+use althing_planner::name::AgencyName;
+use althing_planner::status::abridge_list;
 
 use super::approve::Requests;
 use super::view::View;

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use althing_crds::v1alpha1::{Agency, Attestation, Consortium};
-use althing_operator::controller::Hold;
-use althing_operator::controller::claims::effective_account;
-use althing_operator::manifest::{Manifests, NamespaceManifests};
-use althing_operator::name::{AgencyName, ConsortiumName, NodeName};
+use althing_planner::controller::Hold;
+use althing_planner::controller::claims::effective_account;
+use althing_planner::manifest::{Manifests, NamespaceManifests};
+use althing_planner::name::{AgencyName, ConsortiumName, NodeName};
 use althing_types::{Address, NodeId};
 use anyhow::{Context, anyhow, bail, ensure};
 use jiff::Timestamp;

@@ -19,8 +19,8 @@ use std::fs::{self, File};
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use althing_operator::manifest::{self, SourceFile};
-use althing_operator::name::{ConsortiumName, Namespace};
+use althing_planner::manifest::{self, SourceFile};
+use althing_planner::name::{ConsortiumName, Namespace};
 use anyhow::{Context, anyhow, ensure};
 use clap::Subcommand;
 

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use althing_operator::controller::node::is_setting;
-use althing_operator::manifest::SourceFile;
+use althing_planner::controller::node::is_setting;
+use althing_planner::manifest::SourceFile;
 use althing_types::config::{GroupConfig, NodeConfig, render_node_config};
 use althing_types::genesis::{ConsensusKind, StateKind};
 

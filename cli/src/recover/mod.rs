@@ -14,11 +14,11 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use althing_governance::{ChangeRequest, Governance, Role};
-use althing_operator::genesis::GenesisDocument;
-use althing_operator::governance::{ChainView, Names, UnverifiedKey, rpc};
-use althing_operator::name::{AgencyName, GroupName, NodeName};
-use althing_operator::plan::Identity;
-use althing_operator::recovery;
+use althing_planner::genesis::GenesisDocument;
+use althing_planner::governance::{ChainView, Names, UnverifiedKey, rpc};
+use althing_planner::name::{AgencyName, GroupName, NodeName};
+use althing_planner::plan::Identity;
+use althing_planner::recovery;
 use althing_types::genesis::Cryptography;
 use althing_types::recovery::{RECOVERY_BYTES_MAX, parse_recovery, render_recovery};
 use althing_types::{Address, B256, GroupId, NodeId, Recovery, SealerSet};

@@ -3,7 +3,7 @@
 
 use althing_crds::v1alpha1::Power;
 use althing_governance::{Governance, Role};
-use althing_operator::governance::tolerance::ToleranceChange;
+use althing_planner::governance::tolerance::ToleranceChange;
 use althing_types::{NodeId, Recovery};
 
 use crate::status::NamespaceStatus;
@@ -81,8 +81,8 @@ fn names(status: &NamespaceStatus, ids: &[NodeId]) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
-    use althing_operator::governance::tolerance::Owners;
-    use althing_operator::name::NodeName;
+    use althing_planner::governance::tolerance::Owners;
+    use althing_planner::name::NodeName;
     use althing_types::genesis::Genesis;
     use althing_types::{B256, SealerSet};
 

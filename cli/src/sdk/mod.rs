@@ -12,10 +12,10 @@ use std::net::SocketAddr;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 
-use althing_operator::name::AgencyName;
-use althing_operator::pki::{PrivateKey, inspect};
-use althing_operator::plan::KeyPurpose;
-use althing_operator::sdk;
+use althing_planner::name::AgencyName;
+use althing_planner::pki::{PrivateKey, inspect};
+use althing_planner::plan::KeyPurpose;
+use althing_planner::sdk;
 use anyhow::{Context, ensure};
 use clap::Args;
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! Prevents `sdk` from handing out revoked credentials, which the nodes would refuse.
 
-use althing_operator::pki::inspect;
-use althing_operator::sdk;
+use althing_planner::pki::inspect;
+use althing_planner::sdk;
 use althing_types::Address;
 use althing_types::config::Blacklist;
 use anyhow::ensure;
@@ -39,7 +39,7 @@ impl SdkFolder {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::AgencyName;
+    use althing_planner::name::AgencyName;
     use althing_types::GOVERNANCE_URI;
     use rcgen::{CertificateParams, DnType, KeyPair, SanType};
 

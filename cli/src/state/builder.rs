@@ -5,7 +5,7 @@ use std::path::Path;
 
 use althing_execution::genesis_snapshot::{Entry, EntryError};
 use althing_governance::fisco_abi::CNS;
-use althing_operator::accounts::has_well_known_key;
+use althing_planner::accounts::has_well_known_key;
 use althing_types::genesis::{AccountFault, is_precompile};
 use althing_types::{Address, U256};
 use anyhow::{Context, anyhow, bail, ensure};

@@ -1,13 +1,13 @@
 //! Lists the governance changes that are open to a vote, with their votes and effects. This module performs no I/O.
 
 use althing_governance::{Ballot, BlockTime, ChangeId, ChangeRequest, Role, Subject, SystemConfig};
-use althing_operator::governance::tolerance::{Owners, ToleranceChange};
-use althing_operator::governance::{
+use althing_planner::governance::tolerance::{Owners, ToleranceChange};
+use althing_planner::governance::{
     AwaitedSealer, ChainView, Change, Effect, OpenChange, Stage, UnverifiedKey, awaited_sealers, entries, open,
     role_text,
 };
-use althing_operator::name::{AgencyName, GroupName};
-use althing_operator::status::ObjectRef;
+use althing_planner::name::{AgencyName, GroupName};
+use althing_planner::status::ObjectRef;
 use althing_types::{Address, GroupId};
 use serde::Serialize;
 
@@ -107,7 +107,7 @@ pub(super) fn of_group(
     let manifests = observation.manifests.as_ref();
     let bridges = manifests.map(|it| it.bridges_on(name.as_str())).unwrap_or_default();
     let described = open(view, &all).into_iter().map(|change| {
-        let is_it = |entry: &althing_operator::governance::Entry| {
+        let is_it = |entry: &althing_planner::governance::Entry| {
             entry.request == change.ballot.request && entry.number_on(&view.governance) == change.ballot.number
         };
         let askers = asks().filter(|ask| is_it(&ask.entry));

@@ -5,8 +5,8 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use althing_operator::governance::{Act, ChainView, rpc, sign_acts};
-use althing_operator::plan::Identity;
+use althing_planner::governance::{Act, ChainView, rpc, sign_acts};
+use althing_planner::plan::Identity;
 use althing_types::{B256, GroupId};
 use anyhow::{Context, anyhow};
 use futures::future::{join_all, try_join_all};
@@ -197,7 +197,7 @@ impl StatusClient {
         &self,
         status: &NamespaceStatus,
         act: &Act,
-        key: &althing_operator::pki::PrivateKey,
+        key: &althing_planner::pki::PrivateKey,
     ) -> anyhow::Result<B256> {
         let signed = sign_acts(std::slice::from_ref(act), key).with_context(|| format!("sign as {}", act.agency))?;
         let hash = signed.first().context("nothing was signed")?.hash;

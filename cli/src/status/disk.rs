@@ -1,6 +1,6 @@
 //! Estimates from a node's metrics when its disk will be full.
 
-use althing_operator::disk::DAYS_MIN;
+use althing_planner::disk::DAYS_MIN;
 use serde::Serialize;
 
 use crate::metrics::{Sample, named};

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::Agreed;
-use althing_operator::governance::{AgencyRequest, Names};
-use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_planner::governance::{AgencyRequest, Names};
+use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::{Address, NodeId};
 
 /// The namespace's nodes and accounts, and the governance changes that its manifests declare. It holds no chain state.

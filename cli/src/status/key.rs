@@ -1,8 +1,8 @@
 //! Where the keys of agencies and consortiums with an HSM are.
 
 use althing_crds::v1alpha1::KEY_IN_FILE;
-use althing_operator::name::Namespace;
-use althing_operator::plan::Identity;
+use althing_planner::name::Namespace;
+use althing_planner::plan::Identity;
 use althing_types::text::printable;
 use serde::{Serialize, Serializer};
 

@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use althing_crds::v1alpha1::{AgencyPowers, AgencyTolerance, PermissionStatus};
 use althing_governance::{PROTOCOL_VERSION, Role};
-use althing_operator::governance::ChainView;
-use althing_operator::governance::tolerance::Owners;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_planner::governance::ChainView;
+use althing_planner::governance::tolerance::Owners;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::available_range::HistoryStatus;
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::recovery::RecoveredHeight;
@@ -441,7 +441,7 @@ impl NamespaceStatus {
         let members = self
             .members(id)
             .map(|(_, member)| (member.height, member.loading.as_deref()));
-        althing_operator::status::snapshot_progress(members)
+        althing_planner::status::snapshot_progress(members)
     }
 }
 

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_bridge_types::Status;
-use althing_operator::governance::ChainView;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, AgentName, GroupName, NodeName};
-use althing_operator::plan::IdentityKind;
-use althing_operator::status::{ObjectRef, ObjectStatus};
+use althing_planner::governance::ChainView;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{AgencyName, AgentName, GroupName, NodeName};
+use althing_planner::plan::IdentityKind;
+use althing_planner::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::status::NodeStatus;
 use althing_types::{Genesis, GroupId};
@@ -51,7 +51,7 @@ impl Platform {
     }
 
     /// Returns the command line that runs this platform's program with `words` on `namespace`.
-    pub fn command(self, namespace: &althing_operator::name::Namespace, words: &str) -> String {
+    pub fn command(self, namespace: &althing_planner::name::Namespace, words: &str) -> String {
         match self {
             Self::Machine => format!("althing {words}"),
             Self::Cluster => format!("kubectl althing {words} -n {namespace}"),

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::PermissionStatus;
-use althing_operator::governance::tolerance;
-use althing_operator::name::Namespace;
-use althing_operator::permissions::of_name;
-use althing_operator::status::ObjectRef;
+use althing_planner::governance::tolerance;
+use althing_planner::name::Namespace;
+use althing_planner::permissions::of_name;
+use althing_planner::status::ObjectRef;
 use althing_types::store::StoreState;
 use althing_types::text::printable;
 use serde::Serialize;

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::GroupName;
-use althing_operator::plan::IdentityKind;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::GroupName;
+use althing_planner::plan::IdentityKind;
 use althing_types::{GroupId, NodeId};
 
 use super::bridge::BridgeState;
@@ -174,7 +174,7 @@ impl Visible<'_> {
 #[cfg(test)]
 mod tests {
     use althing_crds::examples;
-    use althing_operator::name::ConsortiumName;
+    use althing_planner::name::ConsortiumName;
 
     use super::*;
     use crate::testing::status::{first_group, node, observation};

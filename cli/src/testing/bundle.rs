@@ -1,10 +1,10 @@
 //! Test manifests with valid attestations.
 
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, GenesisAttestation};
-use althing_operator::controller::attestation::Statement;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::pki::{PrivateKey, governance_proof, inspect, signature};
-use althing_operator::plan::{KeyKind, KeyPurpose};
+use althing_planner::controller::attestation::Statement;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::pki::{PrivateKey, governance_proof, inspect, signature};
+use althing_planner::plan::{KeyKind, KeyPurpose};
 
 use crate::testing::manifests;
 

@@ -1,8 +1,8 @@
 //! The manifests of a small consortium for tests: agency-a's node-0 to node-3 seal group-1. The tests of `kubernetes/` use them too.
 
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
-use althing_operator::manifest::{NamespaceManifests, SourceFile, read};
-use althing_operator::name::Namespace;
+use althing_planner::manifest::{NamespaceManifests, SourceFile, read};
+use althing_planner::name::Namespace;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 
 /// A condition of the first generation.

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use althing_cli::status::Observation;
 use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance};
-use althing_operator::governance::ChainView;
-use althing_operator::name::AgencyName;
+use althing_planner::governance::ChainView;
+use althing_planner::name::AgencyName;
 use althing_types::genesis::{Genesis, Seat};
 use althing_types::{Address, B256, GroupId, SealerSet};
 

@@ -8,8 +8,8 @@ use althing_cli::status::{
     Answer, KnownGroup, Listeners, NamespaceIndex, NamespaceStatus, NodeHealth, Observation, OwnAgent, OwnNode,
     Platform, Unreachable,
 };
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, AgentName, BridgeName, GroupName, Namespace, NodeName};
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{AgencyName, AgentName, BridgeName, GroupName, Namespace, NodeName};
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use althing_types::{B256, Checkpoint, GroupId, NodeId, Recovery, SealerSet};

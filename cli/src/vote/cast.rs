@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use althing_governance::{Ballot, ChangeRequest, Governance};
-use althing_operator::governance::{Act, Call, Names, rpc};
-use althing_operator::name::AgencyName;
-use althing_operator::pki::PrivateKey;
-use althing_operator::transaction::ChainTarget;
+use althing_planner::governance::{Act, Call, Names, rpc};
+use althing_planner::name::AgencyName;
+use althing_planner::pki::PrivateKey;
+use althing_planner::transaction::ChainTarget;
 use althing_types::Address;
 use anyhow::{Context, ensure};
 use serde::Serialize;

@@ -10,8 +10,8 @@ mod verification;
 
 use std::time::{Duration, Instant};
 
-use althing_operator::name::AgencyName;
-use althing_operator::plan::KeyPurpose;
+use althing_planner::name::AgencyName;
+use althing_planner::plan::KeyPurpose;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 

@@ -1,7 +1,7 @@
 //! Formats the changes that are open to a vote for `approvals`, in lines of at most 80 columns.
 
 use althing_governance::ChangeRequest;
-use althing_operator::governance::short;
+use althing_planner::governance::short;
 
 use super::verification::{instructions, warning};
 use crate::status::{Approval, NamespaceStatus, Platform};

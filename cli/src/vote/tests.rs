@@ -125,7 +125,7 @@ fn declared_account_is_verified_except_for_a_seat() {
         (ChangeRequest::Weight(STRANGER, 1), false),
     ] {
         let mut seen = proposed(PARTNER, request);
-        let group = althing_operator::name::GroupName::new("group-1").unwrap();
+        let group = althing_planner::name::GroupName::new("group-1").unwrap();
         seen.index
             .agreed
             .insert(group, serde_json::from_value(agreed.clone()).unwrap());

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use althing_cli::backend::{AbiFile, Access};
 use althing_cli::status::{NamespaceStatus, StatusClient};
 use althing_client::jsonrpc;
-use althing_operator::name::NodeName;
+use althing_planner::name::NodeName;
 use althing_types::GroupId;
 use anyhow::{Context, ensure};
 use serde::de::DeserializeOwned;

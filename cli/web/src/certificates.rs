@@ -3,7 +3,7 @@
 
 use althing_cli::status::{Certificate, Gap, Platform};
 use althing_crds::v1alpha1::Revocations;
-use althing_operator::plan::IdentityKind;
+use althing_planner::plan::IdentityKind;
 use maud::{Markup, html};
 
 use crate::context::Context;

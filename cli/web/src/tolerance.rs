@@ -2,7 +2,7 @@
 
 use althing_cli::status::GroupState;
 use althing_crds::v1alpha1::{AgencyPowers, AgencyTolerance, Power};
-use althing_operator::governance::tolerance::{ToleranceChange, by_powers, small_group_note};
+use althing_planner::governance::tolerance::{ToleranceChange, by_powers, small_group_note};
 use maud::{Markup, html};
 
 use crate::context::Context;

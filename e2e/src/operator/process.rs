@@ -66,7 +66,7 @@ impl Operator {
             .env("ALTHING_WATCH_NAMESPACES", namespaces.join(","))
             .env("ALTHING_LISTEN", listen.to_string())
             .env("ALTHING_LEADER_ELECTION", options.replica.is_some().to_string())
-            .env("ALTHING_LOG", "info,althing_kubernetes=debug")
+            .env("ALTHING_LOG", "info,althing_operator=debug")
             // Cases about wrong images need the kubelet to see them.
             .env("ALTHING_ALLOWED_IMAGES", "*")
             // Only the cases about the canary period wait for one.

@@ -12,7 +12,7 @@ use althing_e2e::bridge::{Bridged, SUPPLY, WIDE_LIMITS};
 use althing_e2e::{PATIENCE, Page, binary, repository, run, until};
 use althing_governance::fisco_abi::{LIFE_CYCLE, LifeCycle};
 use althing_local_edge::LocalView;
-use althing_operator::name::Namespace;
+use althing_planner::name::Namespace;
 use serde_json::{Value, json};
 use tokio::process::Command;
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use althing_e2e::{Consortium, Edition, Manifests, Member, SdkFolder, repository, run, until, until_some};
-use althing_operator::pki::inspect;
+use althing_planner::pki::inspect;
 use tokio::process::Command;
 
 use crate::room;

@@ -12,10 +12,10 @@ use super::process::{ProcessId, health};
 use super::stateless::{Record, Stateless};
 use super::supervise::{Children, Supervisor};
 use super::{LocalError, apply, durable, given};
-use althing_operator::manifest::Manifests;
-use althing_operator::name::{AgentName, Namespace};
-use althing_operator::plan::agent::{Agent, KEY_FILE, ObservedAgent, token_file};
-use althing_operator::plan::{GivenSecret, Identity, NamespacePlan, PodProblem, PodProblemKind};
+use althing_planner::manifest::Manifests;
+use althing_planner::name::{AgentName, Namespace};
+use althing_planner::plan::agent::{Agent, KEY_FILE, ObservedAgent, token_file};
+use althing_planner::plan::{GivenSecret, Identity, NamespacePlan, PodProblem, PodProblemKind};
 
 /// A bridge agent that was started from this state directory and has not been deliberately stopped. It may have
 /// crashed.

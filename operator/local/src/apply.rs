@@ -6,8 +6,8 @@ use zeroize::Zeroizing;
 use super::durable::{self, Mode};
 use super::supervise::{Children, Supervisor};
 use super::{LocalError, certificates, keys};
-use althing_operator::name::Namespace;
-use althing_operator::plan::{File, FileContent, GenesisRecord, Identity, KeyOrder, Step};
+use althing_planner::name::Namespace;
+use althing_planner::plan::{File, FileContent, GenesisRecord, Identity, KeyOrder, Step};
 
 /// Applies one step of a plan. A process that it starts is added to `children`.
 pub(super) fn apply(

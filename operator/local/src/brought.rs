@@ -5,9 +5,9 @@ use althing_key_files::PASSPHRASE;
 
 use super::durable::{self, Mode};
 use super::{Layout, LocalError, keys};
-use althing_operator::manifest::{Manifests, NamespaceManifests};
-use althing_operator::pki::{PrivateKey, issuers};
-use althing_operator::plan::Identity;
+use althing_planner::manifest::{Manifests, NamespaceManifests};
+use althing_planner::pki::{PrivateKey, issuers};
+use althing_planner::plan::Identity;
 
 /// Copies user-supplied keys from Secrets into the state directory. The key and certificate of the consortium's root CA
 /// are replaced whenever they differ. Any other key is written once, and a different one is an error.

@@ -8,9 +8,9 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use althing_operator::edge::{Apply, WriteStatus, plan_once};
-use althing_operator::manifest::{Manifests, NamespaceManifests};
-use althing_operator::plan::{KeyOrder, NamespacePlan, Step};
+use althing_planner::edge::{Apply, WriteStatus, plan_once};
+use althing_planner::manifest::{Manifests, NamespaceManifests};
+use althing_planner::plan::{KeyOrder, NamespacePlan, Step};
 use jiff::Timestamp;
 
 use super::{LocalEdge, LocalError, LocalReports, LocalSettings, durable, program};

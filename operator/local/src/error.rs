@@ -4,8 +4,8 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use althing_operator::name::{Namespace, NodeName};
-use althing_operator::plan::Identity;
+use althing_planner::name::{Namespace, NodeName};
+use althing_planner::plan::Identity;
 
 /// An error in reading or changing the state directory, or in managing its processes. The failed operation leaves
 /// nothing half done.

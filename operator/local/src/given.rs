@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use althing_operator::controller::backup::node_secrets;
-use althing_operator::manifest::Manifests;
-use althing_operator::name::Namespace;
-use althing_operator::plan::{GivenSecret, NamespacePlan, SecretFaults};
-use althing_operator::status::ObjectRef;
+use althing_planner::controller::backup::node_secrets;
+use althing_planner::manifest::Manifests;
+use althing_planner::name::Namespace;
+use althing_planner::plan::{GivenSecret, NamespacePlan, SecretFaults};
+use althing_planner::status::ObjectRef;
 use zeroize::Zeroizing;
 
 use super::durable::{self, Mode};
@@ -128,9 +128,9 @@ mod tests {
 
     use super::*;
     use crate::{LocalEdge, LocalSettings};
-    use althing_operator::edge::{Apply, plan_once};
-    use althing_operator::manifest::{SourceFile, read};
-    use althing_operator::plan::Step;
+    use althing_planner::edge::{Apply, plan_once};
+    use althing_planner::manifest::{SourceFile, read};
+    use althing_planner::plan::Step;
 
     const MANIFESTS: &str = "
 {apiVersion: althing.dev/v1alpha1, kind: Consortium, metadata: {name: trade}, spec: {chainId: 20260, registrar: {managed: {validity: 87600h}}}}

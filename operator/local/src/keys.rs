@@ -3,9 +3,9 @@
 use zeroize::Zeroizing;
 
 use super::LocalError;
-use althing_operator::edge::entropy;
-use althing_operator::pki::{KeyError, PrivateKey};
-use althing_operator::plan::{KeyKind, KeyPurpose, PublicKey};
+use althing_planner::edge::entropy;
+use althing_planner::pki::{KeyError, PrivateKey};
+use althing_planner::plan::{KeyKind, KeyPurpose, PublicKey};
 
 /// Calls `make` with a source of secure random bytes ([`entropy::with_entropy`]). `what` describes the operation in the
 /// error if that source fails.

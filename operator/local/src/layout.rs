@@ -23,12 +23,12 @@
 //!     statuses.json               the statuses written last
 //! ```
 //!
-//! Folders have mode 0700. All names are validated ([`althing_operator::name`]), so no path can escape its folder.
+//! Folders have mode 0700. All names are validated ([`althing_planner::name`]), so no path can escape its folder.
 
 use std::path::{Path, PathBuf};
 
-use althing_operator::name::{AgentName, GroupName, Namespace, NodeName};
-use althing_operator::plan::{FileRef, Identity};
+use althing_planner::name::{AgentName, GroupName, Namespace, NodeName};
+use althing_planner::plan::{FileRef, Identity};
 
 /// The format version of the state directory. A directory with another version is refused.
 pub(super) const FORMAT: u32 = 1;

@@ -67,13 +67,13 @@ pub use layout::Layout;
 pub use process::ProcessId;
 pub use view::{LocalNode, LocalView};
 
-use althing_operator::edge::{Apply, Observe, PlaceNodes, WriteStatus};
-use althing_operator::governance::ChainView;
-use althing_operator::manifest::Manifests;
-use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
-use althing_operator::plan::disruption::CANARY_SECONDS;
-use althing_operator::plan::{DisruptionReason, NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
-use althing_operator::status::{ObjectRef, ObjectStatus};
+use althing_planner::edge::{Apply, Observe, PlaceNodes, WriteStatus};
+use althing_planner::governance::ChainView;
+use althing_planner::manifest::Manifests;
+use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_planner::plan::disruption::CANARY_SECONDS;
+use althing_planner::plan::{DisruptionReason, NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
+use althing_planner::status::{ObjectRef, ObjectStatus};
 use durable::Mode;
 use supervise::{Children, Supervisor};
 
@@ -144,7 +144,7 @@ pub struct LocalReports {
     pub nodes: BTreeMap<NodeName, NodeStatus>,
     /// The agencies' signed bundles of certificates and addresses that the nodes have received by gossip and that are
     /// not yet stored in the state directory.
-    pub received: althing_operator::bundle_gossip::Received,
+    pub received: althing_planner::bundle_gossip::Received,
 }
 
 /// Applies the operator's plans on this machine, by writing a state directory and managing processes. It holds the
@@ -420,7 +420,7 @@ impl Apply for LocalEdge {
     fn take_keys(
         &mut self,
         all: &Manifests,
-        manifests: &althing_operator::manifest::NamespaceManifests,
+        manifests: &althing_planner::manifest::NamespaceManifests,
     ) -> Result<(), LocalError> {
         brought::take(self.layout(), all, manifests)
     }

@@ -10,9 +10,9 @@ use super::ports::{PortAllocation, PortRequest, PortRequests};
 use super::process::port::is_free;
 use super::{LOOPBACK, LocalError, durable};
 use crate::durable::Mode;
-use althing_operator::manifest::Manifests;
-use althing_operator::name::{Namespace, NodeName};
-use althing_operator::plan::{Endpoint, Placement, Ports};
+use althing_planner::manifest::Manifests;
+use althing_planner::name::{Namespace, NodeName};
+use althing_planner::plan::{Endpoint, Placement, Ports};
 
 /// Returns the addresses and ports of a namespace's local nodes, counting up from the base ports `first`. New
 /// assignments are written to disk before they are returned.

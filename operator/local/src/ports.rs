@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::LocalError;
-use althing_operator::name::{Namespace, NodeName};
-use althing_operator::plan::Ports;
+use althing_planner::name::{Namespace, NodeName};
+use althing_planner::plan::Ports;
 
 /// The maximum number of nodes in one state directory. It keeps the port ranges of different listeners from
 /// overlapping.

@@ -7,8 +7,8 @@ use super::LocalError;
 use super::durable::{self, Mode};
 use super::layout::Layout;
 use super::process::ProcessId;
-use althing_operator::name::{Namespace, NodeName};
-use althing_operator::plan::{Process, Run};
+use althing_planner::name::{Namespace, NodeName};
+use althing_planner::plan::{Process, Run};
 
 /// The persistent record of a started process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -11,11 +11,11 @@ use super::process::ProcessId;
 use super::stateless::Stateless;
 use super::supervise::{Children, Supervisor};
 use super::{LocalError, apply, given, keys};
-use althing_operator::manifest::Manifests;
-use althing_operator::name::{Namespace, SignerName};
-use althing_operator::pki::hsm;
-use althing_operator::plan::signer::Signer;
-use althing_operator::plan::{HsmKeyOrder, Identity, KeyOrder, NamespacePlan, Step};
+use althing_planner::manifest::Manifests;
+use althing_planner::name::{Namespace, SignerName};
+use althing_planner::pki::hsm;
+use althing_planner::plan::signer::Signer;
+use althing_planner::plan::{HsmKeyOrder, Identity, KeyOrder, NamespacePlan, Step};
 
 /// The file with the URI that the running signer was given. It serves only to notice a change.
 const TOKEN_FILE: &str = "token";

@@ -13,8 +13,8 @@ use super::durable;
 use super::layout::Layout;
 use super::process::{ProcessId, health, pid, port, start, stop};
 use super::record::{self, ProcessRecord};
-use althing_operator::name::{Namespace, NodeName};
-use althing_operator::plan::{ObservedProcess, Process, ProcessState, Run};
+use althing_planner::name::{Namespace, NodeName};
+use althing_planner::plan::{ObservedProcess, Process, ProcessState, Run};
 
 /// The number of lines from the end of a node's output that an error message quotes.
 const LAST_LINES: usize = 10;

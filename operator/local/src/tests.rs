@@ -10,8 +10,8 @@ use althing_types::{B256, NodeId};
 use jiff::Timestamp;
 
 use super::*;
-use althing_operator::name::{AgencyName, GroupName};
-use althing_operator::plan::{
+use althing_planner::name::{AgencyName, GroupName};
+use althing_planner::plan::{
     File, FileContent, FileRef, GenesisRecord, Identity, KeyKind, KeyOrder, KeyState, ObservedFile, Process,
     ProcessState, PublicKey,
 };

@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use althing_kubernetes::backup_pod::{BackupPod, key_backup_args};
-use althing_kubernetes::key_backup::archive::Archive;
-use althing_operator::controller::backup::{declared, of_keys};
-use althing_operator::status::ObjectRef;
+use althing_operator::backup_pod::{BackupPod, key_backup_args};
+use althing_operator::key_backup::archive::Archive;
+use althing_planner::controller::backup::{declared, of_keys};
+use althing_planner::status::ObjectRef;
 use althing_types::key_backup::{DownloadedKeyBackup, KeyBackupId};
 use anyhow::{Context, anyhow, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};

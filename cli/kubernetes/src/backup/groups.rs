@@ -11,7 +11,7 @@ use althing_cli::recover::sign_restored;
 use althing_cli::resume::{Step, next_step};
 use althing_cli::status::StatusClient;
 use althing_crds::v1alpha1::Group;
-use althing_operator::name::GroupName;
+use althing_planner::name::GroupName;
 use anyhow::{anyhow, ensure};
 use kube::api::{Patch, PatchParams};
 use serde::Serialize;

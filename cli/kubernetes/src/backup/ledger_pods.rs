@@ -4,12 +4,12 @@
 use althing_cli::describe_error;
 use althing_cli::terminal::output;
 use althing_cli::terminal::output::printable_lines;
-use althing_kubernetes::backup_pod::{BackupPod, Scratch, in_place_of, is_applied};
-use althing_kubernetes::lower::{CONTAINER, DATA_VOLUME};
-use althing_kubernetes::names;
-use althing_operator::controller::backup::of_node;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::NodeName;
+use althing_operator::backup_pod::{BackupPod, Scratch, in_place_of, is_applied};
+use althing_operator::lower::{CONTAINER, DATA_VOLUME};
+use althing_operator::names;
+use althing_planner::controller::backup::of_node;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::NodeName;
 use anyhow::{Context, anyhow, ensure};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use althing_cli::terminal::output;
 use althing_cli::terminal::output::printable_lines;
-use althing_kubernetes::backup_pod::{PodOutcome, leave_ids_to_platform, outcome};
+use althing_operator::backup_pod::{PodOutcome, leave_ids_to_platform, outcome};
 use althing_types::key_backup::BYTES_MAX;
 use anyhow::{Context, anyhow, bail, ensure};
 use k8s_openapi::api::core::v1::Pod;

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use althing_cli::backup::{Command, Ledgers};
 use althing_cli::terminal::output::{self, Format};
-use althing_kubernetes::key_backup::archive::{Archive, Item};
-use althing_operator::controller::backup::declared;
+use althing_operator::key_backup::archive::{Archive, Item};
+use althing_planner::controller::backup::declared;
 use anyhow::ensure;
 use clap::Args;
 
@@ -75,7 +75,7 @@ fn gaps(archive: &Archive, live: &[Item]) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use althing_kubernetes::names::{self, label};
+    use althing_operator::names::{self, label};
     use althing_types::backup::KEY_FILE;
     use serde_json::json;
 

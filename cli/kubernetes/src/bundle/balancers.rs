@@ -2,8 +2,8 @@
 //! only the addresses in its manifests, so these are missing from the bundle.
 
 use althing_crds::v1alpha1::{Node, ServiceType};
-use althing_kubernetes::names;
-use althing_operator::name::NodeName;
+use althing_operator::names;
+use althing_planner::name::NodeName;
 use k8s_openapi::api::core::v1::Service;
 use kube::{Api, Client};
 

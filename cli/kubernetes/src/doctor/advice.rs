@@ -1,7 +1,7 @@
 //! Maps the reason of a status condition to its remedy.
 
-use althing_operator::plan::disruption::Rule;
-use althing_operator::status::Reason;
+use althing_planner::plan::disruption::Rule;
+use althing_planner::status::Reason;
 
 /// Returns the remedy for the `reason` string of a status condition. For an unknown reason, it refers the user to the
 /// condition's message.

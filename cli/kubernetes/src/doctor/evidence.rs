@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::StorePhase;
-use althing_kubernetes::names;
-use althing_kubernetes::secrets::key_locations;
-use althing_operator::status::ObjectRef;
+use althing_operator::names;
+use althing_operator::secrets::key_locations;
+use althing_planner::status::ObjectRef;
 use futures::future::join_all;
 use kube::Client;
 

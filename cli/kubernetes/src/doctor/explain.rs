@@ -7,11 +7,11 @@ use althing_cli::metrics::RECOVERY_REFUSED;
 use althing_cli::status::{Answers, ObjectState, Phase, object_state};
 use althing_crds::Kind;
 use althing_crds::v1alpha1::Group;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{GroupName, NodeName};
-use althing_operator::plan::disruption::Rule;
-use althing_operator::severity::Severity;
-use althing_operator::status::{ObjectRef, Reason};
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{GroupName, NodeName};
+use althing_planner::plan::disruption::Rule;
+use althing_planner::severity::Severity;
+use althing_planner::status::{ObjectRef, Reason};
 
 use super::advice;
 use super::evidence::RelatedObjects;
@@ -118,7 +118,7 @@ impl EvidenceContext<'_> {
             .manifests
             .groups
             .get(name)
-            .and_then(althing_operator::group_id);
+            .and_then(althing_planner::group_id);
         let all = self.reports.iter();
         let refusing = all.filter(move |(_, answer)| id.is_some_and(|id| answer.gauge(RECOVERY_REFUSED, id) > 0.0));
         refusing.map(|(node, _)| {
@@ -310,7 +310,7 @@ impl EvidenceContext<'_> {
 mod tests {
     use althing_cli::metrics::sample;
     use althing_cli::status::{Answer, Unreachable};
-    use althing_operator::status::{ConditionStatus, ConditionType};
+    use althing_planner::status::{ConditionStatus, ConditionType};
 
     use super::*;
     use crate::testing::{condition, healthy, node_name, set_condition, variants};

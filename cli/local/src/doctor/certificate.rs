@@ -5,8 +5,8 @@ use std::path::Path;
 
 use althing_cli::doctor::{Finding, Subject, Symptom, UP};
 use althing_crypto::verify_signed;
-use althing_operator::pki::PrivateKey;
-use althing_operator::plan::KeyPurpose;
+use althing_planner::pki::PrivateKey;
+use althing_planner::plan::KeyPurpose;
 use althing_types::NodeId;
 use althing_types::config::{NetworkSecurity, parse_node_config};
 use jiff::{SignedDuration, Timestamp};
@@ -290,9 +290,9 @@ fn short(id: &str) -> &str {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::{ConsortiumName, NodeName};
-    use althing_operator::pki::{IssuerMaterial, Profile, Role, issue};
-    use althing_operator::plan::{CertificateOrder, Identity, IssueReason, KeyKind};
+    use althing_planner::name::{ConsortiumName, NodeName};
+    use althing_planner::pki::{IssuerMaterial, Profile, Role, issue};
+    use althing_planner::plan::{CertificateOrder, Identity, IssueReason, KeyKind};
     use althing_types::config::{NodeConfig, render_node_config};
     use althing_types::genesis::Cryptography;
 

@@ -4,7 +4,7 @@ use std::fs;
 
 use althing_cli::describe_error;
 use althing_cli::doctor::{Finding, Subject, Symptom, UP};
-use althing_operator::plan::ProcessGroup;
+use althing_planner::plan::ProcessGroup;
 use althing_types::genesis::{GenesisDifference, differences, parse_canonical, parse_genesis};
 use anyhow::Context;
 

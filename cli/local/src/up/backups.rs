@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use althing_cli::status::{NamespaceStatus, StatusClient};
 use althing_cli::terminal::output;
 use althing_local_edge::{LocalSettings, LocalView};
-use althing_operator::name::{Namespace, NodeName};
+use althing_planner::name::{Namespace, NodeName};
 use althing_types::GroupId;
 use althing_types::backup::BackupStatus;
 use anyhow::ensure;

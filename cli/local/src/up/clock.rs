@@ -2,8 +2,8 @@
 //! `--accept-clock` is given.
 
 use althing_local_edge::LocalEdge;
-use althing_operator::edge::plan_once;
-use althing_operator::manifest::Manifests;
+use althing_planner::edge::plan_once;
+use althing_planner::manifest::Manifests;
 use anyhow::ensure;
 use jiff::Timestamp;
 

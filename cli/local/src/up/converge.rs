@@ -9,14 +9,14 @@ use std::time::{Duration, Instant};
 
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalReports, LocalView};
-use althing_operator::bundle_gossip::Received;
-use althing_operator::edge;
-use althing_operator::governance::Stage;
-use althing_operator::manifest::Manifests;
-use althing_operator::name::NodeName;
-use althing_operator::plan::disruption::Rule;
-use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
-use althing_operator::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
+use althing_planner::bundle_gossip::Received;
+use althing_planner::edge;
+use althing_planner::governance::Stage;
+use althing_planner::manifest::Manifests;
+use althing_planner::name::NodeName;
+use althing_planner::plan::disruption::Rule;
+use althing_planner::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
+use althing_planner::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use anyhow::{bail, ensure};
 use jiff::Timestamp;
 

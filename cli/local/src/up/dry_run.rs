@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use althing_cli::terminal::output::{self, Format};
 use althing_local_edge::{DryRun, LocalSettings, LocalView};
-use althing_operator::governance::{Call, Stage};
-use althing_operator::plan::disruption::Rule;
-use althing_operator::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
-use althing_operator::status::ObjectRef;
+use althing_planner::governance::{Call, Stage};
+use althing_planner::plan::disruption::Rule;
+use althing_planner::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
+use althing_planner::status::ObjectRef;
 use serde::Serialize;
 
 use super::converge::Remaining;
@@ -82,7 +82,7 @@ fn data(written: &[Step]) -> impl Iterator<Item = Action> {
         let names: BTreeSet<_> = written.iter().filter_map(of).collect();
         let what = format!(
             "{noun} {}",
-            althing_operator::status::abridge_list(names.iter()).join(", ")
+            althing_planner::status::abridge_list(names.iter()).join(", ")
         );
         (!names.is_empty()).then_some(Action { action, what })
     };

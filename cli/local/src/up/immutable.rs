@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_local_edge::LocalView;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::plan::Identity;
-use althing_operator::status::ObjectRef;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::plan::Identity;
+use althing_planner::status::ObjectRef;
 
 /// Returns the first object whose immutable field differs from what the state directory records, with a message that
 /// begins with the field.
@@ -70,7 +70,7 @@ fn first_edit(
 mod tests {
     use std::path::Path;
 
-    use althing_operator::name::{GroupName, NodeName};
+    use althing_planner::name::{GroupName, NodeName};
 
     use super::*;
 

@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use althing_cli::paths::manifest_files;
 use althing_crds::v1alpha1::MemberRole;
 use althing_local_edge::LocalView;
-use althing_operator::controller::backup;
-use althing_operator::manifest::{self, FILE_BYTES_MAX, Manifests, NamespaceManifests, SourceFile};
-use althing_operator::name::{ConsortiumName, Namespace, suggestion};
-use althing_operator::status::ObjectRef;
+use althing_planner::controller::backup;
+use althing_planner::manifest::{self, FILE_BYTES_MAX, Manifests, NamespaceManifests, SourceFile};
+use althing_planner::name::{ConsortiumName, Namespace, suggestion};
+use althing_planner::status::ObjectRef;
 use anyhow::{Context, anyhow, bail, ensure};
 
 use super::immutable;
@@ -126,7 +126,7 @@ impl Declaration {
     pub(super) fn keep_stopped(&mut self, view: &LocalView) -> anyhow::Result<()> {
         for status in view.statuses(&self.namespace)? {
             if let ObjectRef::Node(node) = &status.object
-                && status.is(althing_operator::status::ConditionType::Suspended)
+                && status.is(althing_planner::status::ConditionType::Suspended)
             {
                 self.set_suspended(node, true);
             }
@@ -135,7 +135,7 @@ impl Declaration {
     }
 
     /// Sets `spec.suspend` of `node` in memory.
-    pub(super) fn set_suspended(&mut self, node: &althing_operator::name::NodeName, is_suspended: bool) {
+    pub(super) fn set_suspended(&mut self, node: &althing_planner::name::NodeName, is_suspended: bool) {
         if let Some(manifest) = self
             .all
             .namespaces

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use althing_cli::status::{GroupState, NamespaceStatus, StatusClient, render};
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::LocalView;
-use althing_operator::manifest::Manifests;
+use althing_planner::manifest::Manifests;
 use althing_types::CheckpointFile;
 use anyhow::bail;
 

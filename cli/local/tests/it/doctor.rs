@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU16, Ordering};
 
-use althing_operator::name::{AgencyName, NodeName};
-use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, Role, issue};
-use althing_operator::plan::{CertificateOrder, Identity, IssueReason, KeyPurpose};
+use althing_planner::name::{AgencyName, NodeName};
+use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, issue};
+use althing_planner::plan::{CertificateOrder, Identity, IssueReason, KeyPurpose};
 use althing_types::config::IdentityFiles;
 use althing_types::genesis::Cryptography;
 

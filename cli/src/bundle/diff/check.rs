@@ -5,17 +5,17 @@
 use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency, ExternalNode, Group, Node};
-use althing_operator::controller::Hold;
-use althing_operator::controller::attestation::{
+use althing_planner::controller::Hold;
+use althing_planner::controller::attestation::{
     Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
 };
-use althing_operator::controller::claims::{Claims, check_account_unchanged, effective_account};
-use althing_operator::controller::node::external_id;
-use althing_operator::manifest::NamespaceManifests;
-use althing_operator::name::{AgencyName, GroupName, NodeName};
-use althing_operator::pki::inspect::{CertificateFacts, first, verify_issued_by};
-use althing_operator::pki::request;
-use althing_operator::plan::PublicKey;
+use althing_planner::controller::claims::{Claims, check_account_unchanged, effective_account};
+use althing_planner::controller::node::external_id;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{AgencyName, GroupName, NodeName};
+use althing_planner::pki::inspect::{CertificateFacts, first, verify_issued_by};
+use althing_planner::pki::request;
+use althing_planner::plan::PublicKey;
 use althing_types::NodeId;
 use serde_json::json;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::opaque_content;
-use althing_operator::genesis::GenesisDocument;
-use althing_operator::pki::{inspect, request};
+use althing_planner::genesis::GenesisDocument;
+use althing_planner::pki::{inspect, request};
 use serde_json::Value;
 
 use super::FieldChange;

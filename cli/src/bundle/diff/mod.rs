@@ -6,8 +6,8 @@ mod fields;
 
 use std::collections::BTreeMap;
 
-use althing_operator::accounts;
-use althing_operator::manifest::{Manifests, NamespaceManifests};
+use althing_planner::accounts;
+use althing_planner::manifest::{Manifests, NamespaceManifests};
 use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::Value;

@@ -1,6 +1,6 @@
 use althing_crds::v1alpha1::{Agency, Node};
-use althing_operator::manifest::SourceFile;
-use althing_operator::name::{AgencyName, Namespace, NodeName};
+use althing_planner::manifest::SourceFile;
+use althing_planner::name::{AgencyName, Namespace, NodeName};
 use serde_json::json;
 
 use super::super::export::{GenesisDocuments, documents};
@@ -49,7 +49,7 @@ fn namespace(chain: &str) -> NamespaceManifests {
         name: "ours".to_owned(),
         text: text.collect::<Vec<_>>().join("\n---\n"),
     };
-    let read = althing_operator::manifest::read(&[file], &ours()).unwrap();
+    let read = althing_planner::manifest::read(&[file], &ours()).unwrap();
     read.namespaces.into_values().next().unwrap()
 }
 

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use althing_operator::name::AgencyName;
-use althing_operator::plan::Identity;
+use althing_planner::name::AgencyName;
+use althing_planner::plan::Identity;
 use althing_types::Address;
 use anyhow::{Context, anyhow, ensure};
 use serde_json::json;

@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use althing_operator::governance::Names;
-use althing_operator::status::abridge_list;
+use althing_planner::governance::Names;
+use althing_planner::status::abridge_list;
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission};
 
@@ -59,7 +59,7 @@ impl Admissions<'_> {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::AgencyName;
+    use althing_planner::name::AgencyName;
 
     use super::*;
 

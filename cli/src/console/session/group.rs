@@ -71,7 +71,7 @@ fn note(method: &str, group: u32, node: &RunningNode) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::{AgencyName, GroupName, NodeName};
+    use althing_planner::name::{AgencyName, GroupName, NodeName};
 
     use super::*;
 

@@ -27,8 +27,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use althing_operator::governance::Names;
-use althing_operator::name::{AgencyName, NodeName};
+use althing_planner::governance::Names;
+use althing_planner::name::{AgencyName, NodeName};
 use althing_types::Address;
 use althing_types::genesis::Cryptography;
 use anyhow::{Context, anyhow};
@@ -159,7 +159,7 @@ impl Session {
             format!(
                 "no node {name:?} runs in {}{}; those that do: {known_or_none}",
                 self.index.namespace,
-                althing_operator::name::suggestion(name, nodes.iter().map(|it| &it.name))
+                althing_planner::name::suggestion(name, nodes.iter().map(|it| &it.name))
             )
         })
     }

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, Bytes, TxKind};
 use althing_governance::{AccessRule, ChangeRequest};
-use althing_operator::governance::tolerance::{Owners, ToleranceChange};
-use althing_operator::governance::{ChainView, Effect, rpc};
-use althing_operator::transaction::ChainTarget;
+use althing_planner::governance::tolerance::{Owners, ToleranceChange};
+use althing_planner::governance::{ChainView, Effect, rpc};
+use althing_planner::transaction::ChainTarget;
 use althing_types::{Address, GroupId};
 use anyhow::{Context, anyhow};
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! Tests of a session against scripted nodes.
 
 use alloy_sol_types::SolValue;
-use althing_operator::name::NodeName;
+use althing_planner::name::NodeName;
 use althing_types::{Address, FiscoTransaction};
 use anyhow::bail;
 

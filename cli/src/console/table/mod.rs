@@ -37,7 +37,7 @@ pub(super) fn find(name: &str) -> Option<&'static CommandSpec> {
 
 /// Returns the command name that is closest to a mistyped `name` by edit distance, or `None` if none is close.
 pub(super) fn nearest(name: &str) -> Option<&'static str> {
-    althing_operator::name::nearest(name, rows().map(|row| row.name))
+    althing_planner::name::nearest(name, rows().map(|row| row.name))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Command parameters, parsed and validated once into typed values.
 
 use althing_governance::setting_names;
-use althing_operator::governance::Names;
+use althing_planner::governance::Names;
 use althing_types::permissions::Permission;
 use althing_types::{GroupId, NodeId};
 
@@ -285,7 +285,7 @@ fn number(word: &str) -> Option<u64> {
 mod tests {
     use std::collections::BTreeMap;
 
-    use althing_operator::name::{AgencyName, NodeName};
+    use althing_planner::name::{AgencyName, NodeName};
     use althing_types::{Address, B256};
 
     use super::*;

@@ -3,7 +3,7 @@
 use althing_cli::status::Gap;
 use althing_cli::vote::Verification;
 use althing_governance::{VOTE_MS, Vote};
-use althing_operator::governance::UnverifiedKey;
+use althing_planner::governance::UnverifiedKey;
 use althing_types::{Address, GroupId};
 use jiff::Timestamp;
 use maud::{Markup, html};

@@ -3,8 +3,8 @@
 
 use althing_cli::status::{Approval, GroupState, Verdict};
 use althing_governance::{ChangeId, ChangeRequest, GovernanceRefusal};
-use althing_operator::governance::short;
-use althing_operator::name::AgencyName;
+use althing_planner::governance::short;
+use althing_planner::name::AgencyName;
 
 use crate::change::{self, Consequences};
 use crate::context::Context;
@@ -164,7 +164,7 @@ impl<'a> Open<'a> {
         };
         let effect = self.approval.effect.as_ref();
         let sealers = effect.and_then(|it| match it {
-            althing_operator::governance::Effect::Sealers { now, then } => Some((now.sealers, then.sealers)),
+            althing_planner::governance::Effect::Sealers { now, then } => Some((now.sealers, then.sealers)),
             _ => None,
         });
         let (now, then) = sealers.unwrap_or_default();

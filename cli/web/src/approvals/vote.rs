@@ -6,7 +6,7 @@ use std::time::Duration;
 use althing_client::jsonrpc;
 use althing_crds::v1alpha1::Approval as Policy;
 use althing_governance::ChangeId;
-use althing_operator::governance::Entry;
+use althing_planner::governance::Entry;
 use althing_types::B256;
 use anyhow::Context as _;
 use axum::http::StatusCode;

@@ -3,7 +3,7 @@
 use alloy_primitives::U256;
 use althing_bridge_types::{ChainStatus, Limits, Side, Sides, Sums, Token};
 use althing_cli::status::{BridgeState, BridgeVerdict};
-use althing_operator::name::BridgeName;
+use althing_planner::name::BridgeName;
 
 use crate::context::Context;
 

@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 
 use althing_cli::status::{NamespaceStatus, Platform};
 use althing_crds::v1alpha1::Agreed;
-use althing_operator::controller::{self, Hold, edition, group, node};
-use althing_operator::genesis::{self, GenesisDocument, GenesisInputs};
-use althing_operator::manifest::{self, NamespaceManifests, SourceFile};
-use althing_operator::name::{GroupName, Namespace};
-use althing_operator::plan::{Observed, Placement};
+use althing_planner::controller::{self, Hold, edition, group, node};
+use althing_planner::genesis::{self, GenesisDocument, GenesisInputs};
+use althing_planner::manifest::{self, NamespaceManifests, SourceFile};
+use althing_planner::name::{GroupName, Namespace};
+use althing_planner::plan::{Observed, Placement};
 use anyhow::Context as _;
 use jiff::Timestamp;
 use serde::Serialize;

@@ -4,8 +4,8 @@
 use althing_cli::status::GroupState;
 use althing_crds::v1alpha1::{AgreedMember, AgreedSeat, Approval, MemberRole};
 use althing_governance::{Ballot, ChangeRequest, Role};
-use althing_operator::governance::{ChainView, Effect};
-use althing_operator::name::{AgencyName, GroupName};
+use althing_planner::governance::{ChainView, Effect};
+use althing_planner::name::{AgencyName, GroupName};
 use althing_types::NodeId;
 use maud::{Markup, html};
 

@@ -1,9 +1,9 @@
 //! The forms for a new Node and a new Group.
 
 use althing_crds::v1alpha1::{Group, GroupSpec, Node, NodeSpec, NodeStorage};
-use althing_operator::governance::SealerTolerance;
-use althing_operator::governance::tolerance::{Shares, unaccepted};
-use althing_operator::name::{GroupName, NodeName};
+use althing_planner::governance::SealerTolerance;
+use althing_planner::governance::tolerance::{Shares, unaccepted};
+use althing_planner::name::{GroupName, NodeName};
 use althing_types::genesis::ConsensusKind;
 use maud::html;
 use serde_json::json;

@@ -50,7 +50,7 @@ pub(crate) enum GovernanceEvent {
 /// Returns the Keccak-256 and SM3 hashes of an event or function signature. A group uses one of them for its topics and
 /// selectors.
 pub(super) fn hashes(signature: &str) -> [B256; 2] {
-    [Cryptography::Standard, Cryptography::Sm].map(|it| althing_operator::suite::of(it).hash_fn()(signature.as_bytes()))
+    [Cryptography::Standard, Cryptography::Sm].map(|it| althing_planner::suite::of(it).hash_fn()(signature.as_bytes()))
 }
 
 pub(crate) fn quantity(value: &Value) -> Option<u64> {

@@ -292,7 +292,7 @@ fn withdrawn(cx: &Context, name: &str) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use althing_operator::name::AgencyName;
+    use althing_planner::name::AgencyName;
     use althing_types::Address;
 
     use super::*;

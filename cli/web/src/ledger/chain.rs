@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use althing_cli::console::decoding::{HASH_PROBE, HashFn, Log, hashes, system_contract};
 use althing_cli::status::{GroupState, NamespaceStatus};
-use althing_operator::name::NodeName;
+use althing_planner::name::NodeName;
 use althing_types::{Address, B256, Bytes, NodeId, U256};
 use anyhow::Context;
 use serde::de::DeserializeOwned;

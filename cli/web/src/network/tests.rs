@@ -6,8 +6,8 @@ use althing_cli::status::NamespaceIndex;
 use althing_cli::status::{
     Answer, Gap, KnownGroup, Listeners, NamespaceStatus, NodeHealth, Observation, OwnNode, Platform, Unreachable,
 };
-use althing_operator::governance::{Deployment, Effect};
-use althing_operator::name::{AgencyName, GroupName, Namespace, NodeName};
+use althing_planner::governance::{Deployment, Effect};
+use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::permissions::Grantee;
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};

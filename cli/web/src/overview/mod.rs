@@ -4,7 +4,7 @@
 mod charts;
 
 use althing_cli::status::{Approval, Gap, GroupState, Verdict, protocol_name};
-use althing_operator::governance::Effect;
+use althing_planner::governance::Effect;
 use althing_types::genesis::Cryptography;
 use maud::{Markup, html};
 

@@ -24,7 +24,7 @@ use std::time::Duration;
 use althing_cli::ExitStatus;
 use althing_cli::status::{NamespaceStatus, StatusClient};
 use althing_cli::terminal::output;
-use althing_operator::plan::console::{Config, PORT};
+use althing_planner::plan::console::{Config, PORT};
 use anyhow::Context;
 use clap::Args;
 use futures::StreamExt;

@@ -1,9 +1,9 @@
 //! Keys and certificates that cases make themselves: those of other parties, and those that time would have made.
 
-use althing_operator::controller::attestation::Statement;
-use althing_operator::pki::key::KeyError;
-use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue};
-use althing_operator::plan::{
+use althing_planner::controller::attestation::Statement;
+use althing_planner::pki::key::KeyError;
+use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue};
+use althing_planner::plan::{
     AttestationOrder, Attestations, CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose, PublicKey,
 };
 use anyhow::Context;

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Watchdog, condition_of, footprints};
-use althing_operator::pki::{CertificateFacts, inspect};
+use althing_planner::pki::{CertificateFacts, inspect};
 use anyhow::{Context, ensure};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{Pod, Secret};

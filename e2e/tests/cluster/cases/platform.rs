@@ -2,7 +2,7 @@
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Audit, Operator};
-use althing_operator::pki::inspect;
+use althing_planner::pki::inspect;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 

@@ -2,8 +2,8 @@
 
 use althing_e2e::cluster::{Case, lookup_pod};
 use althing_e2e::{JavaSdk, SdkFolder, cache, repository};
-use althing_operator::pki::inspect;
-use althing_operator::sdk;
+use althing_planner::pki::inspect;
+use althing_planner::sdk;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use althing_client::tls::{self, ClientCertificate};
 use althing_e2e::Consortium;
-use althing_operator::edge::entropy::with_entropy;
-use althing_operator::name::AgencyName;
-use althing_operator::pki::{IssuerMaterial, PrivateKey, Profile, inspect, issue};
-use althing_operator::plan::{CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose};
+use althing_planner::edge::entropy::with_entropy;
+use althing_planner::name::AgencyName;
+use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, inspect, issue};
+use althing_planner::plan::{CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};

@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::{IpAddr, SocketAddr, TcpStream};
 use std::time::Duration;
 
-use althing_operator::plan::ProcessGroup;
+use althing_planner::plan::ProcessGroup;
 
 /// The timeout for each network operation of a probe. A node that is too busy to answer counts as running, but not as
 /// ready.

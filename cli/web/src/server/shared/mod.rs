@@ -17,7 +17,7 @@ use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use althing_operator::plan::console::{Config, HEALTH_PATH};
+use althing_planner::plan::console::{Config, HEALTH_PATH};
 use althing_tokens::Provider;
 use anyhow::Context;
 use axum::http::header::{LOCATION, ORIGIN, SET_COOKIE};

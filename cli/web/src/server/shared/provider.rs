@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_cli::describe_error;
-use althing_operator::plan::console::Config;
+use althing_planner::plan::console::Config;
 use althing_tokens::{Authenticator, Person, Provider};
 use althing_types::Address;
 use althing_types::tokens::{Issuer, TokenPolicy};

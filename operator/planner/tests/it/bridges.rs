@@ -1,0 +1,321 @@
+//! Bridges: keys, agents and conditions.
+
+use althing_bridge_types::{Cause, Endpoints, Finality, Problem, Sides};
+use althing_crds::v1alpha1::{AgencyTolerance, Bridge};
+use althing_planner::manifest::Manifests;
+use althing_planner::name::{AgentName, BridgeName};
+use althing_planner::plan::agent::{AgentReport, InForce, ObservedAgent};
+use althing_planner::plan::{Identity, NamespacePlan};
+use althing_planner::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
+use althing_types::genesis::Cryptography;
+use serde_json::{Value, json};
+
+use crate::support::{MemoryEdge, changed, edition, now};
+
+/// The sample, in which each agency has one sealer and one seat in `group-1`. `group-2` is not safe for a bridge.
+fn sample() -> Manifests {
+    changed(&crate::support::sample(), "trade", |it| {
+        it.nodes.get_mut("node-1").unwrap().spec.agency = "agency-d".to_owned();
+        it.nodes.get_mut("node-2").unwrap().spec.agency = "agency-c".to_owned();
+        let committee = json!({"seats": signers("abcd"), "threshold": 50});
+        it.groups.get_mut("group-1").unwrap().spec.genesis.committee = serde_json::from_value(committee).unwrap();
+    })
+}
+
+fn address(digit: &str) -> String {
+    format!("0x{}", digit.repeat(40))
+}
+
+fn agent(letter: char) -> AgentName {
+    format!("rlc.agency-{letter}").try_into().unwrap()
+}
+
+fn signers(letters: &str) -> Value {
+    letters
+        .chars()
+        .map(|it| json!({"agency": format!("agency-{it}")}))
+        .collect()
+}
+
+/// Converges the sample with a deployed bridge that has these fields instead.
+fn apply(edge: &mut MemoryEdge, fields: Value) -> NamespacePlan {
+    edge.converge(&with_bridge(fields), "trade", now()).1
+}
+
+fn with_bridge(fields: Value) -> Manifests {
+    let mut spec = json!({
+        "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "ethereum"}, "token": {"address": address("1")},
+        "signers": signers("abc"), "threshold": 2, "contracts": {"foreign": address("2"), "home": address("3")},
+        "limits": {"minimum": "1", "daily": "1000"},
+    });
+    spec.as_object_mut()
+        .unwrap()
+        .extend(fields.as_object().unwrap().clone());
+    let bridge = Bridge::new("rlc", serde_json::from_value(spec).unwrap());
+    changed(&sample(), "trade", |it| {
+        drop(it.bridges.insert(BridgeName::new("rlc").unwrap(), bridge))
+    })
+}
+
+fn status(plan: &NamespacePlan) -> &ObjectStatus {
+    plan.statuses.last().unwrap()
+}
+
+fn ready(plan: &NamespacePlan) -> &Condition {
+    status(plan).condition(ConditionType::Ready).unwrap()
+}
+
+/// All three agents work, and the contracts list these of them. None in the SM edition, which has no bridges.
+fn working(listed: usize) -> Option<MemoryEdge> {
+    let mut edge = MemoryEdge::default();
+    edge.converge(&sample(), "trade", now());
+    let plan = apply(&mut edge, json!({}));
+    if edition() == Cryptography::Sm {
+        assert!(ready(&plan).message.contains("SM edition"), "{:?}", ready(&plan));
+        assert!(!edge.keys.contains_key(&Identity::Agent(agent('a'))));
+        return None;
+    }
+    let accounts = status(&plan).facts.signers.iter().take(listed);
+    let in_force = InForce {
+        validators: accounts.map(|it| it.account.parse().unwrap()).collect(),
+        threshold: 2,
+        ..InForce::default()
+    };
+    let report = AgentReport {
+        in_force: Some(Sides::from_fn(|_| in_force.clone())),
+        ..AgentReport::default()
+    };
+    edge.observed.agents = ['a', 'b', 'c']
+        .map(|it| (agent(it), ObservedAgent::Reports(report.clone())))
+        .into();
+    Some(edge)
+}
+
+fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
+    let Some(ObservedAgent::Reports(report)) = edge.observed.agents.get_mut(&agent(letter)) else {
+        panic!("{letter} does not report");
+    };
+    let message = "it is so".to_owned();
+    let remedy = "fix it".to_owned();
+    let place = if cause.is_warning() {
+        &mut report.warning
+    } else {
+        &mut report.obstacle
+    };
+    *place = Some(Problem { cause, message, remedy });
+}
+
+#[test]
+fn accounts_are_known_before_the_deployment() {
+    let Some(mut edge) = working(3) else { return };
+    let given_up = changed(&with_bridge(json!({"contracts": null})), "trade", |it| {
+        it.bridges.get_mut("rlc").unwrap().spec.allow_delete = true;
+    });
+    let plan = edge.converge(&given_up, "trade", now()).1;
+    assert_eq!(
+        (ready(&plan).reason, plan.desired.agents.len()),
+        (Reason::NotDeployed, 0)
+    );
+    assert!(ready(&plan).message.contains("althing bridge deploy --bridge rlc"));
+    assert_eq!(status(&plan).facts.signers.len(), 3);
+}
+
+#[test]
+fn bridge_is_refused_where_one_agency_controls_a_group() {
+    if edition() == Cryptography::Sm {
+        return;
+    }
+    let undeployed = with_bridge(json!({"contracts": null}));
+    let with_genesis = |field: &str, value: Value| {
+        changed(&undeployed, "trade", |it| {
+            let genesis = &mut it.groups.get_mut("group-1").unwrap().spec.genesis;
+            let mut fields = json!(genesis);
+            fields[field] = value;
+            *genesis = serde_json::from_value(fields).unwrap();
+        })
+    };
+    for (all, words) in [
+        (
+            with_genesis("consensus", json!({"type": "Raft"})),
+            "alone can fork the ledger",
+        ),
+        (
+            with_genesis("sealers", json!(["node-0", "node-1", "node-2"])),
+            "alone can fork the ledger",
+        ),
+        (
+            with_genesis("committee", json!({"seats": signers("a"), "threshold": 50})),
+            "agency-a alone can decide a vote",
+        ),
+        (with_genesis("committee", Value::Null), "there is no committee"),
+        (
+            with_bridge(json!({"contracts": null, "foreign": {"group": "group-2"}})),
+            "in Group group-2",
+        ),
+    ] {
+        let mut edge = MemoryEdge::default();
+        let plan = edge.converge(&all, "trade", now()).1;
+        assert_eq!(ready(&plan).reason, Reason::UnsafeGroup, "{words}");
+        assert!(ready(&plan).message.contains(words), "{:?}", ready(&plan));
+        assert!(!edge.keys.contains_key(&Identity::Agent(agent('a'))));
+    }
+}
+
+#[test]
+fn deployed_bridge_keeps_its_agents_and_is_reported_once_one_agency_decides_votes() {
+    let Some(mut edge) = working(3) else { return };
+    let config = |plan: &NamespacePlan| plan.desired.agents[&agent('a')].clone().unwrap().config;
+    let before = config(&apply(&mut edge, json!({})));
+    let owners = before.chains.home.owners.as_ref().unwrap();
+    assert_eq!((owners.nodes.len(), owners.seats.len()), (6, 4));
+
+    let group = edge
+        .observed
+        .statuses
+        .iter_mut()
+        .find(|it| it.object.name() == "group-1");
+    let alone = serde_json::from_value(json!([{"agency": "agency-a", "powers": ["DecideVote"]}])).unwrap();
+    group.unwrap().facts.tolerance = Some(AgencyTolerance {
+        alone,
+        has_committee: true,
+        ..AgencyTolerance::default()
+    });
+    let plan = edge.plan(&with_bridge(json!({})), "trade", now());
+    // The agents pause by themselves, so that neither the pause nor its end depends on the operator.
+    assert_eq!(config(&plan), before);
+    assert!(status(&plan).is(ConditionType::Stalled));
+    assert!(
+        ready(&plan).message.starts_with("the bridge must pause"),
+        "{:?}",
+        ready(&plan)
+    );
+}
+
+#[test]
+fn agent_asks_only_the_nodes_of_its_agency() {
+    let Some(mut edge) = working(3) else { return };
+    let plan = apply(&mut edge, json!({}));
+    assert!(status(&plan).is(ConditionType::Ready) && status(&plan).is(ConditionType::InSync));
+    let plan = apply(&mut edge, json!({"foreign": {"group": "group-2"}}));
+    assert_eq!(plan.desired.agents[&agent('a')], None);
+    assert!(ready(&plan).message.contains("agency-a has no node in Group group-2"));
+    let planned = plan.desired.agents[&agent('b')].as_ref().unwrap();
+    let nodes = &crate::support::namespace_of(&sample(), "trade").nodes;
+    assert!(planned.nodes.iter().all(|it| nodes[it].spec.agency == "agency-b"));
+    let foreign = &planned.config.chains.foreign;
+    let Endpoints::Nodes { urls, tls, tokens } = &foreign.endpoints else {
+        panic!("{foreign:?}");
+    };
+    assert!(urls[0].ends_with("/group/2") && tls.is_none() && tokens.len() == urls.len());
+    assert_eq!(
+        (foreign.finality, planned.config.settings.signers.len()),
+        (Finality::Depth(0), 3)
+    );
+}
+
+#[test]
+fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
+    let Some(mut edge) = working(3) else { return };
+    let before = apply(&mut edge, json!({}));
+    let given = |account: &str| json!([{"agency": "agency-a", "account": account}, {"agency": "agency-b"}]);
+    for (fields, words) in [
+        (json!({"threshold": 1}), "no agency may decide alone"),
+        (json!({"contracts": null}), "deployed contracts (foreign: 0x2222"),
+        (json!({"signers": signers("aa")}), "each Agency once"),
+        (json!({"signers": signers("ax")}), "Agency agency-x is not in"),
+        (
+            json!({"signers": given(&address("4"))}),
+            "the account of the agent's key",
+        ),
+        (json!({"group": "none"}), "Group none is not in"),
+        (json!({"token": {"address": address("0")}}), "other than 0"),
+        (
+            json!({"allowList": ["0x607F4C5BB672230e8672085532f7e901544a7376"]}),
+            "checksum",
+        ),
+        (
+            json!({"limits": {"minimum": "1", "maximum": "9", "daily": "8"}}),
+            "at least 9",
+        ),
+        (json!({"withdrawalFee": {"basisPoints": 0}}), "1 to 1000"),
+        (
+            json!({"foreign": {"group": "group-2", "chainId": 1}}),
+            "the chain id of Group group-2",
+        ),
+    ] {
+        let plan = apply(&mut edge, fields);
+        assert!(status(&plan).is(ConditionType::Stalled), "{words}");
+        assert!(ready(&plan).message.contains(words), "{:?}", ready(&plan));
+        assert_eq!(plan.desired, before.desired, "{words}");
+        assert_eq!(
+            plan.statuses.split_last().unwrap().1,
+            before.statuses.split_last().unwrap().1
+        );
+    }
+}
+
+#[test]
+fn lost_key_is_not_made_again_and_keeps_its_seat() {
+    let Some(mut edge) = working(3) else { return };
+    let before = apply(&mut edge, json!({}));
+    edge.observed.identities.remove(&Identity::Agent(agent('a')));
+    let plan = apply(&mut edge, json!({}));
+    assert_eq!(ready(&plan).reason, Reason::KeyMissing);
+    assert_eq!(plan.desired.agents[&agent('b')], before.desired.agents[&agent('b')]);
+}
+
+#[test]
+fn removed_signer_runs_until_the_contracts_drop_it() {
+    for (listed, runs) in [(3, true), (2, false)] {
+        let Some(mut edge) = working(listed) else { return };
+        let plan = apply(&mut edge, json!({"signers": signers("ab")}));
+        let leaving = plan.desired.agents.get(&agent('c')).map(|it| it.as_ref().unwrap());
+        assert_eq!(leaving.map(|it| it.config.settings.signers.len()), runs.then_some(2));
+        assert_eq!(status(&plan).is(ConditionType::InSync), !runs);
+    }
+}
+
+#[test]
+fn gravest_report_of_an_agent_becomes_the_condition() {
+    let Some(mut edge) = working(3) else { return };
+    report(&mut edge, 'a', Cause::FalseSignature);
+    let plan = apply(&mut edge, json!({}));
+    assert!(status(&plan).is(ConditionType::Disturbed));
+    assert_eq!(ready(&plan).status, ConditionStatus::True);
+    for (letter, cause, reason, is_stalled) in [
+        ('a', Cause::NoGas, Reason::NoGas, false),
+        ('b', Cause::WrongChain, Reason::WrongEndpoints, true),
+        ('c', Cause::Deficit, Reason::Deficit, true),
+    ] {
+        report(&mut edge, letter, cause);
+        let plan = apply(&mut edge, json!({}));
+        assert_eq!(
+            (ready(&plan).reason, status(&plan).is(ConditionType::Stalled)),
+            (reason, is_stalled)
+        );
+        assert_eq!(
+            ready(&plan).message,
+            format!("the agent of agency-{letter}: it is so; fix it")
+        );
+    }
+}
+
+#[test]
+fn suspension_below_the_threshold_is_not_ready() {
+    for (letters, is_ready) in [("a", true), ("ab", false), ("abc", true)] {
+        let Some(mut edge) = working(3) else { return };
+        let all = changed(&with_bridge(json!({})), "trade", |it| {
+            for letter in letters.chars() {
+                it.agencies
+                    .get_mut(format!("agency-{letter}").as_str())
+                    .unwrap()
+                    .spec
+                    .suspend = true;
+            }
+        });
+        let plan = edge.plan(&all, "trade", now());
+        let found = ready(&plan);
+        assert_eq!(found.status == ConditionStatus::True, is_ready, "{found:?}");
+        assert_eq!(found.message.contains("agency-a, agency-b leaves 1"), !is_ready);
+    }
+}

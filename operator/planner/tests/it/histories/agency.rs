@@ -1,0 +1,142 @@
+//! One agency: its manifest, what it sees, and why it may do what it does.
+
+use std::collections::BTreeMap;
+
+use althing_governance::{Governance, Subject, Value};
+use althing_planner::governance::{Act, Call, ChainView, Entry, Names, VotePlan, Voter, VotingContext, plan_votes};
+use althing_planner::name::GroupName;
+use althing_planner::transaction::ChainTarget;
+use althing_types::{Address, GroupId};
+use proptest::prelude::*;
+use proptest::test_runner::TestCaseError;
+
+use super::{Checked, Freshness, SeatConfig};
+
+/// A desired change of a subject: its number, its value, and whether it is forced.
+pub(super) type Intent = (u64, Value, bool);
+
+/// The changes that passed, by subject and number: the value, and whether it was forced.
+pub(super) type Passed = BTreeMap<(Subject, u64), (Value, bool)>;
+
+/// The change that an entry requests in the state `state`. If it passed under every number since its own but is not in effect, it lapsed
+/// each time and is requested as the next change.
+pub(super) fn intent(entry: &Entry, passed: &Passed, state: &Governance) -> Intent {
+    let subject = entry.request.subject();
+    let wanted = (entry.request.to(), entry.force);
+    let next = state.next_number(&subject);
+    let has_passed = |number| passed.get(&(subject.clone(), number)) == Some(&wanted);
+    let has_lapsed =
+        entry.number < next && state.target_value(&subject) != wanted.0 && (entry.number..next).all(has_passed);
+    (if has_lapsed { next } else { entry.number }, wanted.0, wanted.1)
+}
+
+pub(super) struct Agency {
+    pub(super) seat: SeatConfig,
+    pub(super) account: Address,
+    pub(super) voter: Voter,
+    pub(super) manifest: Vec<Entry>,
+    /// The manifests before.
+    pub(super) commits: Vec<Vec<Entry>>,
+    pub(super) freshness: Freshness,
+    /// The agency's latest view of the chain.
+    pub(super) seen: ChainView,
+    /// The votes that the chain took from it.
+    pub(super) voted: BTreeMap<Subject, Intent>,
+    /// The next changes that the manifest declared when the agency last acted on the newest block.
+    pub(super) intents: BTreeMap<Subject, Intent>,
+}
+
+impl Agency {
+    pub(super) fn entry(&self, subject: &Subject) -> Option<&Entry> {
+        self.manifest.iter().find(|entry| entry.request.subject() == *subject)
+    }
+
+    pub(super) fn needs_person(&self, entry: &Entry) -> bool {
+        self.seat.is_manual || entry.needs_manual_approval()
+    }
+
+    pub(super) fn commit(&mut self, manifest: Vec<Entry>) {
+        let before = std::mem::replace(&mut self.manifest, manifest);
+        self.commits.push(before);
+    }
+
+    pub(super) fn vote_plan(&self) -> VotePlan {
+        let context = VotingContext {
+            group: &GroupName::new("group-1").unwrap(),
+            chain: ChainTarget {
+                chain_id: 20_260,
+                group: GroupId::try_from(1).unwrap(),
+                height: self.seen.now.height,
+            },
+            entries: &self.manifest,
+            requests: &[],
+            voters: std::slice::from_ref(&self.voter),
+            names: Names {
+                nodes: &BTreeMap::new(),
+                accounts: &BTreeMap::new(),
+            },
+        };
+        plan_votes(&context, &self.seen)
+    }
+
+    /// The agency's acts. Checks that the manifest justifies each and that the observed chain refuses none.
+    pub(super) fn acts(&self, passed: &Passed) -> Checked<Vec<Act>> {
+        let acts = self.vote_plan().acts;
+        let state = &self.seen.governance;
+        let now = self.seen.now;
+        let mut simulated = state.clone();
+        for act in &acts {
+            let subject = match &act.call {
+                Call::Vote { ballot, .. } => ballot.request.subject(),
+                Call::Withdraw { subject, .. } => subject.clone(),
+                Call::Advance(id) => {
+                    let pending = state.pending(now).into_iter().find(|found| found.id == *id);
+                    Subject::Node(pending.ok_or_else(|| TestCaseError::fail(format!("{act}")))?.node)
+                }
+                Call::RequestLease { .. } | Call::ReturnLease { .. } => {
+                    return Err(TestCaseError::fail(format!("{act}: nobody disturbs anything")));
+                }
+            };
+            let entry = self.entry(&subject);
+            let entry = entry.ok_or_else(|| TestCaseError::fail(format!("{act}: nothing says so")))?;
+            let intent = intent(entry, passed, state);
+            let is_next = intent.0 == state.next_number(&subject);
+            match &act.call {
+                Call::Vote { ballot, .. } => {
+                    let voted = (ballot.number, ballot.request.to(), ballot.force);
+                    prop_assert_eq!(voted, intent, "{}", act);
+                    prop_assert!(is_next && !self.needs_person(entry), "{act}: {entry:?}");
+                }
+                Call::Withdraw { .. } => {
+                    let vote = state.vote_of(&subject, &self.account).cloned().unwrap();
+                    prop_assert!(is_next, "{act}: {entry:?}");
+                    prop_assert!(
+                        (vote.to, vote.force) != (entry.request.to(), entry.force),
+                        "{act}: {entry:?}"
+                    );
+                }
+                Call::Advance(_) => prop_assert_eq!(state.target_value(&subject), entry.request.to(), "{}", act),
+                Call::RequestLease { .. } | Call::ReturnLease { .. } => {}
+            }
+            let outcome = act.call.simulate(&mut simulated, now, self.account);
+            prop_assert!(outcome.is_ok(), "{act}: {outcome:?}");
+        }
+        Ok(acts)
+    }
+
+    /// It has acted on the newest block: what its manifest asks is on the chain now, but for what the chain refused meanwhile.
+    pub(super) fn has_acted(&mut self, refused: &[Subject], passed: &Passed) {
+        let state = &self.seen.governance;
+        let is_declared = |entry: &&Entry| {
+            let subject = entry.request.subject();
+            let is_next = intent(entry, passed, state).0 == state.next_number(&subject);
+            // A manifest withdraws a manual vote only if it declares the current value.
+            let is_its_own = !self.seat.is_manual || state.target_value(&subject) == entry.request.to();
+            is_next && is_its_own && !refused.contains(&subject)
+        };
+        let declared = self.manifest.iter().filter(is_declared);
+        self.intents = declared
+            .map(|entry| (entry.request.subject(), intent(entry, passed, state)))
+            .collect();
+    }
+}

@@ -1,0 +1,285 @@
+//! Converts cached objects, the public contents of Secrets and the nodes' reports into `Observed`, the planner's view
+//! of what exists. This module does no I/O.
+
+mod agents;
+mod drift;
+mod files;
+mod input;
+mod live;
+mod manifests;
+mod pods;
+mod signers;
+mod stateless;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_planner::manifest::{NamespaceManifests, status};
+use althing_planner::name::{AgencyName, GroupName, NodeName};
+use althing_planner::plan::{Identity, KeyState, Observed, ObservedIdentity};
+use althing_planner::status::ObjectRef;
+use althing_types::GroupId;
+use althing_types::genesis::parse_canonical;
+use althing_types::status::TlsStatus;
+use serde_json::Value;
+
+pub(crate) use agents::{agents, running_agents};
+pub use input::ObservationInput;
+pub(crate) use input::child;
+use input::children;
+pub use live::{live_children, proven_images};
+pub use manifests::{CachedManifests, UnreadableManifest, collect_manifests};
+
+use crate::cache::NamespaceObjects;
+use crate::child::ChildKind;
+use crate::lower::leaf;
+use crate::names;
+
+/// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `account_faults`, `cluster_issuer`,
+/// `agents`, `canary_period` and `genesis_budget`.
+pub fn observe(input: &ObservationInput<'_>) -> Observed {
+    let genesis = genesis(input.objects);
+    let groups = group_names(input.manifests, &genesis);
+    let pods = pods::PodObserver { input, groups: &groups };
+    let found = files::files(input);
+    Observed {
+        identities: identities(input),
+        // The driver fills this in if the namespace declares backups.
+        saved_keys: None,
+        files: found.files,
+        configs: found.configs,
+        checkpoints: found.checkpoints,
+        data: data(input.objects),
+        superseded: superseded(input.objects),
+        stores: input
+            .poll
+            .reports
+            .iter()
+            .map(|(node, report)| (node.clone(), report.stores.clone()))
+            .collect(),
+        // The driver fills this in after reading the Secrets' labels.
+        secret_faults: BTreeMap::new(),
+        account_faults: BTreeMap::new(),
+        cluster_issuer: None,
+        // The driver fills this in from the agents' responses.
+        agents: BTreeMap::new(),
+        signers: signers::signers(input),
+        // The driver fills this in from the operator's settings.
+        signer_problems: input
+            .poll
+            .reports
+            .iter()
+            .filter_map(|(node, report)| Some((node.clone(), report.signer_problem.clone()?)))
+            .collect(),
+        console_problem: stateless::problem(input.objects, althing_planner::plan::console::NAME),
+        processes: pods.processes(),
+        runs: pods.runs(),
+        // The driver fills this in from the operator's settings.
+        canary_period: jiff::SignedDuration::ZERO,
+        stopping: pods.stopping(),
+        reports: input.poll.reports.clone(),
+        tls: shown(input),
+        live_sealers: BTreeSet::new(),
+        protocol_versions: input
+            .poll
+            .reports
+            .iter()
+            .map(|(node, report)| (node.clone(), report.protocol_version))
+            .collect(),
+        chains: input.poll.chains.clone(),
+        removals: input.poll.removals.clone(),
+        evictions: pods.evictions(),
+        evictable: opened(input.objects),
+        obstructed: pods.obstructed(),
+        restarts: pods.restarts(),
+        queries_nodes: true,
+        machines: pods.machines(),
+        unresponsive: input.poll.unresponsive.clone(),
+        unconfirmed: pods.unconfirmed(),
+        ended: annotated_groups(input.objects, names::annotation::ENDED),
+        keeps_group_files: false,
+        // The driver fills this in from the memory budget.
+        genesis_budget: None,
+        orphaned_ledgers: BTreeSet::new(),
+        started: annotated_groups(input.objects, names::annotation::STARTED),
+        restore: restore(input.objects),
+        restore_has_all_keys: restore_has_all_keys(input.objects),
+        opening: BTreeSet::new(),
+        checkpoint_reports: BTreeMap::new(),
+        encryption: BTreeMap::new(),
+        accepted: accepted(input),
+        bundles: bundles(input.objects),
+        received: input.poll.received.clone(),
+        problems: pods.troubles(),
+        statuses: status::read_all(input.manifests),
+        genesis,
+    }
+}
+
+fn shown(input: &ObservationInput<'_>) -> BTreeMap<NodeName, TlsStatus> {
+    let reports = input.poll.reports.iter();
+    reports
+        .map(|(node, report)| (node.clone(), report.tls.clone()))
+        .collect()
+}
+
+fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdentity> {
+    let mut found: BTreeMap<Identity, ObservedIdentity> = BTreeMap::new();
+    for (identity, key) in &input.contents.keys {
+        let entry = found.entry(identity.clone()).or_default();
+        entry.key = key.clone();
+        entry.reference = input.contents.references.get(identity).cloned();
+        entry.is_tls_pair = input.contents.tls_pairs.contains(identity);
+    }
+    let own = crate::secrets::key_locations(input.manifests).into_keys();
+    // Certificates that the registrar issued for other agencies' requests are stored here too, without a key.
+    let agencies = input.manifests.agencies.iter();
+    let answered = agencies.filter(|(_, object)| object.spec.external.is_some());
+    let answered = answered.map(|(name, _)| Identity::AgencyCa(name.clone()));
+    for identity in &own.chain(answered).collect::<BTreeSet<_>>() {
+        let files = names::certificate_secret(identity).and_then(|name| input.contents.public.get(&name));
+        let file = |name: &str| files.and_then(|files| files.get(name)).cloned();
+        let certificate = input.contents.provided_certificate.get(identity).cloned();
+        let certificate =
+            certificate.or_else(|| file(names::certificate_file(identity)).map(|pem| leaf(&pem).to_owned()));
+        let request = file(names::REQUEST_FILE);
+        if certificate.is_some() || request.is_some() {
+            let entry = found.entry(identity.clone()).or_default();
+            entry.certificate = certificate;
+            entry.request = request;
+            entry.trusted = file(names::TRUST_FILE);
+        }
+        if let Some(entry) = found.get_mut(identity) {
+            entry.attestations = attestations(input.objects, identity);
+        }
+    }
+    found.retain(|_, identity| {
+        identity.key != KeyState::Missing || identity.certificate.is_some() || identity.request.is_some()
+    });
+    found
+}
+
+/// Returns the stored record of the signatures of `signer` over public data for other agencies, if there is one.
+fn attestations(objects: &NamespaceObjects, signer: &Identity) -> Option<String> {
+    let object = child(objects, ChildKind::ConfigMap, &names::attestations(signer)?)?;
+    let text = object.pointer("/data")?.get(names::ATTESTATIONS_FILE)?.as_str()?;
+    Some(text.to_owned())
+}
+
+/// Returns the id of the namespace's last restore. A damaged record still counts, under an id that a spec can name.
+fn restore(objects: &NamespaceObjects) -> Option<String> {
+    let record = child(objects, ChildKind::ConfigMap, names::RESTORE_RECORD)?;
+    let id = record
+        .get("data")
+        .and_then(|data| data.get(names::RESTORE_ID)?.as_str());
+    let id = id.filter(|id| (1..=16).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic()));
+    Some(id.unwrap_or("damaged").to_owned())
+}
+
+/// Returns whether the record of the last restore declares it complete. The driver removes that entry from a copied
+/// record before it acts on any plan.
+fn restore_has_all_keys(objects: &NamespaceObjects) -> bool {
+    child(objects, ChildKind::ConfigMap, names::RESTORE_RECORD).is_some_and(|record| {
+        let entry = record
+            .get("data")
+            .and_then(|data| data.get(names::RESTORE_COMPLETE)?.as_str());
+        entry == Some("true")
+    })
+}
+
+/// Returns the genesis document of each group that has a genesis ConfigMap.
+fn genesis(objects: &NamespaceObjects) -> BTreeMap<GroupName, String> {
+    let record = |name: &str| {
+        let group = GroupName::new(name.strip_suffix("-genesis")?).ok()?;
+        let object = child(objects, ChildKind::ConfigMap, name)?;
+        let document = object.pointer("/data")?.get(names::GENESIS_FILE)?.as_str()?;
+        Some((group, document.to_owned()))
+    };
+    children(objects, ChildKind::ConfigMap).filter_map(record).collect()
+}
+
+/// Returns the text of each agency's signed bundle of certificates and addresses, which nodes gossip, as stored in its
+/// ConfigMap.
+pub(crate) fn bundles(objects: &NamespaceObjects) -> BTreeMap<AgencyName, String> {
+    let record = |name: &str| {
+        let agency = AgencyName::new(name.strip_prefix("agency.")?.strip_suffix(".bundle")?).ok()?;
+        let object = child(objects, ChildKind::ConfigMap, name)?;
+        Some((
+            agency,
+            object.pointer("/data")?.get(names::BUNDLE_FILE)?.as_str()?.to_owned(),
+        ))
+    };
+    children(objects, ChildKind::ConfigMap).filter_map(record).collect()
+}
+
+/// Returns the groups whose genesis ConfigMap has `annotation` set to `true`.
+fn annotated_groups(objects: &NamespaceObjects, annotation: &str) -> BTreeSet<GroupName> {
+    let annotated = |name: &str| {
+        let group = GroupName::new(name.strip_suffix("-genesis")?).ok()?;
+        let record = child(objects, ChildKind::ConfigMap, name)?;
+        let annotations = record.pointer("/metadata/annotations")?;
+        (annotations.get(annotation)? == "true").then_some(group)
+    };
+    children(objects, ChildKind::ConfigMap).filter_map(annotated).collect()
+}
+
+/// Returns the recorded last accepted spec of each manifest, as JSON text.
+fn accepted(input: &ObservationInput<'_>) -> BTreeMap<ObjectRef, String> {
+    let manifests = input.manifests;
+    let objects = manifests.objects().map(|(object, _)| object);
+    let records = objects
+        .filter(|it| !matches!(it, ObjectRef::Node(_)))
+        .filter_map(|object| {
+            let record = child(input.objects, ChildKind::ConfigMap, &names::accepted(&object))?;
+            let text = record.pointer("/data")?.get(names::SPEC_FILE)?.as_str()?.to_owned();
+            Some((object, text))
+        });
+    let nodes = manifests.nodes.keys().filter_map(|node| {
+        let config = child(input.objects, ChildKind::ConfigMap, &names::config(node))?;
+        let annotations = config.pointer("/metadata/annotations")?;
+        let text = annotations.get(names::annotation::ACCEPTED)?.as_str()?.to_owned();
+        Some((ObjectRef::Node(node.clone()), text))
+    });
+    records.chain(nodes).collect()
+}
+
+/// Maps group IDs to group names. It includes groups that have a recorded genesis but no longer a manifest.
+fn group_names(manifests: &NamespaceManifests, genesis: &BTreeMap<GroupName, String>) -> BTreeMap<GroupId, GroupName> {
+    let recorded = genesis.iter().filter_map(|(name, document)| {
+        let genesis = parse_canonical(document.as_bytes()).ok()?;
+        Some((genesis.group_id, name.clone()))
+    });
+    let declared = manifests.groups.iter().filter_map(|(name, group)| {
+        let id = u32::try_from(group.spec.group_id).ok()?;
+        Some((GroupId::try_from(id).ok()?, name.clone()))
+    });
+    recorded.chain(declared).collect()
+}
+
+fn data(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
+    let node = |name: &str| NodeName::new(name.strip_suffix("-data")?).ok();
+    children(objects, ChildKind::PersistentVolumeClaim)
+        .filter_map(node)
+        .collect()
+}
+
+fn superseded(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
+    let is_marked = |node: &NodeName| {
+        let claim = child(objects, ChildKind::PersistentVolumeClaim, &names::data(node));
+        claim.is_some_and(|claim| claim["metadata"]["annotations"][names::annotation::SUPERSEDED] == "true")
+    };
+    data(objects).into_iter().filter(is_marked).collect()
+}
+
+/// Returns the nodes whose PodDisruptionBudget currently allows an eviction.
+fn opened(objects: &NamespaceObjects) -> BTreeSet<NodeName> {
+    let open = |name: &str| {
+        let budget = child(objects, ChildKind::PodDisruptionBudget, name)?;
+        let allowed = budget.pointer("/spec/maxUnavailable").and_then(Value::as_i64)?;
+        (allowed > 0).then(|| NodeName::new(name).ok()).flatten()
+    };
+    children(objects, ChildKind::PodDisruptionBudget)
+        .filter_map(open)
+        .collect()
+}
