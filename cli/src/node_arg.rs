@@ -1,7 +1,7 @@
 //! Resolves an argument that names a node, so that every command reports a wrong name in the same way.
 
+use althing_planner::health::status::abridge_list;
 use althing_planner::name::{NodeName, suggestion};
-use althing_planner::status::abridge_list;
 use anyhow::Context;
 
 /// Returns the one of `nodes` that is called `wanted`. `which` says what those nodes have in common, such as `with backups`.

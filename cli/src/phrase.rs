@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 use alloy_primitives::{B256, keccak256};
 use althing_crds::v1alpha1::Agency;
-use althing_planner::controller::claims::effective_account;
+use althing_planner::exchange::claims::effective_account;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::pki::{inspect, request};
 use althing_types::NodeId;

@@ -5,7 +5,7 @@
 //! --recover` signs it only if nobody can have a later block: every member is in this namespace, and has opened its ledger.
 
 use althing_crds::v1alpha1::MemberRole;
-use althing_planner::status::ObjectRef;
+use althing_planner::health::status::ObjectRef;
 use althing_types::recovery::parse_recovery;
 use althing_types::{NodeId, Recovery};
 

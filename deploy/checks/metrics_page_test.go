@@ -96,7 +96,7 @@ func exporters(t *testing.T) []exporter {
 	return []exporter{
 		{"Node metrics", "A node serves these metrics at `/metrics` of its metrics port, 9545 by default. Those of one ledger have the label `group`.\n" +
 			"The same port has the health checks `/livez` and `/readyz`. A load balancer for group N should check `/readyz?group=N`.", registered(t, "node")},
-		{"Operator metrics", "The operator serves these metrics about the namespaces that it manages.", registered(t, "operator")},
+		{"Operator metrics", "The operator serves these metrics about the namespaces that it manages.", registered(t, "operator/src")},
 		{"Bridge agent metrics", "Each agent of a [token bridge](../add-ons/bridge.md) serves these metrics, with the labels `bridge` and `agency`.", ofAgent},
 	}
 }

@@ -13,8 +13,9 @@ use althing_bridge_types::{Side, Sides};
 use althing_consensus::{BlockSummary, Limits, PROTOCOLS};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_operator::key_backup::archive::Archive;
+use althing_planner::exchange::bundle_gossip;
 use althing_planner::name::Namespace;
-use althing_planner::{bundle_gossip, manifest, pki};
+use althing_planner::{manifest, pki};
 use althing_signer_types::protocol::{Open, Reply, line};
 use althing_signer_types::{KeyReference, KeyUri, TokenUri};
 use althing_types::{

@@ -5,11 +5,11 @@
 //! no Service, PodDisruptionBudget or affinity rule selects it. This module does no I/O.
 
 use althing_crds::v1alpha1::StorePhase;
-use althing_planner::controller::template;
+use althing_planner::backup::access::BackupAccess;
+use althing_planner::health::status::ObjectRef;
+use althing_planner::kinds::template;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
-use althing_planner::plan::backup::BackupAccess;
-use althing_planner::status::ObjectRef;
 use althing_types::text::{printable, with_ellipsis};
 use k8s_openapi::api::core::v1::{
     ConfigMapProjection, Container, EmptyDirVolumeSource, EnvVar, EphemeralVolumeSource, PersistentVolumeClaimSpec,

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::Template;
-use althing_planner::controller::template;
+use althing_planner::health::status::ObjectRef;
+use althing_planner::kinds::template;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{ConsortiumName, Namespace};
 use althing_planner::plan::console;
-use althing_planner::status::ObjectRef;
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use althing_planner::plan::disruption::CANARY_SECONDS;
+use althing_planner::restarts::CANARY_SECONDS;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 /// The Althing operator runs ledgers on Kubernetes from Consortium, Agency, Group, Node and Bridge manifests.

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use althing_planner::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
+use althing_planner::health::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use k8s_openapi::api::core::v1::ObjectReference;
 use kube::Client;
 use kube::runtime::events::{Event, EventType, Recorder, Reporter};
@@ -214,8 +214,8 @@ pub(crate) fn truncate(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use althing_planner::health::status::{Obstacle, Progress, StatusFacts, conditions, progress_conditions};
     use althing_planner::name::NodeName;
-    use althing_planner::status::{Obstacle, Progress, StatusFacts, conditions, progress_conditions};
     use jiff::Timestamp;
 
     use super::*;

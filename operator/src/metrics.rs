@@ -5,8 +5,9 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Mutex;
 use std::sync::PoisonError;
 
-use althing_planner::plan::{Disruption, NamespacePlan, Observed, Process, ProcessState, Verdict};
-use althing_planner::status::{ConditionStatus, ConditionType, ObjectRef};
+use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef};
+use althing_planner::plan::{NamespacePlan, Observed, Process, ProcessState};
+use althing_planner::restarts::{Disruption, Verdict};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -351,8 +352,8 @@ fn blocked(namespace: &str, disruption: &Disruption) -> Option<BlockedLabels> {
 #[cfg(test)]
 mod tests {
     use althing_planner::name::NodeName;
-    use althing_planner::plan::DisruptionReason;
-    use althing_planner::plan::disruption::Rule;
+    use althing_planner::restarts::DisruptionReason;
+    use althing_planner::restarts::Rule;
 
     use super::*;
 

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use std::iter;
 
 use althing_planner::clients::ListenerFiles;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{
     AgencyName, AgentName, ChainKeyName, ConsortiumName, GroupName, NodeName, SignerName, SignerOwner,
 };
 use althing_planner::plan::Identity;
 use althing_planner::sdk;
-use althing_planner::status::ObjectRef;
 use althing_types::config::IdentityFiles;
 use althing_types::genesis::Cryptography;
 

@@ -3,11 +3,12 @@
 
 use alloy_primitives::keccak256;
 use althing_crds::v1alpha1::{Node, Template};
-use althing_planner::controller::{backup, template};
+use althing_planner::backup::target;
+use althing_planner::health::status::ObjectRef;
+use althing_planner::kinds::template;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{Namespace, NodeName};
 use althing_planner::plan::{Container, Endpoint, Folders, LogTarget, Placement, Ports, RpcSecurity};
-use althing_planner::status::ObjectRef;
 use serde_json::json;
 
 use crate::lower::{LiveFacts, default_resources, group_names};
@@ -30,7 +31,7 @@ pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &Liv
         let mut template = template::inherited(manifests, &ObjectRef::Node(name.clone()));
         // Egress rules are not part of the pod, so changing them must not restart it.
         template.egress = None;
-        let account = backup::account_of(manifests, name);
+        let account = target::account_of(manifests, name);
         let is_customised = template != Template::default() || account.is_some();
         let container = Container {
             template: is_customised.then(|| keccak256(json!([template, account]).to_string())),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use althing_planner::plan::backup::BACKUP_SECRET;
+use althing_planner::backup::access::BACKUP_SECRET;
 use althing_planner::plan::signer::ObservedReference;
 use althing_planner::plan::{Identity, KeyState};
 use futures::{StreamExt, stream};

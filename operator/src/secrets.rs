@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use althing_key_files::PASSPHRASE;
-use althing_planner::controller::bridge::recorded_agents;
-use althing_planner::controller::consortium;
+use althing_planner::kinds::bridge::recorded_agents;
+use althing_planner::kinds::consortium;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgentName, BridgeName};
 use althing_planner::pki::{KeyError, PrivateKey, inspect, issuers};

@@ -261,12 +261,12 @@ impl Fixture {
     pub(crate) fn attestation(
         &self,
         agency: &str,
-        statement: &althing_planner::controller::attestation::Statement<'_>,
+        statement: &althing_planner::exchange::attestation::Statement<'_>,
     ) -> althing_crds::v1alpha1::Attestation {
         let agency = althing_planner::name::AgencyName::new(agency).unwrap();
-        let order = althing_planner::plan::AttestationOrder {
+        let order = althing_planner::exchange::attestation_record::AttestationOrder {
             signer: Identity::AgencyCa(agency.clone()),
-            before: althing_planner::plan::Attestations::default(),
+            before: althing_planner::exchange::attestation_record::Attestations::default(),
             unsigned: vec![statement.unsigned(1)],
         };
         let signed = order.sign(&self.keys[&Identity::AgencyCa(agency)], None).unwrap();

@@ -15,14 +15,14 @@ use althing_client::http::Connection;
 use althing_operator::lower::leaf;
 use althing_operator::node_client::{AdminCredentials, tls_over};
 use althing_operator::{names, secrets};
-use althing_planner::bundle_gossip::manifests_of;
-use althing_planner::controller::backup;
+use althing_planner::backup::target;
+use althing_planner::exchange::bundle_gossip::manifests_of;
 use althing_planner::group_id;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::{Identity, Ports, console};
-use althing_planner::status::ObjectRef;
 use althing_types::genesis::parse_canonical;
 use althing_types::rpc_code::{NOT_ON_ALLOWLIST, OVER_RATE, UNAUTHORIZED};
 use althing_types::{B256, Genesis};
@@ -349,7 +349,7 @@ impl Backend for ClusterBackend {
         let configured = manifests.nodes.iter().map(|(name, node)| ConfiguredNode {
             name: name.clone(),
             has_store: node.spec.storage.as_ref().is_some_and(|it| it.connection.is_some()),
-            has_backups: !matches!(backup::of_node(manifests, name), Ok(None)),
+            has_backups: !matches!(target::of_node(manifests, name), Ok(None)),
         });
         let running = self.running().into_iter().filter_map(|(name, port)| {
             let node = manifests.nodes.get(&name)?;

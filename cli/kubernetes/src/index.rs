@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use althing_cli::status::NamespaceIndex;
 use althing_crds::v1alpha1::SignedRequests;
-use althing_planner::controller::attestation::check_requests;
+use althing_planner::exchange::attestation::check_requests;
 use althing_planner::governance::{AgencyRequest, requested_entries};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, NodeName};

@@ -16,10 +16,10 @@ use althing_cli::status::{
     StatusClient, Unreachable,
 };
 use althing_local_edge::{LocalAgent, LocalNode, LocalSettings, LocalView};
+use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgentName, GroupName, Namespace};
 use althing_planner::plan::Identity;
-use althing_planner::status::{ObjectRef, ObjectStatus};
 use althing_types::config::parse_node_config;
 use althing_types::genesis::{Cryptography, parse_genesis};
 use althing_types::{Genesis, GroupId};

@@ -6,9 +6,9 @@ use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 
 use althing_local_edge::LocalView;
+use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{ConsortiumName, Namespace};
-use althing_planner::status::{ObjectRef, ObjectStatus};
 use anyhow::{Context, bail};
 
 use crate::args::GlobalArgs;

@@ -2,8 +2,8 @@
 //! signature (attestation) over them before they are exported.
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
-use althing_planner::controller::Hold;
-use althing_planner::controller::attestation::{self, Baseline, Statement};
+use althing_planner::exchange::attestation::{self, Baseline, Statement};
+use althing_planner::kinds::Hold;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
 use althing_planner::pki::inspect;

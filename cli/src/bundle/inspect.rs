@@ -2,9 +2,9 @@
 
 use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedRequests};
 use althing_planner::accounts;
-use althing_planner::controller::Hold;
-use althing_planner::controller::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
-use althing_planner::controller::claims::effective_account;
+use althing_planner::exchange::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
+use althing_planner::exchange::claims::effective_account;
+use althing_planner::kinds::Hold;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
 use althing_planner::name::Namespace;
 use althing_planner::pki::inspect::{first, verify_issued_by};

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use althing_bridge_types::Cause;
-use althing_planner::status::ObjectRef;
+use althing_planner::health::status::ObjectRef;
 
 use super::finding::{Finding, UP};
 use super::location::Subject;
@@ -124,7 +124,7 @@ fn differences(platform: Platform, bridge: &BridgeState) -> impl Iterator<Item =
 mod tests {
     use super::*;
     use crate::testing::status::bridge_status;
-    use althing_planner::severity::Severity::{Problem, Warning};
+    use althing_planner::health::severity::Severity::{Problem, Warning};
 
     #[test]
     fn suspension_is_a_finding_only_below_the_threshold() {

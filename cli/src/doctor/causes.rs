@@ -4,8 +4,8 @@
 //! and their other members are no longer ready. A finding is explained by one that comes earlier in that order and concerns
 //! the same node or group.
 
-use althing_planner::severity::Severity;
-use althing_planner::status::ObjectRef;
+use althing_planner::health::severity::Severity;
+use althing_planner::health::status::ObjectRef;
 use althing_types::GroupId;
 
 use super::{Finding, Subject, Symptom};

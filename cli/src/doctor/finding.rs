@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use althing_planner::severity::Severity;
+use althing_planner::health::severity::Severity;
 use serde::Serialize;
 
 use super::location::{Location, Subject};

@@ -1,7 +1,7 @@
 //! Checks of whole groups: quorum, progress and membership.
 
 use althing_planner::governance::Stage;
-use althing_planner::status::ObjectStatus;
+use althing_planner::health::status::ObjectStatus;
 use althing_types::store::StoreState;
 
 use super::finding::{Finding, UP};
@@ -279,7 +279,7 @@ fn admitted(group: &ObjectStatus) -> impl Iterator<Item = &str> {
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::severity::Severity;
+    use althing_planner::health::severity::Severity;
 
     use super::*;
     use crate::testing::status::{id, node, status_of};

@@ -1,7 +1,7 @@
 //! Finds outdated checkpoints and missing old states.
 
-use althing_planner::controller::node::is_archive;
-use althing_planner::status::abridge_list;
+use althing_planner::health::status::abridge_list;
+use althing_planner::kinds::node::is_archive;
 
 use super::finding::Finding;
 use super::location::Subject;

@@ -1,7 +1,7 @@
 //! Reports keys in an HSM that cannot sign.
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::plan::Identity;
-use althing_planner::status::ObjectRef;
 use althing_types::text::printable;
 use futures::{StreamExt, stream};
 

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::{BridgeName, Namespace};
-use althing_planner::status::ObjectRef;
 use althing_types::GroupId;
 use serde::{Serialize, Serializer};
 

@@ -20,7 +20,7 @@ mod symptom;
 mod tolerance;
 mod undeclared;
 
-use althing_planner::severity::Severity;
+use althing_planner::health::severity::Severity;
 use futures::{StreamExt, stream};
 
 use crate::backend::Backend;

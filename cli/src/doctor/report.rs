@@ -3,9 +3,9 @@
 use std::io::{IsTerminal, stdout};
 
 use althing_crds::Kind;
+use althing_planner::health::severity::Severity;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::suggestion;
-use althing_planner::severity::Severity;
-use althing_planner::status::ObjectRef;
 use anyhow::{bail, ensure};
 
 use super::causes::group_of;

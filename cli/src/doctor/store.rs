@@ -127,7 +127,7 @@ fn shared(status: &NamespaceStatus, group: &GroupState) -> Vec<Finding> {
 mod tests {
     use super::*;
     use crate::testing::status::{first_group, node, observation};
-    use althing_planner::severity::Severity;
+    use althing_planner::health::severity::Severity;
 
     /// Four sealers and the observer `c`, of which some have a store on a server.
     fn findings(stores: &[(&str, &str, StoreState)]) -> Vec<Finding> {

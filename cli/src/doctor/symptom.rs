@@ -4,7 +4,7 @@
 use althing_bridge_types::Cause;
 use althing_crds::v1alpha1::AgencyPowers;
 use althing_planner::governance::tolerance::describe_powers;
-use althing_planner::status::Reason;
+use althing_planner::health::status::Reason;
 use serde::Serialize;
 
 /// The kind of a `doctor` finding. Its `Display` implementation gives the finding's headline in English.

@@ -4,7 +4,7 @@
 //! and adds the certificate from it to those manifests.
 
 use althing_crds::v1alpha1::{ExternalAgency, ExternalNode, SignedGenesis};
-use althing_planner::controller::attestation::{Baseline, FIELD, Statement, check};
+use althing_planner::exchange::attestation::{Baseline, FIELD, Statement, check};
 use althing_planner::name::{AgencyName, NodeName};
 use althing_planner::pki::{inspect, request};
 use anyhow::{Context, ensure};

@@ -5,12 +5,12 @@
 //! manifests, and builds the welcome with that agency's certificate.
 
 use althing_crds::v1alpha1::{Consortium, SignedGenesis, Trust};
-use althing_planner::controller::attestation::{
+use althing_planner::exchange::attestation::{
     Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
 };
-use althing_planner::controller::claims::Claims;
-use althing_planner::controller::edition;
+use althing_planner::exchange::claims::Claims;
 use althing_planner::genesis::{self, GenesisDocument, GenesisInputs};
+use althing_planner::kinds::edition;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use althing_planner::pki::{Request, request};

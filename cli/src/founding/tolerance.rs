@@ -3,8 +3,8 @@
 use althing_crds::v1alpha1::{AgencyTolerance, Agreed, AgreedSeat};
 use althing_planner::governance::entries;
 use althing_planner::governance::tolerance::{Owners, Shares, ToleranceChange, describe, small_group_note};
+use althing_planner::health::status::abridge_list;
 use althing_planner::name::AgencyName;
-use althing_planner::status::abridge_list;
 
 use super::approve::Requests;
 use super::view::View;

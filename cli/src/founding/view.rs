@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use althing_crds::v1alpha1::{Agency, Attestation, Consortium};
-use althing_planner::controller::Hold;
-use althing_planner::controller::claims::effective_account;
+use althing_planner::exchange::claims::effective_account;
+use althing_planner::kinds::Hold;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
 use althing_planner::name::{AgencyName, ConsortiumName, NodeName};
 use althing_types::{Address, NodeId};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_planner::controller::node::is_setting;
+use althing_planner::kinds::node::is_setting;
 use althing_planner::manifest::SourceFile;
 use althing_types::config::{GroupConfig, NodeConfig, render_node_config};
 use althing_types::genesis::{ConsensusKind, StateKind};

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_planner::controller::node::is_setting;
+use althing_planner::kinds::node::is_setting;
 use althing_types::Genesis;
 use althing_types::config::{
     ConfigError, GroupConfig, NodeConfig, Setting, group_settings, parse_group_config, parse_node_config,

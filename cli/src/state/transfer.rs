@@ -9,8 +9,8 @@ use std::time::{Duration, Instant};
 
 use althing_client::jsonrpc;
 use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader};
+use althing_planner::health::status::abridge_list;
 use althing_planner::name::{GroupName, NodeName};
-use althing_planner::status::abridge_list;
 use althing_types::Genesis;
 use althing_types::genesis::{EvmHash, GenesisSnapshot};
 use althing_types::state_transfer::{ExportPage, LoadStatus};

@@ -6,8 +6,8 @@ use althing_planner::governance::{
     AwaitedSealer, ChainView, Change, Effect, OpenChange, Stage, UnverifiedKey, awaited_sealers, entries, open,
     role_text,
 };
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::{AgencyName, GroupName};
-use althing_planner::status::ObjectRef;
 use althing_types::{Address, GroupId};
 use serde::Serialize;
 

@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use althing_bridge_types::{Cause, ChainStatus, Change, Problem, Sides, Status, Sums, Token, Transfer};
+use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use althing_planner::name::{AgencyName, AgentName, BridgeName, Namespace};
-use althing_planner::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use althing_types::Address;
 use serde::Serialize;
 

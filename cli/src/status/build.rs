@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_governance::Role;
 use althing_planner::governance::tolerance::{Owners, Shares, unaccepted};
+use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::name::{AgencyName, NodeName};
-use althing_planner::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus, silent_sealers};
 use althing_types::{GroupId, NodeId};
 

@@ -1,8 +1,8 @@
 //! Lists the certificates of a namespace in the order in which they expire. This module performs no I/O.
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::pki::{inspect, renewal};
 use althing_planner::plan::IdentityKind;
-use althing_planner::status::ObjectRef;
 use jiff::Timestamp;
 
 use super::observation::Observation;

@@ -441,7 +441,7 @@ impl NamespaceStatus {
         let members = self
             .members(id)
             .map(|(_, member)| (member.height, member.loading.as_deref()));
-        althing_planner::status::snapshot_progress(members)
+        althing_planner::health::status::snapshot_progress(members)
     }
 }
 

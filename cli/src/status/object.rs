@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef};
 use althing_planner::name::Namespace;
-use althing_planner::status::{ConditionStatus, ConditionType, ObjectRef};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use serde::Serialize;
 
@@ -86,7 +86,7 @@ impl ObjectState {
     }
 
     /// Creates the `AtRisk` state of an object whose only problem is `condition`.
-    pub fn at_risk(condition: althing_planner::status::Condition) -> Self {
+    pub fn at_risk(condition: althing_planner::health::status::Condition) -> Self {
         Self {
             reason: Some(condition.reason.as_str().to_owned()),
             message: Some(condition.message),

@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use althing_bridge_types::Status;
 use althing_planner::governance::ChainView;
+use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, AgentName, GroupName, NodeName};
 use althing_planner::plan::IdentityKind;
-use althing_planner::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::status::NodeStatus;
 use althing_types::{Genesis, GroupId};

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::PermissionStatus;
 use althing_planner::governance::tolerance;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::Namespace;
 use althing_planner::permissions::of_name;
-use althing_planner::status::ObjectRef;
 use althing_types::store::StoreState;
 use althing_types::text::printable;
 use serde::Serialize;

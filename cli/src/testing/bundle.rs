@@ -1,7 +1,7 @@
 //! Test manifests with valid attestations.
 
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, GenesisAttestation};
-use althing_planner::controller::attestation::Statement;
+use althing_planner::exchange::attestation::Statement;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::pki::{PrivateKey, governance_proof, inspect, signature};
 use althing_planner::plan::{KeyKind, KeyPurpose};

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use althing_governance::AccessRule;
 use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
 use althing_planner::governance::UnverifiedKey;
-use althing_planner::status::abridge_list;
+use althing_planner::health::status::abridge_list;
 use althing_types::GroupId;
 use althing_types::permissions::{Grantee, Permission};
 

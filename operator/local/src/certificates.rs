@@ -7,9 +7,10 @@ use althing_signer_client::RemoteKey;
 
 use super::apply::private_key;
 use super::{Layout, LocalError, durable, keys};
+use althing_planner::exchange::attestation_record::AttestationOrder;
 use althing_planner::name::Namespace;
 use althing_planner::pki::{IssuerMaterial, PrivateKey, issue as issue_certificate, request as pki_request};
-use althing_planner::plan::{AttestationOrder, CertificateOrder, Identity, PublicKey, RequestOrder};
+use althing_planner::plan::{CertificateOrder, Identity, PublicKey, RequestOrder};
 
 fn failed(what: &str, why: impl ToString) -> LocalError {
     LocalError::Certificate {

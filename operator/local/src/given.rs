@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
-use althing_planner::controller::backup::node_secrets;
+use althing_planner::backup::target::node_secrets;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::Manifests;
 use althing_planner::name::Namespace;
 use althing_planner::plan::{GivenSecret, NamespacePlan, SecretFaults};
-use althing_planner::status::ObjectRef;
 use zeroize::Zeroizing;
 
 use super::durable::{self, Mode};

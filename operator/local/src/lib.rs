@@ -69,11 +69,12 @@ pub use view::{LocalNode, LocalView};
 
 use althing_planner::edge::{Apply, Observe, PlaceNodes, WriteStatus};
 use althing_planner::governance::ChainView;
+use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
-use althing_planner::plan::disruption::CANARY_SECONDS;
-use althing_planner::plan::{DisruptionReason, NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
-use althing_planner::status::{ObjectRef, ObjectStatus};
+use althing_planner::plan::{NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
+use althing_planner::restarts::CANARY_SECONDS;
+use althing_planner::restarts::DisruptionReason;
 use durable::Mode;
 use supervise::{Children, Supervisor};
 
@@ -144,7 +145,7 @@ pub struct LocalReports {
     pub nodes: BTreeMap<NodeName, NodeStatus>,
     /// The agencies' signed bundles of certificates and addresses that the nodes have received by gossip and that are
     /// not yet stored in the state directory.
-    pub received: althing_planner::bundle_gossip::Received,
+    pub received: althing_planner::exchange::bundle_gossip::Received,
 }
 
 /// Applies the operator's plans on this machine, by writing a state directory and managing processes. It holds the

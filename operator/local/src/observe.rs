@@ -13,13 +13,13 @@ use zeroize::Zeroizing;
 use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
-use althing_planner::controller::certificate::Certificate;
+use althing_planner::health::status::{ObjectRef, ObjectStatus};
+use althing_planner::kinds::certificate::Certificate;
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_planner::plan::file::is_checkpoint_record;
 use althing_planner::plan::{
     FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity, ProcessState,
 };
-use althing_planner::status::{ObjectRef, ObjectStatus};
 
 /// Reads a namespace's keys, records, files and process states from the state directory. The caller adds the nodes' RPC
 /// reports.

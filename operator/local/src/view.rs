@@ -8,12 +8,12 @@ use super::agents::LocalAgent;
 use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LOOPBACK, LocalError, certificates, durable, record};
-use althing_planner::controller::Hold;
 use althing_planner::genesis::GenesisDocument;
+use althing_planner::health::status::{ObjectRef, ObjectStatus};
+use althing_planner::kinds::Hold;
 use althing_planner::name::{AgencyName, GroupName, Namespace};
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::{Identity, IdentityKind, Process};
-use althing_planner::status::{ObjectRef, ObjectStatus};
 
 /// A read-only view of a state directory, which takes no lock. Its methods fail if a file that they need is unreadable
 /// or malformed.
@@ -129,7 +129,7 @@ impl LocalView {
     }
 
     /// Returns each agency's signed, gossiped bundle of certificates and addresses as `althing up` last stored it: the
-    /// JSON text of an [`althing_planner::bundle_gossip::Record`].
+    /// JSON text of an [`althing_planner::exchange::bundle_gossip::Record`].
     pub fn bundles(&self, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {
         super::observe::bundles(self.layout(), namespace)
     }

@@ -9,8 +9,8 @@ use althing_crds::v1alpha1::GenesisAccount;
 use althing_types::genesis::{AccountText, Accounts, Cryptography};
 use althing_types::{Address, U256};
 
-use crate::controller::{Hold, Outcome};
-use crate::status::{Reason, abridge_list};
+use crate::health::status::{Reason, abridge_list};
+use crate::kinds::{Hold, Outcome};
 use crate::suite;
 
 /// Private keys whose numeric value is between 1 and this number are easy to guess, and count as well known.

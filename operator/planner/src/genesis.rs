@@ -18,10 +18,10 @@ use althing_types::permissions::Permissions;
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
 use jiff::SignedDuration;
 
-use crate::controller::{Hold, Outcome, duration};
+use crate::health::status::Reason;
+use crate::kinds::{Hold, Outcome, duration};
 use crate::name::{AgencyName, NodeName};
 use crate::permissions::{self, EntryError};
-use crate::status::Reason;
 use crate::suite;
 
 /// The minimum and maximum timeout of a consensus round (`spec.genesis.consensus.timeout`).

@@ -2,7 +2,7 @@
 //! and votes that run its ledgers.
 //!
 //! ```text
-//! YAML ─▶ manifest ─▶ pipeline (controller, pki, genesis, node_files, governance) ─▶ plan::NamespacePlan
+//! YAML ─▶ manifest ─▶ pipeline (kinds, pki, genesis, node_files, governance, …) ──▶ plan::NamespacePlan
 //!                        ▲                                                                  │
 //!                  plan::Observed ◀────────── an edge applies, then observes ◀──────────────┘
 //! ```
@@ -21,31 +21,34 @@
 //!
 //! - `manifest` parses YAML into typed objects, and `name` has their validated names.
 //! - `pipeline` computes the plan of a namespace.
-//! - `controller` validates and plans each kind of object.
-//! - `plan` has the input and output types. `plan::disruption` decides which nodes may be restarted or stopped now, and
-//!   tries a new image on a canary node first (ADR 0091).
+//! - `kinds` validates and plans each kind of object.
+//! - `plan` has the input and output types.
+//! - `restarts` decides which nodes may be restarted or stopped now, and tries a new image on a canary node first
+//!   (ADR 0091).
 //! - `governance` derives an agency's votes from the difference between manifests and chain. `permissions` converts the
 //!   read, send and deploy permissions between the two.
 //! - `transaction` signs transactions, and `recovery` signs recovery documents.
 //! - `pki` issues, inspects and revokes certificates (ADR 0024). `clients` selects the certificates for RPC (ADR 0028),
 //!   and `suite` selects an edition's algorithms.
-//! - `bundle_gossip` has the signed bundles of public data that agencies exchange through their nodes.
+//! - `exchange` signs and verifies the public data that agencies send each other, as files or through their nodes.
 //! - `genesis` and `accounts` build a group's genesis. `node_files` renders a node's files, and `sdk` those for an
 //!   application.
-//! - `verification` schedules the trial restores of ledger backups.
-//! - `status` has the objects' conditions, and `severity` classifies them for `doctor` and `status`.
+//! - `backup` plans the backups of ledgers and keys, and their restores.
+//! - `health` builds the objects' statuses, and classifies their conditions for the commands.
 //! - `quantity` compares Kubernetes resource quantities.
 //! - `disk` decides when a node's disk needs more space.
 //! - `edge` has the traits and the reconciliation round of a synchronous edge.
 
 pub mod accounts;
-pub mod bundle_gossip;
+pub mod backup;
 pub mod clients;
-pub mod controller;
 pub mod disk;
 pub mod edge;
+pub mod exchange;
 pub mod genesis;
 pub mod governance;
+pub mod health;
+pub mod kinds;
 pub mod manifest;
 pub mod name;
 pub mod node_files;
@@ -55,12 +58,10 @@ pub mod pki;
 pub mod plan;
 pub mod quantity;
 pub mod recovery;
+pub mod restarts;
 pub mod sdk;
-pub mod severity;
-pub mod status;
 pub mod suite;
 pub mod transaction;
-pub mod verification;
 
-pub use controller::group::inventory::id_of as group_id;
+pub use kinds::group::inventory::id_of as group_id;
 pub use pipeline::{EffectiveManifests, in_force, plan, plan_namespace};

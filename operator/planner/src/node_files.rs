@@ -20,14 +20,14 @@ use althing_types::tokens::{POLICY_FILE, TokenPolicy};
 use althing_types::{AgencyKey, B256, GroupId, Recovery};
 
 use crate::clients::ListenerFiles;
-use crate::controller::certificate::Certificate;
-use crate::controller::consortium::ChainFacts;
-use crate::controller::group::GroupFacts;
-use crate::controller::node::{NodeFacts, OwnNode, group_config};
-use crate::controller::{Hold, Outcome};
+use crate::health::status::Reason;
+use crate::kinds::certificate::Certificate;
+use crate::kinds::consortium::ChainFacts;
+use crate::kinds::group::GroupFacts;
+use crate::kinds::node::{NodeFacts, OwnNode, group_config};
+use crate::kinds::{Hold, Outcome};
 use crate::name::NodeName;
 use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Peer, RpcSecurity};
-use crate::status::Reason;
 
 /// The rendered files of one node, with the digests that show whether a change needs a restart.
 #[derive(Clone, Debug, PartialEq, Eq)]

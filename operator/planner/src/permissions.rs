@@ -10,8 +10,8 @@ use althing_crds::v1alpha1::{GenesisPermissions, PermissionName};
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission, PermissionError};
 
+use crate::health::status::abridge_list;
 use crate::name::AgencyName;
-use crate::status::abridge_list;
 
 /// The governance accounts of the namespace's Agencies.
 type Accounts = BTreeMap<AgencyName, Address>;

@@ -13,14 +13,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use althing_planner::edge::entropy::with_entropy;
+use althing_planner::exchange::attestation_record::AttestationOrder;
 use althing_planner::governance::{Act, sign_acts};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::SignerName;
 use althing_planner::pki::{self, IssuerMaterial, PrivateKey, issue, request};
 use althing_planner::plan::signer::ObservedSigner;
-use althing_planner::plan::{
-    AttestationOrder, CertificateOrder, HsmKeyOrder, Identity, KeyOrder, Observed, PublicKey, RequestOrder,
-};
+use althing_planner::plan::{CertificateOrder, HsmKeyOrder, Identity, KeyOrder, Observed, PublicKey, RequestOrder};
 use althing_planner::transaction::SignedTransaction;
 use althing_signer_client::RemoteKey;
 use althing_signer_types::{KeyReference, PORT, SignerKey};

@@ -6,12 +6,13 @@
 use std::collections::BTreeMap;
 
 use althing_key_files::PASSPHRASE;
+use althing_planner::exchange::attestation_record::AttestationOrder;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::GroupName;
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::{
-    AttestationOrder, CertificateOrder, GenesisRecord, Identity, Observed, ObservedIdentity, RequestOrder, Step,
+    CertificateOrder, GenesisRecord, Identity, Observed, ObservedIdentity, RequestOrder, Step,
 };
-use althing_planner::status::ObjectRef;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures::{StreamExt, stream};

@@ -294,7 +294,7 @@ mod tests {
             .find(|it| it.object.name() == "group-5");
         let stalled = status
             .unwrap()
-            .condition(althing_planner::status::ConditionType::Stalled);
+            .condition(althing_planner::health::status::ConditionType::Stalled);
         assert!(stalled.unwrap().message.contains("ALTHING_NAMESPACE_MIB"));
     }
 

@@ -5,9 +5,9 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use althing_crds::Kind as ManifestKind;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::Manifest;
 use althing_planner::name::NodeName;
-use althing_planner::status::ObjectRef;
 use althing_types::text::{printable, shortened};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;

@@ -1,7 +1,7 @@
 //! Describes a node for which some generated object could not be written, and how that would affect its next pod.
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::NodeName;
-use althing_planner::status::ObjectRef;
 
 use super::{LiveChildren, compare};
 use crate::child::{Child, ChildKind};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_planner::status::ObjectRef;
+use althing_planner::health::status::ObjectRef;
 use serde_json::Value;
 
 use crate::child::ChildKind;

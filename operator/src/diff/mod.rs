@@ -30,11 +30,11 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, AgentName, SignerName};
 use althing_planner::plan::agent::Agents;
 use althing_planner::plan::console;
-use althing_planner::status::ObjectRef;
 use serde::Serialize;
 use serde_json::Value;
 

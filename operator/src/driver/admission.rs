@@ -7,7 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B256;
 use althing_planner::name::NodeName;
-use althing_planner::plan::{DisruptionReason, PodProblem, ProcessState, Verdict};
+use althing_planner::plan::{PodProblem, ProcessState};
+use althing_planner::restarts::{DisruptionReason, Verdict};
 use futures::{StreamExt, stream};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use alloy_primitives::{B256, keccak256};
-use althing_planner::status::{ObjectRef, Progress};
+use althing_planner::health::status::{ObjectRef, Progress};
 use jiff::Timestamp;
 
 use super::backoff_key::BackoffKey;
@@ -82,8 +82,8 @@ impl Backoff {
 
 #[cfg(test)]
 mod tests {
+    use althing_planner::health::status::{Obstacle, Reason};
     use althing_planner::name::NodeName;
-    use althing_planner::status::{Obstacle, Reason};
 
     use super::*;
 

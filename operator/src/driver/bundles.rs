@@ -1,7 +1,7 @@
 //! Exchanges bundles (the signed certificates and addresses of agencies) with nodes during a poll. Nodes get the stored
 //! bundles to gossip, and return those that their peers have sent.
 
-use althing_planner::bundle_gossip::{Exchange, Received};
+use althing_planner::exchange::bundle_gossip::{Exchange, Received};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
 

@@ -1,8 +1,8 @@
 //! Claims a namespace for this operator by creating the [`namespace_claim`] ConfigMap, unless another operator has
 //! claimed it.
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
-use althing_planner::status::ObjectRef;
 use serde_json::Value;
 use tracing::warn;
 

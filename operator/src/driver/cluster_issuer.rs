@@ -6,7 +6,7 @@
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use althing_planner::controller::console;
+use althing_planner::kinds::console;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::plan::ClusterIssuer;
 use serde_json::json;

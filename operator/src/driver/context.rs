@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use althing_planner::health::status::ConditionUpdate;
 use althing_planner::name::NodeName;
-use althing_planner::status::ConditionUpdate;
 use jiff::Timestamp;
 
 use super::admission::DryRuns;

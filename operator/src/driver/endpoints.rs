@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use althing_planner::group_id;
+use althing_planner::health::status::{ObjectRef, Reason};
 use althing_planner::name::NodeName;
-use althing_planner::status::{ObjectRef, Reason};
 use althing_types::status::{GroupRole, GroupStatus};
 use serde_json::{Map, Value, json};
 use tracing::warn;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use althing_planner::name::NodeName;
-use althing_planner::status::{
+use althing_planner::health::status::{
     ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, conditions,
     progress_conditions,
 };
+use althing_planner::name::NodeName;
 use jiff::Timestamp;
 
 use super::backoff::Backoff;

@@ -3,13 +3,14 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_planner::controller::bridge::recorded_agents;
-use althing_planner::controller::{backup, console};
+use althing_planner::backup::access::BackupAccess;
+use althing_planner::backup::target;
+use althing_planner::health::status::ObjectRef;
+use althing_planner::kinds::bridge::recorded_agents;
+use althing_planner::kinds::console;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
-use althing_planner::plan::backup::BackupAccess;
 use althing_planner::plan::{self, GivenAccount, GivenSecret, SecretFaults, SecretLabel};
-use althing_planner::status::ObjectRef;
 use serde_json::Value;
 
 use super::snapshot::NamespaceSnapshot;
@@ -55,8 +56,8 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
     let is_mounted = |set: &str, secret: &GivenSecret| {
         child(objects, ChildKind::StatefulSet, set).is_some_and(|set| is_given(&set, secret))
     };
-    if let Some((name, declared)) = backup::declared(manifests) {
-        for secret in backup::of_keys(declared).into_iter().flat_map(|access| access.secrets) {
+    if let Some((name, declared)) = target::declared(manifests) {
+        for secret in target::of_keys(declared).into_iter().flat_map(|access| access.secrets) {
             if !manifests
                 .nodes
                 .keys()
@@ -81,9 +82,9 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
         add((&name).into(), names::signer(&name), GivenSecret::hsm(&hsm.secret_name));
     }
     // The operator generates this key only after it has read the target. Until then, `lacking` holds back restarts.
-    let generated = backup::generated_key();
+    let generated = target::generated_key();
     for name in manifests.nodes.keys() {
-        let secrets = backup::node_secrets(manifests, name, true);
+        let secrets = target::node_secrets(manifests, name, true);
         for secret in secrets.into_iter().filter(|it| *it != generated) {
             add(ObjectRef::Node(name.clone()), names::node(name), secret);
         }
@@ -114,7 +115,7 @@ pub(super) async fn account_faults(
 ) -> Result<BTreeMap<(NodeName, GivenAccount), String>, WriteError> {
     let mut faults = BTreeMap::new();
     for name in manifests.nodes.keys() {
-        let Some(account) = backup::account_of(manifests, name) else {
+        let Some(account) = target::account_of(manifests, name) else {
             continue;
         };
         if child(objects, ChildKind::StatefulSet, &names::node(name)).is_some_and(|set| runs_as(&set, &account)) {
@@ -153,7 +154,7 @@ pub(super) async fn backup_fault(
         return Ok(None);
     };
     let label = match user {
-        ObjectRef::Node(node) => backup::account_of(manifests, node).map_or(SecretLabel::UserOrAgency, |it| it.label),
+        ObjectRef::Node(node) => target::account_of(manifests, node).map_or(SecretLabel::UserOrAgency, |it| it.label),
         _ => SecretLabel::Consortium,
     };
     let account = GivenAccount { name, label };
@@ -202,7 +203,7 @@ fn account_fault(
 /// A dry run of the pod does not check mounts, and no watch reports that such a Secret has been deleted.
 pub(super) async fn lacking(writer: &Writer, snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<String> {
     let manifests = &snapshot.cached.manifests;
-    if let Some(account) = backup::account_of(manifests, node) {
+    if let Some(account) = target::account_of(manifests, node) {
         let checked = check_account(writer, manifests, &ObjectRef::Node(node.clone()), &account).await;
         if let Some(fault) = checked.unwrap_or_else(|error| Some(error.to_string())) {
             return Some(format!("its next pod cannot use {}: {fault}", account.field()));
@@ -232,7 +233,7 @@ fn label_fault(
     let missing = format!("Secret {name} is not in this namespace");
     match (labels, secret.label.and(secret.required_key)) {
         (Some(labels), _) => unlabelled(manifests, user, ("Secret", name.as_str()), secret.label?, labels),
-        (None, None) if *secret == backup::generated_key() => {
+        (None, None) if *secret == target::generated_key() => {
             Some(format!("{missing} yet; see the Consortium's condition KeysBackedUp"))
         }
         (None, None) => Some(missing),
@@ -252,7 +253,7 @@ fn label_value(user: &ObjectRef) -> String {
 
 /// Returns the manifest that the label `needed` must name, so that `user` may use an object.
 fn labelled_for(manifests: &NamespaceManifests, user: &ObjectRef, needed: SecretLabel) -> ObjectRef {
-    match backup::declared(manifests) {
+    match target::declared(manifests) {
         Some((name, _)) if needed == SecretLabel::Consortium => ObjectRef::Consortium(name.clone()),
         _ => user.clone(),
     }
@@ -343,11 +344,11 @@ mod tests {
         // For each Secret and the account: whether it counts as checked already, and whether it passes the check.
         let granted = |manifests: &NamespaceManifests| {
             let mut granted = vec![];
-            for secret in backup::node_secrets(manifests, &name, true) {
+            for secret in target::node_secrets(manifests, &name, true) {
                 granted.push(is_given(&set, &secret));
                 granted.push(label_fault(manifests, &user, &secret, Some(&labels)).is_none());
             }
-            let account = backup::account_of(manifests, &name).unwrap();
+            let account = target::account_of(manifests, &name).unwrap();
             granted.push(runs_as(&set, &account));
             granted.push(account_fault(manifests, &user, &account, Some(&labels)).is_none());
             granted
@@ -358,7 +359,7 @@ mod tests {
         assert!(checked.iter().all(|(_, secret)| secret.name == "s3"));
 
         let spec = &mut fixture.manifests.nodes.get_mut("node-0").unwrap().spec;
-        let own = json!({"target": target, "encryptionKeySecretName": backup::generated_key().name});
+        let own = json!({"target": target, "encryptionKeySecretName": target::generated_key().name});
         spec.backup = from_value(own).unwrap();
         spec.service_account_name = Some("cloud".to_owned());
         assert_eq!(granted(&fixture.manifests), [false; 6]);

@@ -4,9 +4,9 @@
 //! refused expansion would hold back the node's restarts and upgrades, although nobody has changed its manifest.
 
 use althing_planner::disk::is_short;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::NodeName;
 use althing_planner::quantity;
-use althing_planner::status::ObjectRef;
 use althing_types::status::DiskStatus;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;

@@ -10,10 +10,10 @@
 use std::collections::BTreeSet;
 
 use alloy_primitives::keccak256;
-use althing_planner::controller::restore::format_id;
+use althing_planner::backup::restore::format_id;
 use althing_planner::governance::Witnesses;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::plan::{GenesisRecord, Step};
-use althing_planner::status::ObjectRef;
 use serde_json::{Value, json};
 use tracing::warn;
 

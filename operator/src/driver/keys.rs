@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use althing_crds::v1alpha1::DeletionPolicy;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::plan::{FileDigest, Identity};
-use althing_planner::status::ObjectRef;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;

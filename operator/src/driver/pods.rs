@@ -4,8 +4,8 @@
 
 use std::time::Duration;
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::NodeName;
-use althing_planner::status::ObjectRef;
 use tracing::{info, warn};
 
 use super::polling;
@@ -117,7 +117,8 @@ mod tests {
     use std::sync::{Arc, mpsc};
 
     use althing_crds::v1alpha1::StoreConnection;
-    use althing_planner::plan::{Disruption, DisruptionReason, GivenSecret, ObservedProcess, ProcessState, Verdict};
+    use althing_planner::plan::{GivenSecret, ObservedProcess, ProcessState};
+    use althing_planner::restarts::{Disruption, DisruptionReason, Verdict};
     use http_body_util::BodyExt;
     use hyper::{Method, Request, Response};
     use kube::Client;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use althing_planner::health::status::{ConditionType, ObjectStatus, Reason};
 use althing_planner::name::Namespace;
-use althing_planner::status::{ConditionType, ObjectStatus, Reason};
 use jiff::Timestamp;
 use tracing::warn;
 

@@ -2,7 +2,7 @@
 //! completely. Evictions are blocked meanwhile, and an exceeded budget is reported in the namespace's ConfigMap
 //! `althing.operator`.
 
-use althing_planner::status::ObjectRef;
+use althing_planner::health::status::ObjectRef;
 use serde_json::json;
 use tracing::warn;
 

@@ -2,7 +2,8 @@
 //! deletions.
 
 use althing_planner::name::NodeName;
-use althing_planner::plan::{DisruptionReason, Process, ProcessState, Step};
+use althing_planner::plan::{Process, ProcessState, Step};
+use althing_planner::restarts::DisruptionReason;
 use jiff::SignedDuration;
 use serde_json::Value;
 

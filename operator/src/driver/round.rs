@@ -3,9 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_planner::health::status::{ObjectRef, Obstacle, Progress, Reason};
 use althing_planner::name::NodeName;
-use althing_planner::plan::{DisruptionReason, Verdict};
-use althing_planner::status::{ObjectRef, Obstacle, Progress, Reason};
+use althing_planner::restarts::{DisruptionReason, Verdict};
 use jiff::Timestamp;
 
 use super::backoff::Backoff;
@@ -144,8 +144,8 @@ impl<'a> Round<'a> {
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::plan::Disruption;
-    use althing_planner::plan::disruption::Rule;
+    use althing_planner::restarts::Disruption;
+    use althing_planner::restarts::Rule;
     use jiff::SignedDuration;
 
     use super::*;

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use althing_planner::controller::backup::declared;
+use althing_planner::backup::target::declared;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{Namespace, NodeName};
 use althing_planner::plan::ProcessState;

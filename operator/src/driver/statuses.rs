@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::manifest::status::{StatusWrite, outdated};
-use althing_planner::status::{ObjectRef, ObjectStatus};
 use futures::{StreamExt, stream};
 use tracing::warn;
 

@@ -1,15 +1,15 @@
-//! Runs the scheduled verifications of ledger backups that [`althing_planner::verification`] selects, and records their
+//! Runs the scheduled verifications of ledger backups that [`althing_planner::backup::verification`] selects, and records their
 //! results in the Nodes' statuses. All use one pod name, so a namespace never has two at once.
 //!
 //! A pod is deleted only when the stored status no longer asks for it, so a result survives a failed status write.
 
 use std::time::Duration;
 
-use althing_planner::controller::backup;
+use althing_planner::backup::access::BackupAccess;
+use althing_planner::backup::target;
+use althing_planner::backup::verification::{self, Candidate, Decision};
+use althing_planner::health::status::{ObjectRef, ObjectStatus, StatusFacts};
 use althing_planner::plan::Process;
-use althing_planner::plan::backup::BackupAccess;
-use althing_planner::status::{ObjectRef, ObjectStatus, StatusFacts};
-use althing_planner::verification::{self, Candidate, Decision};
 use jiff::SignedDuration;
 use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt;
@@ -87,13 +87,13 @@ fn candidate(snapshot: &NamespaceSnapshot, process: &Process, statuses: &mut [Ob
     let node = &process.node;
     let object = ObjectRef::Node(node.clone());
     let facts = facts_of(statuses, &object)?;
-    let access = backup::of_node(manifests, node).ok()?;
+    let access = target::of_node(manifests, node).ok()?;
     verification::follow_target(facts, access.as_ref().map(|it| &it.config), snapshot.now);
     let is_stopped = snapshot.plan.desired.suspended.contains(node) || snapshot.cached.terminating.contains(&object);
     if is_stopped || process.groups.is_empty() {
         return None;
     }
-    let due = verification::due_time(facts, backup::verify_interval(manifests, node).ok()?)?;
+    let due = verification::due_time(facts, target::verify_interval(manifests, node).ok()?)?;
     let uid = manifests.metadata(&object)?.uid.as_ref()?;
     let pod = live_pod(snapshot).filter(|pod| !pod.is_terminating);
     let pod = pod.and_then(|pod| pod.backup.as_ref());
@@ -153,7 +153,7 @@ fn wanted_pod(snapshot: &NamespaceSnapshot, next: &Candidate) -> Option<(Box<Pod
     let manifests = &snapshot.cached.manifests;
     let node = &next.node;
     let process = snapshot.plan.desired.processes.iter().find(|it| it.node == *node)?;
-    let access = backup::of_node(manifests, node).ok()??;
+    let access = target::of_node(manifests, node).ok()??;
     let claim = snapshot
         .state
         .live

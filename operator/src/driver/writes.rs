@@ -4,8 +4,8 @@
 
 use std::collections::BTreeSet;
 
+use althing_planner::health::status::{ObjectRef, Obstacle, Progress, Reason};
 use althing_planner::plan::Step;
-use althing_planner::status::{ObjectRef, Obstacle, Progress, Reason};
 use futures::{StreamExt, stream};
 use tracing::{debug, info, warn};
 

@@ -4,16 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{hex, keccak256};
-use althing_planner::controller::backup::node_secrets;
-use althing_planner::controller::restore::presumed_checkpoint;
+use althing_planner::backup::access::BACKUP_SECRET;
+use althing_planner::backup::restore::presumed_checkpoint;
+use althing_planner::backup::target::node_secrets;
 use althing_planner::genesis::GenesisDocument;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{Namespace, NodeName};
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::Identity;
-use althing_planner::plan::backup::BACKUP_SECRET;
 use althing_planner::plan::file::is_checkpoint_record;
-use althing_planner::status::ObjectRef;
 use althing_types::genesis::parse_genesis;
 use althing_types::key_backup::KeyBackupId;
 use althing_types::{CheckpointFile, backup, encryption};

@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{Keccak256, keccak256};
 use althing_crds::v1alpha1::ConsortiumBackup;
-use althing_planner::controller::backup::node_secrets;
+use althing_planner::backup::access::BACKUP_SECRET;
+use althing_planner::backup::target::node_secrets;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::GroupName;
-use althing_planner::plan::backup::BACKUP_SECRET;
 use althing_planner::plan::{Identity, Observed, SavedKeys};
 use althing_types::backup::KEY_FILE;
 use serde_json::json;

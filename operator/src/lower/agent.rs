@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv6Addr, SocketAddr};
 
 use althing_bridge_types::{CONFIG_FILE, PORT};
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::AgentName;
 use althing_planner::plan::agent::{Agent, KEY_FILE};
 use althing_planner::plan::{GivenSecret, Identity};
 use althing_planner::sdk;
-use althing_planner::status::ObjectRef;
 use serde_json::{Map, Value, json};
 
 use super::context::LoweringContext;

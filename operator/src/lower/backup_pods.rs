@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use althing_planner::controller::backup;
-use althing_planner::status::ObjectRef;
+use althing_planner::backup::target;
+use althing_planner::health::status::ObjectRef;
 use althing_types::backup::BackupConfig;
 use k8s_openapi::api::networking::v1::NetworkPolicySpec;
 
@@ -18,8 +18,8 @@ use crate::names::{self, BACKUP_PODS};
 /// Builds the ServiceAccount and the NetworkPolicy of the pods that transfer key backups. They avoid the account `default`,
 /// whose cloud identity nobody has labelled for them.
 pub(super) fn of_consortium(lowering: &LoweringContext<'_>) -> Option<[Child; 2]> {
-    let (name, declared) = backup::declared(lowering.manifests)?;
-    let config = backup::of_keys(declared).ok()?.config;
+    let (name, declared) = target::declared(lowering.manifests)?;
+    let config = target::of_keys(declared).ok()?.config;
     let builder = lowering.builder(&ObjectRef::Consortium(name.clone()))?;
     Some([
         identity::account(&builder, BACKUP_PODS.to_owned()),

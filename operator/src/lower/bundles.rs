@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_planner::status::ObjectRef;
+use althing_planner::health::status::ObjectRef;
 use serde_json::{Map, json};
 
 use super::context::LoweringContext;

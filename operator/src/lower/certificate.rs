@@ -5,10 +5,10 @@
 use std::collections::BTreeMap;
 use std::iter;
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::AgencyName;
 use althing_planner::plan::Identity;
 use althing_planner::sdk;
-use althing_planner::status::ObjectRef;
 use k8s_openapi::ByteString;
 use serde_json::{Map, json as value};
 

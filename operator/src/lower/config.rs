@@ -1,8 +1,8 @@
 //! Builds a node's ConfigMap, which holds all its public files except certificates. Joining a group only adds files
 //! here, and needs no new pod.
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::NodeName;
-use althing_planner::status::ObjectRef;
 use serde_json::{Map, Value, json};
 
 use super::context::LoweringContext;

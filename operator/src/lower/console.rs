@@ -6,9 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::{ConsoleIngress, ConsoleRoute};
-use althing_planner::controller::agency::tokens::audience;
+use althing_planner::health::status::ObjectRef;
+use althing_planner::kinds::agency::tokens::audience;
 use althing_planner::plan::console::{CONFIG_VARIABLE, Console, FOLDER, HEALTH_PATH, NAME, PORT, token_file};
-use althing_planner::status::ObjectRef;
 use althing_types::backup::endpoint_port;
 use serde_json::{Map, Value, json};
 

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
 use althing_planner::plan::{Desired, Identity, ObservedIdentity};
-use althing_planner::status::ObjectRef;
 
 use super::facts::LiveFacts;
 use crate::child::ChildBuilder;

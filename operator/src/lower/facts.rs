@@ -4,9 +4,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::{GroupName, NodeName};
 use althing_planner::plan::{Ports, console};
-use althing_planner::status::ObjectRef;
 use jiff::Timestamp;
 
 use super::pod::port;

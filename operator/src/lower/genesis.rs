@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::plan::GenesisRecord;
-use althing_planner::status::ObjectRef;
 use serde_json::{Map, json};
 
 use super::context::LoweringContext;

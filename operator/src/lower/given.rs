@@ -1,7 +1,7 @@
 //! Mounts the Secrets that manifests name into the pods of nodes and bridge agents (relayers).
 
+use althing_planner::backup::access::BackupAccess;
 use althing_planner::plan::GivenSecret;
-use althing_planner::plan::backup::BackupAccess;
 use althing_types::backup::TOKEN_FILE;
 use k8s_openapi::api::core::v1::{KeyToPath, SecretProjection, ServiceAccountTokenProjection, VolumeProjection};
 use serde_json::{Value, json};

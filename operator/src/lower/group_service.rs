@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{GroupService, ServiceType};
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::GroupName;
 use althing_planner::plan::Ports;
-use althing_planner::status::ObjectRef;
 use k8s_openapi::api::core::v1::{ClientIPConfig, ServiceSpec, SessionAffinityConfig};
 use k8s_openapi::api::networking::v1::{
     IPBlock, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort, NetworkPolicySpec,

@@ -52,7 +52,7 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use althing_planner::status::ObjectRef;
+use althing_planner::health::status::ObjectRef;
 
 pub use agent::AGENT_CONTAINER;
 pub(crate) use budget::{closing_patch, is_open};

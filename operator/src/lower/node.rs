@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{DeletionPolicy, NodeSpec};
-use althing_planner::controller::backup;
+use althing_planner::backup::access::BackupAccess;
+use althing_planner::backup::target;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::NodeName;
-use althing_planner::plan::backup::BackupAccess;
 use althing_planner::plan::{DesiredStore, File, FileContent, GivenAccount, Process};
 use althing_planner::quantity;
-use althing_planner::status::ObjectRef;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
@@ -60,12 +60,12 @@ impl<'a> NodeContext<'a> {
 
     /// Returns how the node reaches its backup target, if it has one.
     pub(super) fn backup(&self) -> Option<BackupAccess> {
-        backup::of_node(self.lowering.manifests, &self.process.node).ok()?
+        target::of_node(self.lowering.manifests, &self.process.node).ok()?
     }
 
     /// Returns the user's ServiceAccount that the node names or inherits, if any.
     pub(super) fn account(&self) -> Option<GivenAccount> {
-        backup::account_of(self.lowering.manifests, &self.process.node)
+        target::account_of(self.lowering.manifests, &self.process.node)
     }
 
     pub(super) fn store(&self) -> Option<&'a DesiredStore> {

@@ -5,10 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv6Addr, SocketAddr};
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::{SignerName, SignerOwner};
 use althing_planner::plan::Identity;
 use althing_planner::plan::signer::Signer;
-use althing_planner::status::ObjectRef;
 use althing_signer_types::{HEALTH_PORT, KEY_FILE, PORT};
 use serde_json::{Value, json};
 

@@ -179,7 +179,7 @@ pub async fn fetch_removals(
 }
 
 /// Exchanges the agencies' signed bundles of certificates and addresses with a node, which gossips them. `request`
-/// comes from [`althing_planner::bundle_gossip::Exchange`].
+/// comes from [`althing_planner::exchange::bundle_gossip::Exchange`].
 ///
 /// # Errors
 ///
@@ -188,7 +188,7 @@ pub async fn exchange_bundles(
     tls: Arc<ClientConfig>,
     address: &RpcAddress,
     request: &Value,
-) -> Result<althing_planner::bundle_gossip::Answer, RequestError> {
+) -> Result<althing_planner::exchange::bundle_gossip::Answer, RequestError> {
     post(tls, address, "/", request).await
 }
 

@@ -25,7 +25,7 @@ pub struct PollResult {
     pub removals: BTreeMap<GroupName, Removals>,
     /// The agencies' signed bundles of certificates and addresses that nodes have received by gossip and that are not
     /// stored in a ConfigMap yet.
-    pub received: althing_planner::bundle_gossip::Received,
+    pub received: althing_planner::exchange::bundle_gossip::Received,
     /// The UID of the pod that last responded for each node, in this poll or an earlier one.
     pub pods: BTreeMap<NodeName, String>,
     /// The running nodes that did not respond to this poll.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use althing_planner::controller::bridge::recorded_agents;
+use althing_planner::kinds::bridge::recorded_agents;
 use althing_planner::manifest::Manifest;
 use althing_planner::name::{AgentName, BridgeName};
 use althing_planner::plan::agent::{AGENTS_MAX, ObservedAgent};

@@ -39,8 +39,9 @@ pub(super) fn offered(
 mod tests {
     use std::collections::BTreeSet;
 
-    use althing_planner::plan::{DisruptionReason, ProcessState, Verdict};
+    use althing_planner::plan::ProcessState;
     use althing_planner::plan_namespace;
+    use althing_planner::restarts::{DisruptionReason, Verdict};
 
     use super::*;
     use crate::child::ChildKind;

@@ -1,8 +1,8 @@
 //! Extracts the manifests from the cached objects of a namespace.
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::Namespace;
-use althing_planner::status::ObjectRef;
 
 use crate::cache::{Item, Kind, NamespaceObjects};
 

@@ -15,10 +15,10 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::{NamespaceManifests, status};
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::plan::{Identity, KeyState, Observed, ObservedIdentity};
-use althing_planner::status::ObjectRef;
 use althing_types::GroupId;
 use althing_types::genesis::parse_canonical;
 use althing_types::status::TlsStatus;

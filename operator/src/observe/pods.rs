@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::StorePhase;
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::plan::{
-    DisruptionReason, Identity, ObservedProcess, Obstruction, ObstructionKind, PodProblem, PodProblemKind, Ports,
-    ProcessGroup, ProcessState, Run,
+    Identity, ObservedProcess, Obstruction, ObstructionKind, PodProblem, PodProblemKind, Ports, ProcessGroup,
+    ProcessState, Run,
 };
+use althing_planner::restarts::DisruptionReason;
 use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::store::{StoreState, StoreStatus};
 use althing_types::{B256, GroupId};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use althing_operator::backup_pod::{BackupPod, key_backup_args};
 use althing_operator::key_backup::archive::Archive;
-use althing_planner::controller::backup::{declared, of_keys};
-use althing_planner::status::ObjectRef;
+use althing_planner::backup::target::{declared, of_keys};
+use althing_planner::health::status::ObjectRef;
 use althing_types::key_backup::{DownloadedKeyBackup, KeyBackupId};
 use anyhow::{Context, anyhow, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};

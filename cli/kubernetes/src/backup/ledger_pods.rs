@@ -7,7 +7,7 @@ use althing_cli::terminal::output::printable_lines;
 use althing_operator::backup_pod::{BackupPod, Scratch, in_place_of, is_applied};
 use althing_operator::lower::{CONTAINER, DATA_VOLUME};
 use althing_operator::names;
-use althing_planner::controller::backup::of_node;
+use althing_planner::backup::target::of_node;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
 use anyhow::{Context, anyhow, ensure};

@@ -6,7 +6,7 @@
 //! Two running copies of a quorum of sealers fork a group, and no program can tell a dead cluster from an unreachable one.
 //! Keys therefore go to another place only if the user declares the original stopped, and no evidence contradicts that.
 
-use althing_planner::plan::backup::BACKUP_SECRET;
+use althing_planner::backup::access::BACKUP_SECRET;
 use anyhow::{bail, ensure};
 use jiff::{SignedDuration, Timestamp};
 

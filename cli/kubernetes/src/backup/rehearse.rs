@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use althing_cli::backup::{Command, Ledgers};
 use althing_cli::terminal::output::{self, Format};
 use althing_operator::key_backup::archive::{Archive, Item};
-use althing_planner::controller::backup::declared;
+use althing_planner::backup::target::declared;
 use anyhow::ensure;
 use clap::Args;
 

@@ -1,7 +1,7 @@
 //! Maps the reason of a status condition to its remedy.
 
-use althing_planner::plan::disruption::Rule;
-use althing_planner::status::Reason;
+use althing_planner::health::status::Reason;
+use althing_planner::restarts::Rule;
 
 /// Returns the remedy for the `reason` string of a status condition. For an unknown reason, it refers the user to the
 /// condition's message.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::StorePhase;
 use althing_operator::names;
 use althing_operator::secrets::key_locations;
-use althing_planner::status::ObjectRef;
+use althing_planner::health::status::ObjectRef;
 use futures::future::join_all;
 use kube::Client;
 

@@ -7,11 +7,11 @@ use althing_cli::metrics::RECOVERY_REFUSED;
 use althing_cli::status::{Answers, ObjectState, Phase, object_state};
 use althing_crds::Kind;
 use althing_crds::v1alpha1::Group;
+use althing_planner::health::severity::Severity;
+use althing_planner::health::status::{ObjectRef, Reason};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{GroupName, NodeName};
-use althing_planner::plan::disruption::Rule;
-use althing_planner::severity::Severity;
-use althing_planner::status::{ObjectRef, Reason};
+use althing_planner::restarts::Rule;
 
 use super::advice;
 use super::evidence::RelatedObjects;
@@ -310,7 +310,7 @@ impl EvidenceContext<'_> {
 mod tests {
     use althing_cli::metrics::sample;
     use althing_cli::status::{Answer, Unreachable};
-    use althing_planner::status::{ConditionStatus, ConditionType};
+    use althing_planner::health::status::{ConditionStatus, ConditionType};
 
     use super::*;
     use crate::testing::{condition, healthy, node_name, set_condition, variants};

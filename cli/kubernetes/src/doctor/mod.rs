@@ -12,11 +12,11 @@ use althing_cli::status::{Answer, Answers, Unreachable};
 use althing_crds::KEEP_LABEL;
 use althing_operator::lower::CONTAINER;
 use althing_operator::names;
-use althing_planner::controller::backup;
+use althing_planner::backup::target;
 use althing_planner::group_id;
+use althing_planner::health::status::{ConditionType, ObjectRef, Reason};
 use althing_planner::manifest::status;
 use althing_planner::name::NodeName;
-use althing_planner::status::{ConditionType, ObjectRef, Reason};
 use k8s_openapi::api::core::v1::{Namespace, Pod};
 use kube::api::LogParams;
 use kube::{Api, Client, ResourceExt};
@@ -171,7 +171,7 @@ async fn examine_namespace(client: Option<&Client>, snapshot: &NamespaceSnapshot
 /// Warns if the namespace has a group, but no Consortium declares a backup of the keys.
 fn keys_unprotected(snapshot: &NamespaceSnapshot, subject: Subject) -> Option<Finding> {
     let manifests = &snapshot.manifests;
-    if manifests.groups.is_empty() || backup::declared(manifests).is_some() {
+    if manifests.groups.is_empty() || target::declared(manifests).is_some() {
         return None;
     }
     let why = "no Consortium has spec.backup. If the namespace is lost, its manifests bring back an empty chain with new keys and \

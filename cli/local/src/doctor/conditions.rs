@@ -3,7 +3,7 @@
 
 use althing_cli::doctor::{Finding, Subject, Symptom, UP};
 use althing_cli::status::NamespaceStatus;
-use althing_planner::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason};
+use althing_planner::health::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason};
 
 /// Returns whether other `doctor` checks get current information about `reason` from the nodes. A recorded condition
 /// with such a reason is unreliable, because it dates from the last `up`, which often ends while nodes are still
@@ -83,7 +83,7 @@ fn is_outdated(status: &NamespaceStatus, recorded: &ObjectStatus, condition: &Co
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::status::ConditionStatus;
+    use althing_planner::health::status::ConditionStatus;
     use serde_json::json;
 
     use super::*;

@@ -6,7 +6,7 @@
 
 use althing_cli::doctor::{Finding, Subject, Symptom, UP};
 use althing_cli::status::{Gap, NamespaceStatus};
-use althing_planner::status::{ConditionType, ObjectStatus, Reason};
+use althing_planner::health::status::{ConditionType, ObjectStatus, Reason};
 
 pub(super) fn examine(statuses: &[ObjectStatus]) -> Vec<Finding> {
     let mut findings = vec![];
@@ -91,7 +91,7 @@ fn missing_permission(status: &ObjectStatus) -> Option<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::status::{ConditionStatus, ConditionUpdate, conditions};
+    use althing_planner::health::status::{ConditionStatus, ConditionUpdate, conditions};
     use serde_json::json;
 
     use super::*;

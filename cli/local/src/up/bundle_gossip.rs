@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::LocalView;
-use althing_planner::bundle_gossip::{Answer, Exchange, Received};
+use althing_planner::exchange::bundle_gossip::{Answer, Exchange, Received};
+use althing_planner::health::status::{ConditionType, ObjectRef, Reason};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::plan::{NamespacePlan, Step};
-use althing_planner::status::{ConditionType, ObjectRef, Reason};
 
 use crate::rpc::NodeClient;
 

@@ -9,14 +9,15 @@ use std::time::{Duration, Instant};
 
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalReports, LocalView};
-use althing_planner::bundle_gossip::Received;
 use althing_planner::edge;
+use althing_planner::exchange::bundle_gossip::Received;
 use althing_planner::governance::Stage;
+use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::NodeName;
-use althing_planner::plan::disruption::Rule;
-use althing_planner::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
-use althing_planner::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
+use althing_planner::plan::{NamespacePlan, Step};
+use althing_planner::restarts::Rule;
+use althing_planner::restarts::{DisruptionReason, Verdict};
 use anyhow::{bail, ensure};
 use jiff::Timestamp;
 

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use althing_cli::terminal::output::{self, Format};
 use althing_local_edge::{DryRun, LocalSettings, LocalView};
 use althing_planner::governance::{Call, Stage};
-use althing_planner::plan::disruption::Rule;
-use althing_planner::plan::{DisruptionReason, NamespacePlan, Step, Verdict};
-use althing_planner::status::ObjectRef;
+use althing_planner::health::status::ObjectRef;
+use althing_planner::plan::{NamespacePlan, Step};
+use althing_planner::restarts::Rule;
+use althing_planner::restarts::{DisruptionReason, Verdict};
 use serde::Serialize;
 
 use super::converge::Remaining;
@@ -82,7 +83,7 @@ fn data(written: &[Step]) -> impl Iterator<Item = Action> {
         let names: BTreeSet<_> = written.iter().filter_map(of).collect();
         let what = format!(
             "{noun} {}",
-            althing_planner::status::abridge_list(names.iter()).join(", ")
+            althing_planner::health::status::abridge_list(names.iter()).join(", ")
         );
         (!names.is_empty()).then_some(Action { action, what })
     };

@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_local_edge::LocalView;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::plan::Identity;
-use althing_planner::status::ObjectRef;
 
 /// Returns the first object whose immutable field differs from what the state directory records, with a message that
 /// begins with the field.

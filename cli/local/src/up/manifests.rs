@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use althing_cli::paths::manifest_files;
 use althing_crds::v1alpha1::MemberRole;
 use althing_local_edge::LocalView;
-use althing_planner::controller::backup;
+use althing_planner::backup::target;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::{self, FILE_BYTES_MAX, Manifests, NamespaceManifests, SourceFile};
 use althing_planner::name::{ConsortiumName, Namespace, suggestion};
-use althing_planner::status::ObjectRef;
 use anyhow::{Context, anyhow, bail, ensure};
 
 use super::immutable;
@@ -94,7 +94,7 @@ impl Declaration {
                 path.display()
             )
         })?;
-        if let Some((name, _)) = backup::declared(manifests) {
+        if let Some((name, _)) = target::declared(manifests) {
             bail!(
                 "Consortium {name} has spec.backup, which works only on Kubernetes; nothing was done. Remove it, and give a Node a spec.backup \
                  with a target instead (docs/guides/backup.md)"
@@ -126,7 +126,7 @@ impl Declaration {
     pub(super) fn keep_stopped(&mut self, view: &LocalView) -> anyhow::Result<()> {
         for status in view.statuses(&self.namespace)? {
             if let ObjectRef::Node(node) = &status.object
-                && status.is(althing_planner::status::ConditionType::Suspended)
+                && status.is(althing_planner::health::status::ConditionType::Suspended)
             {
                 self.set_suspended(node, true);
             }

@@ -32,7 +32,7 @@ use althing_cli::terminal::progress::Progress;
 use althing_cli::terminal::wrap::COLUMNS;
 use althing_local_edge::{LocalEdge, LocalView};
 use althing_planner::manifest::Manifests;
-use althing_planner::plan::disruption::CANARY_SECONDS;
+use althing_planner::restarts::CANARY_SECONDS;
 use clap::Args;
 use jiff::SignedDuration;
 

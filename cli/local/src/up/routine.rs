@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use althing_cli::terminal::progress::Progress;
+use althing_planner::health::status::abridge_list;
 use althing_planner::plan::Step;
-use althing_planner::status::abridge_list;
 
 /// The routine steps that `up` has applied since it last printed a summary of them.
 #[derive(Debug, Default)]

@@ -5,12 +5,12 @@
 use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Agency, ExternalAgency, ExternalNode, Group, Node};
-use althing_planner::controller::Hold;
-use althing_planner::controller::attestation::{
+use althing_planner::exchange::attestation::{
     Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
 };
-use althing_planner::controller::claims::{Claims, check_account_unchanged, effective_account};
-use althing_planner::controller::node::external_id;
+use althing_planner::exchange::claims::{Claims, check_account_unchanged, effective_account};
+use althing_planner::kinds::Hold;
+use althing_planner::kinds::node::external_id;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::pki::inspect::{CertificateFacts, first, verify_issued_by};

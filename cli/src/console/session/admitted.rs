@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use althing_planner::governance::Names;
-use althing_planner::status::abridge_list;
+use althing_planner::health::status::abridge_list;
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Grantees, Permission};
 

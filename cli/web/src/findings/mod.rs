@@ -6,7 +6,7 @@ mod remedies;
 
 use althing_cli::doctor::{Finding, RootCause, Subject, Symptom, by_cause};
 use althing_cli::status::Gap;
-use althing_planner::severity::Severity;
+use althing_planner::health::severity::Severity;
 use maud::{Markup, html};
 
 use crate::context::Context;

@@ -1,6 +1,6 @@
 //! The reasons of the operator's status conditions, in Chinese. Text between backticks is code.
 
-use althing_planner::status::Reason;
+use althing_planner::health::status::Reason;
 
 /// Returns the headline and the remedy for a condition with this reason.
 pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {

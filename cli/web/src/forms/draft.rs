@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use althing_cli::status::{NamespaceStatus, Platform};
 use althing_crds::v1alpha1::Agreed;
-use althing_planner::controller::{self, Hold, edition, group, node};
 use althing_planner::genesis::{self, GenesisDocument, GenesisInputs};
+use althing_planner::kinds::{self, Hold, edition, group, node};
 use althing_planner::manifest::{self, NamespaceManifests, SourceFile};
 use althing_planner::name::{GroupName, Namespace};
 use althing_planner::plan::{Observed, Placement};
@@ -164,7 +164,7 @@ impl<'a> Sources<'a> {
         // Empty genesis records suffice: validation only checks that a record exists, which lets a group keep its id
         // against a new group.
         let recorded: BTreeSet<_> = self.status.groups.iter().filter_map(|it| it.name.clone()).collect();
-        let ctx = controller::Context {
+        let ctx = kinds::Context {
             manifests: &manifests,
             observed: &Observed {
                 genesis: recorded.iter().map(|it| (it.clone(), String::new())).collect(),

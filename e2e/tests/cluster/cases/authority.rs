@@ -1,11 +1,10 @@
 //! Keys and certificates that cases make themselves: those of other parties, and those that time would have made.
 
-use althing_planner::controller::attestation::Statement;
+use althing_planner::exchange::attestation::Statement;
+use althing_planner::exchange::attestation_record::{AttestationOrder, Attestations};
 use althing_planner::pki::key::KeyError;
 use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue};
-use althing_planner::plan::{
-    AttestationOrder, Attestations, CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose, PublicKey,
-};
+use althing_planner::plan::{CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose, PublicKey};
 use anyhow::Context;
 use jiff::{SignedDuration, Timestamp};
 use ring::rand::{SecureRandom, SystemRandom};

@@ -20,11 +20,11 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
+use crate::health::status::{ObjectRef, ObjectStatus};
 use crate::manifest::{Manifests, NamespaceManifests};
 use crate::name::{AgencyName, Namespace};
 use crate::pipeline;
 use crate::plan::{NamespacePlan, Observed, Placement, Step};
-use crate::status::{ObjectRef, ObjectStatus};
 
 /// Reads the current state of a namespace without changing it.
 pub trait Observe {

@@ -14,8 +14,8 @@ use althing_types::Address;
 
 use super::change::status_text;
 use super::{Act, Call, ChainView, Change, Entry, Names, Stage, awaited_sealers, short};
+use crate::health::status::abridge_list;
 use crate::name::{AgencyName, GroupName};
-use crate::status::abridge_list;
 use crate::transaction::ChainTarget;
 
 /// A local agency on whose behalf the operator can send governance transactions.

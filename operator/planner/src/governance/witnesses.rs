@@ -14,9 +14,9 @@ use althing_types::recovery::parse_recovery;
 
 use super::view::ChainView;
 use crate::genesis::consensus_kind;
+use crate::health::status::StatusFacts;
 use crate::manifest::NamespaceManifests;
 use crate::name::NodeName;
-use crate::status::StatusFacts;
 
 /// The local nodes of one group, and how many of them must agree on a claim. The default value believes any node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

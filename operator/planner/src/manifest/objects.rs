@@ -13,8 +13,8 @@ use serde_json::Value;
 
 use super::declared::Declared;
 use super::read::read_spec;
+use crate::health::status::{ObjectRef, StatusFacts};
 use crate::name::{self, ConsortiumName, NameError, Namespace};
-use crate::status::{ObjectRef, StatusFacts};
 
 /// The interface common to all manifest kinds. It is implemented for each kind listed in `althing_crds::kinds!`.
 pub trait Object: Declared + Debug {

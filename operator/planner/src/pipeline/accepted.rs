@@ -9,14 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::{ConsortiumBackup, DeletionPolicy};
 use jiff::Timestamp;
 
-use crate::controller::agency::Orders;
-use crate::controller::restore::kept_recovery;
-use crate::controller::{Context, Hold, Outcome};
+use crate::backup::restore::kept_recovery;
+use crate::exchange::bundle_gossip::received::{Overlaid, overlay};
+use crate::health::status::{ObjectRef, Obstacle, Reason};
+use crate::kinds::agency::Orders;
+use crate::kinds::{Context, Hold, Outcome};
 use crate::manifest::NamespaceManifests;
-use crate::pipeline::bundle_gossip::{Overlaid, overlay};
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Observed, Placement};
-use crate::status::{ObjectRef, Obstacle, Reason};
 
 /// The objects whose edited spec was refused, each with the reason.
 pub(crate) type Refusals = BTreeMap<ObjectRef, Hold>;

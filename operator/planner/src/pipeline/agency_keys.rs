@@ -8,11 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_types::AgencyKey;
 
 use super::outcomes::Outcomes;
-use crate::controller::Context;
+use crate::health::status::ObjectRef;
+use crate::kinds::Context;
 use crate::name::AgencyName;
 use crate::pki::{governance_proof, inspect};
 use crate::plan::Identity;
-use crate::status::ObjectRef;
 
 /// The CA keys of the declared agencies, by the name of their Consortium.
 pub(super) type AgencyKeys = BTreeMap<String, BTreeSet<AgencyKey>>;

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{Bridge, BridgeSpec};
 
 use super::outcomes::Outcomes;
-use crate::controller::bridge::{self, BridgeDependencies, BridgeFacts, recorded_agents};
-use crate::controller::{Context, Hold, Outcome, inherited};
 use crate::governance::tolerance::Shares;
+use crate::health::status::ObjectRef;
+use crate::kinds::bridge::{self, BridgeDependencies, BridgeFacts, recorded_agents};
+use crate::kinds::{Context, Hold, Outcome, inherited};
 use crate::name::{AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::KeyOrder;
 use crate::plan::agent::{AGENTS_MAX, Agents};
-use crate::status::ObjectRef;
 
 impl Outcomes {
     pub(super) fn plan_bridges(

@@ -14,13 +14,13 @@ use althing_types::{NodeId, SealerSet};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::controller::group::GroupFacts;
-use crate::controller::node::{NodeForm, group_config};
-use crate::controller::{Context, Hold};
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::group::GroupFacts;
+use crate::kinds::node::{NodeForm, group_config};
+use crate::kinds::{Context, Hold};
 use crate::manifest::read_spec;
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
-use crate::status::{ObjectRef, Reason};
 
 impl Outcomes {
     /// Checks the settings of Nodes and Groups against each group's chain parameters. Stalls the object that caused a

@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::accepted;
 use super::outcomes::Outcomes;
 use super::runtimes::NodeRuntimes;
-use crate::controller::agency::Orders;
-use crate::controller::certificate::Certificate;
-use crate::controller::group::GroupFacts;
-use crate::controller::{Context, consortium, key_backup, signer};
+use crate::backup::key_backup;
+use crate::kinds::agency::Orders;
+use crate::kinds::certificate::Certificate;
+use crate::kinds::group::GroupFacts;
+use crate::kinds::{Context, consortium, signer};
 use crate::name::{ConsortiumName, NodeName};
 use crate::plan::{Desired, DesiredStore, File, GenesisRecord, Identity, Step};
 
@@ -74,7 +75,7 @@ impl Outcomes {
             network: runtimes().map(|run| run.network.clone()).collect(),
             agents: self.agents(ctx),
             signers: signer::desired(&self.signers),
-            console: crate::controller::console::desired(ctx),
+            console: crate::kinds::console::desired(ctx),
             trust: self.trust(),
             bundles: BTreeMap::new(),
             accepted: accepted::accepted(ctx, self),

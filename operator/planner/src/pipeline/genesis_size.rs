@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 
 use super::membership::own_nodes;
 use super::outcomes::Outcomes;
-use crate::controller::group::GroupFacts;
-use crate::controller::group::inventory::groups_run;
-use crate::controller::{Context, Hold};
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::group::GroupFacts;
+use crate::kinds::group::inventory::groups_run;
+use crate::kinds::{Context, Hold};
 use crate::name::{GroupName, NodeName};
 use crate::plan::cost;
-use crate::status::{ObjectRef, Reason};
 
 /// The maximum total size of the genesis files in one node's ConfigMap, in KiB. The operator may use 8 MiB to parse an
 /// object, and estimates a list of small accounts at eleven times its text size.

@@ -7,12 +7,12 @@ use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_types::status::GroupRole;
 use althing_types::{GroupId, NodeId};
 
-use crate::controller::Context;
-use crate::controller::group::inventory::{ended, groups_written, id_of};
 use crate::governance::{ChainView, Witnesses};
+use crate::health::status::ObjectRef;
+use crate::kinds::Context;
+use crate::kinds::group::inventory::{ended, groups_written, id_of};
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
-use crate::status::ObjectRef;
 
 impl Outcomes {
     /// Returns the names of the groups that a node takes part in, and whose files it should therefore have.

@@ -2,36 +2,34 @@
 //!
 //! 1. `accepted` determines the effective manifests. It applies newer gossiped data, and replaces invalid edits by the
 //!    last accepted specs.
-//! 2. `outcomes` runs the controller of each object. `conflicts`, `peer_limits` and `genesis_size` then stall objects
-//!    whose settings conflict or exceed a limit, and `membership` derives each node's groups.
+//! 2. `outcomes` validates and plans each object, with the rules in `kinds`. `conflicts`, `peer_limits` and
+//!    `genesis_size` then stall objects whose settings conflict or exceed a limit, and `membership` derives each node's
+//!    groups.
 //! 3. `bridges` plans the bridges and their agents.
-//! 4. `bundle_gossip` verifies the bundles received from peers, and selects those to store.
+//! 4. `exchange::bundle_gossip` verifies the bundles received from peers, and selects those to store.
 //! 5. `checkpoints` chooses the block of each group that each local agency trusts.
-//! 6. `signing` plans the signatures over the public data for other agencies.
+//! 6. `exchange::signing` plans the signatures over the public data for other agencies.
 //! 7. `revocations` determines which revoked identities the nodes refuse.
 //! 8. `runtimes` computes the files, groups and peers of each local node, with the CA keys from `agency_keys`.
 //! 9. `desired` assembles the desired state, and the writes that lead to it.
 //! 10. `processes` finds the nodes to start, restart, suspend or stop, and [`decide`] selects those that may be
 //!     disrupted now.
 //! 11. `votes` plans the votes of local agencies.
-//! 12. `report` builds the statuses.
+//! 12. `health::report` builds the statuses.
 
-mod accepted;
+pub(crate) mod accepted;
 mod agency_keys;
 mod bridges;
-mod bundle_gossip;
-mod checkpoints;
+pub(crate) mod checkpoints;
 mod conflicts;
 mod desired;
 mod genesis_size;
 mod membership;
-mod outcomes;
+pub(crate) mod outcomes;
 mod peer_limits;
 mod processes;
-mod report;
-mod revocations;
-mod runtimes;
-mod signing;
+pub(crate) mod revocations;
+pub(crate) mod runtimes;
 mod votes;
 
 pub use accepted::{EffectiveManifests, in_force};
@@ -40,13 +38,14 @@ use jiff::Timestamp;
 
 use self::outcomes::Outcomes;
 use self::processes::ProcessPlan;
-use self::report::StatusContext;
-use crate::controller::Context;
-use crate::controller::agency::Orders;
+use crate::exchange::bundle_gossip::received;
 use crate::governance::Voter;
+use crate::health::report::{self, StatusContext};
+use crate::kinds::Context;
+use crate::kinds::agency::Orders;
 use crate::manifest::NamespaceManifests;
-use crate::plan::disruption::{ChainLeases, decide};
 use crate::plan::{NamespacePlan, Observed, Placement};
+use crate::restarts::{ChainLeases, decide};
 
 /// Computes the plan for one namespace from its manifests and observed state, without any I/O. Repeatedly applying the
 /// steps and planning again leads to a plan without steps.
@@ -75,7 +74,7 @@ pub fn plan(
     };
     let mut orders = Orders::default();
     let outcomes = &Outcomes::evaluate(ctx, &mut orders);
-    let mut arrivals = bundle_gossip::admit(ctx, outcomes);
+    let mut arrivals = received::admit(ctx, outcomes);
     let checkpoints = outcomes.checkpoints(ctx);
     let signed = outcomes.sign(ctx, &checkpoints, &arrivals.echoes, &mut orders);
     arrivals.keep_own(outcomes, &signed.bundles);

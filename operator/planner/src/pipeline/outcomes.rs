@@ -1,4 +1,4 @@
-//! Runs the controller of every object in dependency order: Consortium, Agency, Node, Group and Bridge. Each kind sees
+//! Validates and plans every object in dependency order: Consortium, Agency, Node, Group and Bridge. Each kind sees
 //! the complete results of the kinds before it.
 
 use std::collections::BTreeMap;
@@ -6,16 +6,17 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::Node;
 use althing_types::{Address, NodeId};
 
-use crate::controller::agency::{self, AgencyFacts, Orders};
-use crate::controller::bridge::BridgeFacts;
-use crate::controller::consortium::{self, ChainFacts};
-use crate::controller::group::{self, GroupFacts};
-use crate::controller::node::{self, Acceptance, NodeFacts, ValidatedNode};
-use crate::controller::{Context, Hold, Outcome, backup, inherited, signer};
+use crate::backup::target;
 use crate::governance::tolerance::Owners;
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::agency::{self, AgencyFacts, Orders};
+use crate::kinds::bridge::BridgeFacts;
+use crate::kinds::consortium::{self, ChainFacts};
+use crate::kinds::group::{self, GroupFacts};
+use crate::kinds::node::{self, Acceptance, NodeFacts, ValidatedNode};
+use crate::kinds::{Context, Hold, Outcome, inherited, signer};
 use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName, SignerName};
 use crate::plan::signer::Signer;
-use crate::status::{ObjectRef, Reason};
 
 /// The planning result of every object in a namespace: either its resolved data, or the reason why it is waiting or
 /// stalled.
@@ -38,7 +39,7 @@ impl Outcomes {
         let manifests = ctx.manifests;
         let chains = each(&manifests.consortiums, |name, object| {
             let valid = consortium::validate(name, object)?;
-            backup::check_consortium(ctx, name, &object.spec)?;
+            target::check_consortium(ctx, name, &object.spec)?;
             signer::validate(ctx, &SignerName::of_consortium(name))?;
             inherited::check_new_image(ctx, &ObjectRef::Consortium(name.clone()))?;
             consortium::plan(ctx, valid, &mut orders.keys, &mut orders.certificates)

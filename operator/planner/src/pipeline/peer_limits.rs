@@ -9,10 +9,10 @@ use althing_types::config::NodeConfig;
 
 use super::conflicts::{accepted_spec, has_edited_node_settings};
 use super::outcomes::Outcomes;
-use crate::controller::group::GroupFacts;
-use crate::controller::{Context, Hold};
+use crate::health::status::{ObjectRef, Reason, abridge_list};
+use crate::kinds::group::GroupFacts;
+use crate::kinds::{Context, Hold};
 use crate::name::GroupName;
-use crate::status::{ObjectRef, Reason, abridge_list};
 
 /// The current sealers of a group, together with those that its `spec.agreed` asks to add.
 pub(super) struct GroupSealers {

@@ -7,19 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::Group;
 use althing_types::status::GroupStatus;
 
-use crate::controller::group::inventory;
-use crate::controller::{Context, Hold, inherited};
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::group::inventory;
+use crate::kinds::{Context, Hold, inherited};
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::membership::{has_taken_number, own_nodes};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::runtimes::NodeRuntimes;
-use crate::plan::disruption::{
+use crate::plan::{ObservedProcess, ObstructionKind, Process, ProcessGroup, ProcessState, Step};
+use crate::restarts::{
     Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, Rule, add_reported_obstruction, take_snapshot,
 };
-use crate::plan::{
-    Disruption, DisruptionReason, ObservedProcess, ObstructionKind, Process, ProcessGroup, ProcessState, Step, Verdict,
-};
-use crate::status::{ObjectRef, Reason};
+use crate::restarts::{Disruption, DisruptionReason, Verdict};
 
 /// The pending starts, restarts, stops and evictions of a namespace's nodes.
 #[derive(Debug)]

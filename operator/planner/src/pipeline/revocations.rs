@@ -12,15 +12,15 @@ use althing_types::config::Blacklist;
 use althing_types::status::{GroupRole, GroupStatus};
 use althing_types::{Address, AgencyKeyHash, NodeId};
 
-use crate::controller::Context;
-use crate::controller::consortium::ValidatedConsortium;
 use crate::genesis::GenesisDocument;
+use crate::health::status::{ObjectRef, abridge_list};
+use crate::kinds::Context;
+use crate::kinds::consortium::ValidatedConsortium;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::node_files::config_with_blacklist;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
 use crate::plan::{Desired, File};
-use crate::status::{ObjectRef, abridge_list};
 
 /// The enforced revocations of each consortium.
 pub(crate) type RevocationsByConsortium = BTreeMap<ConsortiumName, EnforcedRevocations>;

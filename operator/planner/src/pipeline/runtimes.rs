@@ -8,11 +8,13 @@ use althing_crds::v1alpha1::Group;
 use jiff::{SignedDuration, Timestamp};
 
 use super::agency_keys::AgencyKeys;
-use crate::controller::agency::AgencyFacts;
-use crate::controller::group::inventory;
-use crate::controller::group::{GroupFacts, has_another_genesis};
-use crate::controller::node::{self, NodeFacts, NodeForm, ValidatedNode};
-use crate::controller::{Context, Hold, Outcome};
+use crate::exchange::signing::internal_address;
+use crate::health::status::{Obstacle, Reason};
+use crate::kinds::agency::AgencyFacts;
+use crate::kinds::group::inventory;
+use crate::kinds::group::{GroupFacts, has_another_genesis};
+use crate::kinds::node::{self, NodeFacts, NodeForm, ValidatedNode};
+use crate::kinds::{Context, Hold, Outcome};
 use crate::name::NodeName;
 use crate::node_files::{NodeFiles, node_files};
 use crate::pipeline::checkpoints::Checkpoints;
@@ -21,9 +23,7 @@ use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::peer_limits::{GroupSealers, peer_limit_fault};
 use crate::pipeline::revocations::{self, RevocationsByConsortium};
-use crate::pipeline::signing::internal_address;
 use crate::plan::{FileContent, GivenSecret, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
-use crate::status::{Obstacle, Reason};
 
 /// How long after a Group's creation a node delays its start while that group cannot be planned yet.
 const NEW_GROUP_GRACE: SignedDuration = SignedDuration::from_secs(30);

@@ -6,11 +6,11 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::Approval;
 
 use super::outcomes::Outcomes;
-use crate::controller::Context;
-use crate::controller::group::GroupFacts;
 use crate::governance::{AgencyRequest, Names, VotePlan, Voter, VotingContext, plan_votes, requested_entries};
+use crate::kinds::Context;
+use crate::kinds::group::GroupFacts;
 use crate::name::GroupName;
-use crate::plan::disruption::{GroupChain, LeaseContext, LeaseNode, NamespaceSnapshot};
+use crate::restarts::{GroupChain, LeaseContext, LeaseNode, NamespaceSnapshot};
 use crate::transaction::ChainTarget;
 
 /// The maximum number of vote transactions in one plan, divided equally among the groups. Each seat votes on each entry
@@ -28,7 +28,7 @@ impl Outcomes {
         })
     }
 
-    pub(super) const fn names(&self) -> Names<'_> {
+    pub(crate) const fn names(&self) -> Names<'_> {
         Names {
             nodes: &self.node_ids,
             accounts: &self.accounts,

@@ -1,7 +1,7 @@
 //! Secrets that users create and name in their manifests, such as database credentials.
 //!
 //! A plan holds only the names of these Secrets. The edge checks each one, reports problems in the next observation, and delivers the
-//! listed keys to the node or agent as files. The constructors of [`GivenSecret`] and [`crate::controller::backup`] list every kind of
+//! listed keys to the node or agent as files. The constructors of [`GivenSecret`] and [`crate::backup::target`] list every kind of
 //! such a Secret.
 
 use althing_crds::v1alpha1::{KeyProvider, NodeEncryption, NodeSpec, NodeStorage, StorageEngine, StoreConnection};

@@ -14,11 +14,8 @@
 //! An edge applies the steps, observes again and plans again, until a plan has no steps.
 
 pub mod agent;
-pub mod attestation;
-pub mod backup;
 pub mod console;
 pub mod cost;
-pub mod disruption;
 pub mod file;
 pub mod given;
 pub mod identity;
@@ -34,8 +31,6 @@ use althing_crds::v1alpha1::{NodeStorage, StorePhase};
 use althing_types::{B256, GroupId};
 use serde::{Serialize, Serializer};
 
-pub use attestation::{AttestationOrder, AttestationRecord, Attestations, UnsignedStatement};
-pub use disruption::{Disruption, DisruptionReason, HeldLease, Verdict};
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
 pub use given::{GivenAccount, GivenSecret, SecretLabel, connection_folder};
 pub use identity::{
@@ -53,8 +48,9 @@ pub use process::{
 pub use step::Step;
 
 use crate::governance::Act;
+use crate::health::status::{ObjectRef, ObjectStatus};
 use crate::name::{ConsortiumName, GroupName, Namespace, NodeName};
-use crate::status::{ObjectRef, ObjectStatus};
+use crate::restarts::{Disruption, HeldLease};
 
 /// The actions to take and the statuses to report in one namespace.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -129,7 +125,7 @@ pub struct Desired {
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
     /// The newest gossiped bundle of each agency, to be stored and later observed as [`Observed::bundles`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub bundles: BTreeMap<crate::name::AgencyName, crate::bundle_gossip::Record>,
+    pub bundles: BTreeMap<crate::name::AgencyName, crate::exchange::bundle_gossip::Record>,
     /// Each object's spec in force, as JSON. It is stored as the fallback for a later invalid edit
     /// ([`Observed::accepted`]).
     #[serde(serialize_with = "by_text")]

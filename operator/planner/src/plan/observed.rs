@@ -12,14 +12,15 @@ use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use crate::governance::ChainView;
+use crate::health::status::{ObjectRef, ObjectStatus};
 use crate::name::{AgencyName, AgentName, GroupName, NodeName, SignerName};
 use crate::plan::agent::ObservedAgent;
 use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::pod_problem::PodProblem;
 use crate::plan::process::{Endpoint, Process};
 use crate::plan::signer::{ObservedReference, ObservedSigner};
-use crate::plan::{DisruptionReason, GivenAccount, GivenSecret, Identity, PublicKey};
-use crate::status::{ObjectRef, ObjectStatus};
+use crate::plan::{GivenAccount, GivenSecret, Identity, PublicKey};
+use crate::restarts::DisruptionReason;
 
 /// For each Node or Bridge that cannot use a Secret that it names, a message with the cause and the remedy.
 pub type SecretFaults = BTreeMap<(ObjectRef, GivenSecret), String>;
@@ -57,7 +58,7 @@ pub struct Observed {
     /// The groups that a node may have run, even if its folder has since been lost. On Kubernetes, these are the
     /// groups of which enough nodes have ever reported a block.
     pub started: BTreeSet<GroupName>,
-    /// The id of the last restore of the namespace's keys, if there was one ([`crate::controller::restore`]).
+    /// The id of the last restore of the namespace's keys, if there was one ([`crate::backup::restore`]).
     pub restore: Option<String>,
     /// Whether the record of that restore says that the backup had every key in use, which completes the restore.
     pub restore_has_all_keys: bool,
@@ -142,10 +143,10 @@ pub struct Observed {
     pub problems: BTreeMap<NodeName, PodProblem>,
     /// The last accepted spec of each object, as JSON. It stays in force if the manifest is edited into an invalid one.
     pub accepted: BTreeMap<ObjectRef, String>,
-    /// Each agency's gossiped certificates and addresses, as the stored text of a [`crate::bundle_gossip::Record`].
+    /// Each agency's gossiped certificates and addresses, as the stored text of a [`crate::exchange::bundle_gossip::Record`].
     pub bundles: BTreeMap<AgencyName, String>,
     /// The gossiped bundles of public agency data fetched from local nodes that are not yet stored in `bundles`.
-    pub received: crate::bundle_gossip::Received,
+    pub received: crate::exchange::bundle_gossip::Received,
     /// The most recently written status of each object.
     pub statuses: Vec<ObjectStatus>,
 }
@@ -210,7 +211,7 @@ pub struct ObservedIdentity {
     pub request: Option<String>,
     /// The root CA certificates stored beside the certificate, in PEM.
     pub trusted: Option<String>,
-    /// The stored signatures of an agency's key or a root CA key, as JSON ([`crate::plan::Attestations`]).
+    /// The stored signatures of an agency's key or a root CA key, as JSON ([`crate::exchange::attestation_record::Attestations`]).
     pub attestations: Option<String>,
 }
 

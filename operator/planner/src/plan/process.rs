@@ -8,7 +8,7 @@ use althing_types::{B256, GroupId, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::name::{AgencyName, GroupName, Namespace, NodeName};
-use crate::plan::DisruptionReason;
+use crate::restarts::DisruptionReason;
 
 /// The settings with which a node's process runs or should run.
 ///

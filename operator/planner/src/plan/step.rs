@@ -4,10 +4,9 @@ use std::fmt;
 
 use serde::Serialize;
 
+use crate::exchange::attestation_record::AttestationOrder;
 use crate::name::NodeName;
-use crate::plan::{
-    AttestationOrder, CertificateOrder, File, FileContent, GenesisRecord, KeyOrder, Process, RequestOrder,
-};
+use crate::plan::{CertificateOrder, File, FileContent, GenesisRecord, KeyOrder, Process, RequestOrder};
 
 /// One action of a plan, such as generating a key, writing a file or restarting a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

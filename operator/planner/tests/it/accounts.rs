@@ -1,9 +1,9 @@
 //! `spec.genesis.accounts` in the plan.
 
+use althing_planner::health::status::{ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::GroupName;
 use althing_planner::plan::NamespacePlan;
-use althing_planner::status::{ConditionType, ObjectStatus, Reason};
 use serde_json::{Value, json};
 
 use crate::support::{MemoryEdge, changed, node, now, running, running_in_cluster};

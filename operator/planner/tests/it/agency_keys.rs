@@ -1,7 +1,7 @@
 //! Nodes assign a partner's CA key to a governance account only if that account has signed the key (ADR 0100).
 
 use althing_crds::v1alpha1::Agency;
-use althing_planner::controller::attestation::Statement;
+use althing_planner::exchange::attestation::Statement;
 use althing_planner::manifest::Manifests;
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue, signature};

@@ -1,9 +1,9 @@
 //! Backups of ledgers in manifests and statuses, and the mark of a group that has had blocks.
 
 use althing_crds::v1alpha1::{NodeBackup, NodeSpec};
+use althing_planner::health::status::{ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::plan::{FileContent, NamespacePlan};
-use althing_planner::status::{ConditionType, ObjectStatus, Reason};
 use althing_types::backup::{BackupConfig, BackupStatus, GoodBackup};
 use althing_types::config::parse_node_config;
 use althing_types::status::GroupStatus;

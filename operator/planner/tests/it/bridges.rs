@@ -2,11 +2,11 @@
 
 use althing_bridge_types::{Cause, Endpoints, Finality, Problem, Sides};
 use althing_crds::v1alpha1::{AgencyTolerance, Bridge};
+use althing_planner::health::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgentName, BridgeName};
 use althing_planner::plan::agent::{AgentReport, InForce, ObservedAgent};
 use althing_planner::plan::{Identity, NamespacePlan};
-use althing_planner::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::genesis::Cryptography;
 use serde_json::{Value, json};
 

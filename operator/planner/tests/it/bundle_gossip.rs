@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use alloy_primitives::B512;
 use althing_crds::v1alpha1::FactSource;
-use althing_planner::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, Record, SignedBundle, manifests_of};
-use althing_planner::controller::attestation::Statement;
+use althing_planner::exchange::attestation::Statement;
+use althing_planner::exchange::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, Record, SignedBundle, manifests_of};
+use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{self, IssuerMaterial, Profile, inspect, signature};
 use althing_planner::plan::{CertificateOrder, FileRef, Identity, IssueReason, NamespacePlan};
-use althing_planner::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::status::GroupStatus;
 use althing_types::{Checkpoint, CheckpointFile, GroupId};
 use jiff::{SignedDuration, Timestamp};

@@ -1,10 +1,10 @@
 //! spec/governance.md 3: public facts carry their agency's signature, and are checked whenever they are read.
 
 use althing_crds::v1alpha1::{Agency, Group, Node, SignedGenesis};
+use althing_planner::health::status::{ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
 use althing_planner::manifest::{ManifestError, Manifests, SourceFile, read};
 use althing_planner::name::{AgencyName, GroupName, Namespace};
 use althing_planner::plan::{Identity, NamespacePlan};
-use althing_planner::status::{ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
 use serde_json::{Value, json};
 
 use crate::support::{MemoryEdge, changed, edition, node, now, running, sample};

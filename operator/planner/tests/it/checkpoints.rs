@@ -2,8 +2,8 @@
 //!
 //! In group 1 of the sample, node-0 to node-2 belong to agency-a, and node-3 belongs to agency-b.
 
+use althing_planner::health::status::{ConditionType, StatusFacts};
 use althing_planner::manifest::Manifests;
-use althing_planner::status::{ConditionType, StatusFacts};
 use althing_types::{B256, Checkpoint, CheckpointFile, NodeId};
 use serde_json::json;
 

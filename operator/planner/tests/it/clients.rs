@@ -1,10 +1,10 @@
 //! Clients' TLS in both editions: whose certificates, where they lie, and that no key of them is made twice.
 
+use althing_planner::health::status::{ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{CertificateFacts, inspect};
 use althing_planner::plan::{FileContent, Identity, KeyState, NamespacePlan, PublicKey, Step};
-use althing_planner::status::{ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_types::NodeId;
 use althing_types::config::{RpcTls, parse_node_config};
 use althing_types::genesis::Cryptography;

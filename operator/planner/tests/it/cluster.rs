@@ -1,14 +1,14 @@
 //! Planning inputs specific to a cluster: containers, reports and pod problems.
 
+use althing_planner::health::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::GroupName;
 use althing_planner::pki::inspect;
-use althing_planner::plan::disruption::Rule;
 use althing_planner::plan::{
-    DisruptionReason, FileContent, Identity, NamespacePlan, Obstruction, ObstructionKind, PodProblem, PodProblemKind,
-    ProcessState, Step, Verdict,
+    FileContent, Identity, NamespacePlan, Obstruction, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step,
 };
-use althing_planner::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
+use althing_planner::restarts::Rule;
+use althing_planner::restarts::{DisruptionReason, Verdict};
 
 use crate::support::{MemoryEdge, assert_snapshot, changed, node, now, running, running_in_cluster};
 

@@ -1,11 +1,12 @@
-//! The orders of each edition, and the refusal of material from the other edition. The tests call the controllers directly.
+//! The orders of each edition, and the refusal of material from the other edition. The tests call the rules in `kinds` directly.
 
 use std::collections::BTreeMap;
 
-use althing_planner::controller::agency::{self, AgencyFacts, Orders};
-use althing_planner::controller::consortium::{self, ChainFacts, ValidatedConsortium};
-use althing_planner::controller::node::{self, NodeFacts};
-use althing_planner::controller::{Context, Hold, Outcome};
+use althing_planner::health::status::Reason;
+use althing_planner::kinds::agency::{self, AgencyFacts, Orders};
+use althing_planner::kinds::consortium::{self, ChainFacts, ValidatedConsortium};
+use althing_planner::kinds::node::{self, NodeFacts};
+use althing_planner::kinds::{Context, Hold, Outcome};
 use althing_planner::manifest::{NamespaceManifests, SourceFile, read};
 use althing_planner::name::{AgencyName, ConsortiumName, Namespace};
 use althing_planner::node_files::node_files;
@@ -13,7 +14,6 @@ use althing_planner::pki::{IssuerMaterial, PrivateKey, inspect, issue};
 use althing_planner::plan::{
     Endpoint, FileContent, Identity, IdentityKind, KeyKind, KeyState, Observed, Placement, Ports,
 };
-use althing_planner::status::Reason;
 use althing_types::config::parse_node_config;
 use althing_types::genesis::Cryptography;
 
@@ -44,7 +44,7 @@ struct Fixture {
     keys: BTreeMap<Identity, PrivateKey>,
 }
 
-/// The controllers' results for one round.
+/// The results of planning each object, for one round.
 struct Round {
     chain: Outcome<ChainFacts>,
     agency: Outcome<AgencyFacts>,

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_planner::health::status::{ConditionType, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::GroupName;
-use althing_planner::plan::disruption::{DeclaredGroup, Rule, take_snapshot};
-use althing_planner::plan::{DisruptionReason, Obstruction, ObstructionKind, ProcessState, Verdict};
-use althing_planner::status::{ConditionType, Reason};
+use althing_planner::plan::{Obstruction, ObstructionKind, ProcessState};
+use althing_planner::restarts::{DeclaredGroup, Rule, take_snapshot};
+use althing_planner::restarts::{DisruptionReason, Verdict};
 use althing_types::FaultModel;
 
 use crate::cluster::{group_1, status, with_image};

@@ -1,9 +1,9 @@
 //! Groups of running nodes: joined without a restart, read from the chain, never left because a manifest is missing.
 
+use althing_planner::health::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::{GroupName, Namespace};
 use althing_planner::plan::{NamespacePlan, ProcessState, Step};
-use althing_planner::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_types::recovery::render_recovery;
 use althing_types::status::GroupRole;
 use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};

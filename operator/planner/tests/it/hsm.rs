@@ -1,10 +1,10 @@
 //! Which keys the planner orders from an HSM, and when it lets the token generate one (ADR 0108).
 
+use althing_planner::health::status::ConditionType;
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgencyName, SignerName};
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::{HsmKeyOrder, Identity, KeyKind, KeyState, NamespacePlan, Step};
-use althing_planner::status::ConditionType;
 use althing_types::genesis::Cryptography;
 use serde_json::{Value, json};
 

@@ -2,11 +2,11 @@
 
 use althing_crds::v1alpha1::DeletionPolicy;
 use althing_planner::edge::PlaceNodes;
+use althing_planner::health::status::{ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::in_force;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
 use althing_planner::name::{ConsortiumName, GroupName, NodeName};
 use althing_planner::plan::{File, FileContent, Identity, KeyState, NamespacePlan, Step};
-use althing_planner::status::{ConditionType, ObjectRef, ObjectStatus, Reason};
 
 use crate::gate::assert_disruptions_go_on;
 use crate::support::{MemoryEdge, USUAL_RESOURCES, changed, node, now, running, running_in_cluster};

@@ -1,11 +1,11 @@
 //! A Consortium's `spec.backup`: what its nodes inherit, and which edits are refused.
 
 use althing_crds::v1alpha1::ConsortiumBackup;
-use althing_planner::controller::backup;
+use althing_planner::backup::target;
+use althing_planner::health::status::{ConditionType, ObjectRef};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::ConsortiumName;
 use althing_planner::plan::{FileContent, NamespacePlan, SavedKeys};
-use althing_planner::status::{ConditionType, ObjectRef};
 use althing_types::backup::BackupConfig;
 use althing_types::config::parse_node_config;
 use serde_json::{Value, from_value, json};
@@ -125,7 +125,7 @@ fn invalid_edit_keeps_the_accepted_target_but_not_the_stored_recipients() {
 #[test]
 fn unusable_secret_refuses_an_edit_but_does_not_stop_an_accepted_spec() {
     let all = declaring(&shared());
-    let secret = backup::of_keys(&shared()).unwrap().secrets.remove(0);
+    let secret = target::of_keys(&shared()).unwrap().secrets.remove(0);
     let plan_after = |before: &Manifests| {
         let (mut edge, _) = running(before);
         let key = (consortium(), secret.clone());

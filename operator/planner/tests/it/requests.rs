@@ -2,13 +2,13 @@
 
 use althing_crds::v1alpha1::{Agency, MemberRole, RequestedSeat, SignedRequests};
 use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance, GovernanceOutcome, Role};
-use althing_planner::controller::attestation::{Statement, requests_text};
+use althing_planner::exchange::attestation::{Statement, requests_text};
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::governance::{Call, ChainView, Stage};
+use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusFacts};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::plan::{Identity, NamespacePlan};
-use althing_planner::status::{ConditionType, ObjectRef, Reason, StatusFacts};
 use althing_types::{Address, NodeId};
 use serde_json::{Value, json};
 

@@ -1,10 +1,10 @@
 //! Revoked nodes are disconnected, but a sealer only after a vote has removed it (spec/governance.md 4).
 
+use althing_planner::health::status::{ConditionStatus, ConditionType, Reason};
 use althing_planner::manifest::{Manifests, NamespaceManifests};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::inspect;
 use althing_planner::plan::{FileContent, FileRef, Identity, NamespacePlan};
-use althing_planner::status::{ConditionStatus, ConditionType, Reason};
 use althing_types::NodeId;
 use althing_types::config::{Blacklist, parse_node_config};
 use serde_json::{Value, json};

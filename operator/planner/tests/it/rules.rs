@@ -1,10 +1,10 @@
 //! The safety rules of spec/safety.md that this layer answers for, each by its number.
 
 use althing_crds::v1alpha1::ExternalNode;
-use althing_planner::controller::attestation::Statement;
+use althing_planner::exchange::attestation::Statement;
+use althing_planner::health::status::{Condition, ConditionType, ObjectRef, Reason};
 use althing_planner::name::{AgencyName, ConsortiumName, GroupName, Namespace};
 use althing_planner::plan::{Identity, KeyState, NamespacePlan, PublicKey, Step};
-use althing_planner::status::{Condition, ConditionType, ObjectRef, Reason};
 use althing_types::NodeId;
 
 use crate::support::{MemoryEdge, changed, edition, encoded_attestation, node, now, running, sample};

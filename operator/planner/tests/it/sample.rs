@@ -1,5 +1,5 @@
+use althing_planner::health::status::ConditionType;
 use althing_planner::plan::FileContent;
-use althing_planner::status::ConditionType;
 
 use crate::support::{MemoryEdge, assert_snapshot, node, now, sample};
 

@@ -1,11 +1,11 @@
 //! The sovereign form: a registrar in one namespace, an agency in another, public facts between them.
 
 use althing_crds::v1alpha1::Revocations;
+use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusFacts};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{IssuerMaterial, Profile, Role, issue, request};
 use althing_planner::plan::{CertificateOrder, Identity, IssueReason, NamespacePlan};
-use althing_planner::status::{ConditionType, ObjectRef, Reason, StatusFacts};
 
 use crate::support::{MemoryEdge, changed, edition, manifests, now};
 

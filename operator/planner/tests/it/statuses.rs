@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{AgencyTrust, RequestedSeat, SignedRequests};
 use althing_planner::governance::{Change, Stage};
-use althing_planner::manifest::NamespaceManifests;
-use althing_planner::manifest::status::{is_current, outdated, read, status_body};
-use althing_planner::name::{AgencyName, GroupName};
-use althing_planner::status::{
+use althing_planner::health::status::{
     Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts, conditions,
     progress_conditions,
 };
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::manifest::status::{is_current, outdated, read, status_body};
+use althing_planner::name::{AgencyName, GroupName};
 use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition as LiveCondition, Time};

@@ -1,9 +1,9 @@
 //! Moves into a store and out of it never leave a node without a complete copy of its ledgers.
 
 use althing_crds::v1alpha1::{NodeStorage, StorageEngine, StoreConnection, StorePhase};
+use althing_planner::health::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::plan::{FileContent, GivenSecret, NamespacePlan};
-use althing_planner::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_types::store::{StoreState, StoreStatus};
 
 use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample};

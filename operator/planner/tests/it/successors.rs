@@ -2,8 +2,9 @@
 
 use althing_crds::v1alpha1::NodeSpec;
 use althing_planner::manifest::Manifests;
-use althing_planner::plan::disruption::Rule;
-use althing_planner::plan::{DisruptionReason, Obstruction, ObstructionKind, Verdict};
+use althing_planner::plan::{Obstruction, ObstructionKind};
+use althing_planner::restarts::Rule;
+use althing_planner::restarts::{DisruptionReason, Verdict};
 use althing_types::encryption::EncryptionStatus;
 use althing_types::store::{StoreState, StoreStatus};
 use serde_json::{Value, json};

@@ -3,17 +3,18 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::Attestation;
-use althing_planner::controller::attestation::Statement;
 use althing_planner::edge::{Apply, Observe, PlaceNodes, WriteStatus, round};
+use althing_planner::exchange::attestation::Statement;
+use althing_planner::exchange::attestation_record::{AttestationOrder, Attestations};
+use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::manifest::{Manifests, NamespaceManifests, SourceFile, read};
 use althing_planner::name::{AgencyName, Namespace, NodeName};
 use althing_planner::pki::{IssuerMaterial, PrivateKey, inspect, issue, request, trust_hash};
 use althing_planner::plan::{
-    AttestationOrder, Attestations, Container, Endpoint, File, FileContent, FileDigest, FileRef, Folders, Identity,
-    KeyState, LogTarget, NamespacePlan, Observed, ObservedFile, ObservedIdentity, ObservedProcess, Placement, Ports,
-    Process, ProcessState, RpcSecurity, Step,
+    Container, Endpoint, File, FileContent, FileDigest, FileRef, Folders, Identity, KeyState, LogTarget, NamespacePlan,
+    Observed, ObservedFile, ObservedIdentity, ObservedProcess, Placement, Ports, Process, ProcessState, RpcSecurity,
+    Step,
 };
-use althing_planner::status::{ObjectRef, ObjectStatus};
 use althing_types::genesis::Cryptography;
 use althing_types::status::{CertificateStatus, GroupStatus, NodeStatus};
 use althing_types::{Address, AgencyKeyHash};

@@ -1,8 +1,8 @@
 //! Suspended nodes stop in their turn, keep everything, and are not called broken.
 
+use althing_planner::health::status::{ConditionStatus, ConditionType, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::plan::NamespacePlan;
-use althing_planner::status::{ConditionStatus, ConditionType, Reason};
 
 use crate::cluster::status;
 use crate::support::{changed, node, now, running_in_cluster};

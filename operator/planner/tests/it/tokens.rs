@@ -1,7 +1,7 @@
 //! How an Agency's `spec.tokens` becomes the file `tokens.json` of its nodes.
 
+use althing_planner::health::status::ConditionType;
 use althing_planner::plan::{ClusterIssuer, FileContent, NamespacePlan};
-use althing_planner::status::ConditionType;
 use althing_types::tokens::POLICY_FILE;
 use serde_json::{Value, json};
 

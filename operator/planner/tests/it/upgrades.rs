@@ -1,11 +1,11 @@
 //! A new image runs on one node, the canary, stops where it ends, and is taken back without a wait.
 
 use althing_planner::edge::{Observe, PlaceNodes};
+use althing_planner::health::status::{ConditionType, ObjectRef, Reason};
 use althing_planner::manifest::Manifests;
-use althing_planner::plan::disruption::CANARY_SECONDS;
 use althing_planner::plan::{NamespacePlan, Run, Step};
 use althing_planner::plan_namespace;
-use althing_planner::status::{ConditionType, ObjectRef, Reason};
+use althing_planner::restarts::CANARY_SECONDS;
 use jiff::{SignedDuration, Timestamp};
 
 use crate::cluster::{status, with_image};

@@ -130,7 +130,7 @@ fn a_child_that_is_being_deleted_is_waited_for() {
         body["metadata"]["labels"] = json!({});
     });
     let writes = case.writes();
-    let owner = althing_planner::status::ObjectRef::new("Node", "node-0").unwrap();
+    let owner = althing_planner::health::status::ObjectRef::new("Node", "node-0").unwrap();
     assert_eq!(
         writes.terminating,
         [(PersistentVolumeClaim, "node-0-data".to_owned(), owner)]

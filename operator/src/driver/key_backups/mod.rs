@@ -9,13 +9,13 @@ mod transfer;
 use std::time::Duration;
 
 use althing_crds::v1alpha1::KeyBackupStatus;
-use althing_planner::controller::backup::declared;
-use althing_planner::controller::inherited::check_allowed;
-use althing_planner::controller::restore::how_to_complete;
-use althing_planner::plan::backup::BACKUP_SECRET;
-use althing_planner::status::{
+use althing_planner::backup::access::BACKUP_SECRET;
+use althing_planner::backup::restore::how_to_complete;
+use althing_planner::backup::target::declared;
+use althing_planner::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, abridge_list, conditions,
 };
+use althing_planner::kinds::inherited::check_allowed;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use tracing::warn;

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_crds::v1alpha1::ConsortiumBackup;
+use althing_planner::backup::access::BACKUP_SECRET;
+use althing_planner::health::status::Reason;
 use althing_planner::plan::KeyState;
-use althing_planner::plan::backup::BACKUP_SECRET;
-use althing_planner::status::Reason;
 use althing_types::key_backup::BYTES_MAX;
 use anyhow::ensure;
 use k8s_openapi::api::core::v1::Secret;

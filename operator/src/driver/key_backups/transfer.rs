@@ -5,9 +5,9 @@
 
 use alloy_primitives::{hex, keccak256};
 use althing_crds::v1alpha1::ConsortiumBackup;
-use althing_planner::controller::backup::of_keys;
+use althing_planner::backup::access::BACKUP_SECRET;
+use althing_planner::backup::target::of_keys;
 use althing_planner::edge::entropy::with_entropy;
-use althing_planner::plan::backup::BACKUP_SECRET;
 use althing_types::backup::KEY_FILE;
 use althing_types::key_backup::KeyBackups;
 use anyhow::{Context as _, bail, ensure};

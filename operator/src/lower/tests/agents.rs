@@ -1,9 +1,9 @@
 //! The agents of a bridge.
 
 use althing_crds::v1alpha1::{Bridge, BridgeSpec};
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::BridgeName;
 use althing_planner::plan::GivenSecret;
-use althing_planner::status::ObjectRef;
 use serde_json::json;
 
 use crate::child::{Child, ChildKind};

@@ -1,8 +1,8 @@
 //! The shared web console.
 
+use althing_planner::health::status::ConditionType;
 use althing_planner::plan::ClusterIssuer;
 use althing_planner::plan::console::{Config, NAME};
-use althing_planner::status::ConditionType;
 use althing_types::tokens::{POLICY_FILE, TokenPolicy};
 use serde_json::{Value, json};
 

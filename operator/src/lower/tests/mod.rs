@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::{
     AgreedMember, DeletionPolicy, ExternalNode, MemberRole, NodeP2p, NodeStorage, PeerService, ServiceType,
 };
-use althing_planner::controller::attestation::Statement;
+use althing_planner::exchange::attestation::Statement;
 use althing_planner::name::AgencyName;
 use althing_planner::plan::{File, FileContent, FileRef, Identity, Ports, Process};
 use althing_types::genesis::Cryptography;

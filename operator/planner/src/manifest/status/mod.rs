@@ -17,8 +17,8 @@ use serde_json::{Value, json};
 
 pub use read::{read, read_all};
 
+use crate::health::status::{ObjectRef, ObjectStatus};
 use crate::manifest::NamespaceManifests;
-use crate::status::{ObjectRef, ObjectStatus};
 
 /// A pending update of one object's status subresource.
 #[derive(Clone, Debug, PartialEq)]

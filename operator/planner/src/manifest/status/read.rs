@@ -13,9 +13,9 @@ use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
 
 use crate::governance::Change;
+use crate::health::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, GroupName};
-use crate::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
 
 impl From<&ConsortiumStatus> for StatusFacts {
     fn from(status: &ConsortiumStatus) -> Self {

@@ -10,10 +10,10 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition as LiveCondition,
 use serde_json::Value;
 
 use crate::governance::Change;
+use crate::health::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts, abridge};
 use crate::name::AgencyName;
 use crate::pki::inspect;
 use crate::pki::issuers::PATH_BYTES_MAX;
-use crate::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts, abridge};
 
 /// The maximum size of a PEM field that the status schemas accept, in bytes.
 const PEM_BYTES_MAX: usize = 8192;

@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 
 use althing_types::status::GroupStatus;
 
-use crate::controller::Context;
-use crate::controller::group::GroupFacts;
-use crate::controller::restore::presumed_checkpoint;
+use crate::backup::restore::presumed_checkpoint;
 use crate::governance::Witnesses;
+use crate::kinds::Context;
+use crate::kinds::group::GroupFacts;
 use crate::name::NodeName;
 use crate::plan::FileRef;
 

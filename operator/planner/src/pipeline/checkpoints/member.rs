@@ -5,14 +5,14 @@ use althing_crds::v1alpha1::MemberRole;
 use althing_types::status::GroupStatus;
 use althing_types::{Checkpoint, CheckpointFile};
 
-use crate::controller::Context;
-use crate::controller::group::GroupFacts;
-use crate::controller::node::ValidatedNode;
+use crate::health::status::ObjectRef;
+use crate::kinds::Context;
+use crate::kinds::group::GroupFacts;
+use crate::kinds::node::ValidatedNode;
 use crate::name::{AgencyName, NodeName};
 use crate::pipeline::membership::has_left;
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{File, FileContent, FileDigest, FileRef};
-use crate::status::ObjectRef;
 
 /// The suffix of the file that preserves a node's previous checkpoint (trusted block), until the agency has been in
 /// sync with the one that a user set in its place.

@@ -26,10 +26,10 @@ use althing_types::{Checkpoint, CheckpointFile};
 use self::history::{BlockClaims, History};
 use self::member::{Member, Origin};
 use super::outcomes::Outcomes;
-use crate::controller::Context;
-use crate::controller::group::GroupFacts;
-use crate::controller::restore::presumed_checkpoint;
+use crate::backup::restore::presumed_checkpoint;
 use crate::governance::Witnesses;
+use crate::kinds::Context;
+use crate::kinds::group::GroupFacts;
 use crate::name::{AgencyName, GroupName, NodeName};
 use crate::plan::File;
 
@@ -230,7 +230,7 @@ impl<'a> GroupCheckpoints<'a> {
     /// agencies sign the same block if their nodes report it, so that they outvote a liar. Otherwise `last`, the text
     /// that the agency signed before, is kept until the sealers or quorum recoveries change. Returns `None` if the
     /// agency has no confirmed checkpoint or all its nodes are leaving the group.
-    pub(super) fn text_to_sign(&self, agency: &AgencyName, last: Option<&str>) -> Option<String> {
+    pub(crate) fn text_to_sign(&self, agency: &AgencyName, last: Option<&str>) -> Option<String> {
         self.members.values().find(|it| it.agency == agency && !it.is_leaving)?;
         self.of_agencies.get(agency)?;
         let newest = self.agreed_by_agency(agency);
@@ -254,7 +254,7 @@ impl<'a> GroupCheckpoints<'a> {
 
     /// Returns whether the group membership that the local nodes report may be out of date, because some have not
     /// reached their trusted checkpoint. It is current if enough other nodes have, and are not behind them.
-    pub(super) fn is_ledger_outdated(&self) -> bool {
+    pub(crate) fn is_ledger_outdated(&self) -> bool {
         let mut below = vec![];
         let mut others = vec![];
         for (node, member) in &self.members {
@@ -269,12 +269,12 @@ impl<'a> GroupCheckpoints<'a> {
     }
 
     /// Returns the group's status as reported by each local node that has opened the ledger.
-    pub(super) fn reports(&self) -> impl Iterator<Item = &'a GroupStatus> {
+    pub(crate) fn reports(&self) -> impl Iterator<Item = &'a GroupStatus> {
         self.members.values().filter_map(|it| it.report)
     }
 
     /// Returns a message for the Group's status if its checkpoints (trusted blocks) may need a user's attention.
-    pub(super) fn note(&self, ctx: &Context<'_>) -> Option<String> {
+    pub(crate) fn note(&self, ctx: &Context<'_>) -> Option<String> {
         if self.group.pinned_checkpoint.is_some() {
             let text = "spec.local.checkpoint keeps the operator from refreshing checkpoints; remove it when the nodes are in sync";
             return Some(text.to_owned());

@@ -8,12 +8,12 @@
 use althing_crds::v1alpha1::MemberRole;
 use althing_types::{Checkpoint, CheckpointFile, FaultModel, NodeId};
 
-use crate::controller::Context;
-use crate::controller::agency::AgencyFacts;
-use crate::controller::group::{GroupFacts, inventory};
+use crate::health::status::{Obstacle, Reason, abridge_list};
+use crate::kinds::Context;
+use crate::kinds::agency::AgencyFacts;
+use crate::kinds::group::{GroupFacts, inventory};
 use crate::name::AgencyName;
 use crate::pipeline::outcomes::Outcomes;
-use crate::status::{Obstacle, Reason, abridge_list};
 
 /// A checkpoint (trusted block) of a group that an external agency has signed, for new members to start from.
 #[derive(Clone)]

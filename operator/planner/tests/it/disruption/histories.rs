@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use althing_planner::plan::disruption::Rule;
-use althing_planner::plan::{Disruption, DisruptionReason, Verdict};
+use althing_planner::restarts::Rule;
+use althing_planner::restarts::{Disruption, DisruptionReason, Verdict};
 use althing_types::FaultModel;
 use proptest::prelude::*;
 

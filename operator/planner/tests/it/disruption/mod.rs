@@ -5,8 +5,9 @@ mod world;
 
 use std::collections::BTreeSet;
 
-use althing_planner::plan::disruption::{Budget, LeaseDecision, Leases, NamespaceSnapshot, Rule};
-use althing_planner::plan::{Disruption, DisruptionReason, Obstruction, ObstructionKind, ProcessState, Verdict};
+use althing_planner::plan::{Obstruction, ObstructionKind, ProcessState};
+use althing_planner::restarts::{Budget, LeaseDecision, Leases, NamespaceSnapshot, Rule};
+use althing_planner::restarts::{Disruption, DisruptionReason, Verdict};
 use jiff::SignedDuration;
 
 use self::world::{Ledger, World, index, name};

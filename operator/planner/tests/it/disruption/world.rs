@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
-use althing_planner::plan::disruption::{
+use althing_planner::plan::{Container, Observed, ObservedProcess, Ports, Process, ProcessState};
+use althing_planner::restarts::{
     Budget, Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, decide, take_snapshot,
 };
-use althing_planner::plan::{
-    Container, Disruption, DisruptionReason, Observed, ObservedProcess, Ports, Process, ProcessState, Verdict,
-};
+use althing_planner::restarts::{Disruption, DisruptionReason, Verdict};
 use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::{SignedDuration, Timestamp};

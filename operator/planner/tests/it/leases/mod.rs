@@ -5,8 +5,8 @@ mod world;
 
 use althing_governance::{LEASE_MS_MAX, LeaseRequest};
 use althing_planner::governance::Call;
-use althing_planner::plan::disruption::{LeasePlan, Rule};
-use althing_planner::plan::{Disruption, Verdict};
+use althing_planner::restarts::{Disruption, Verdict};
+use althing_planner::restarts::{LeasePlan, Rule};
 use jiff::{SignedDuration, Timestamp};
 
 use self::world::{FIRST_MS, MemberState, World, account, name};

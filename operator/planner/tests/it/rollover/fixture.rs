@@ -4,12 +4,12 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::AgencyTrust;
-use althing_planner::controller::attestation::Statement;
+use althing_planner::exchange::attestation::Statement;
+use althing_planner::health::status::{ConditionStatus, ConditionType, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgencyName, ChainKeyName, ConsortiumName, NodeName};
 use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue, trust_hash};
 use althing_planner::plan::{CertificateOrder, FileContent, FileRef, Identity, IssueReason, NamespacePlan};
-use althing_planner::status::{ConditionStatus, ConditionType, Reason};
 use althing_types::NodeId;
 use althing_types::status::CertificateStatus;
 use jiff::SignedDuration;
@@ -293,7 +293,7 @@ pub(super) fn provided_key() -> Identity {
     Identity::provided_chain_ca(ConsortiumName::new("trade").unwrap())
 }
 
-pub(super) fn consortium(plan: &NamespacePlan) -> &althing_planner::status::ObjectStatus {
+pub(super) fn consortium(plan: &NamespacePlan) -> &althing_planner::health::status::ObjectStatus {
     let mut statuses = plan.statuses.iter();
     statuses.find(|status| status.object.kind() == "Consortium").unwrap()
 }

@@ -3,9 +3,9 @@
 mod fixture;
 mod rekeyed;
 
+use althing_planner::health::status::{ConditionType, Reason};
 use althing_planner::pki::{inspect, trust_hash};
 use althing_planner::plan::KeyState;
-use althing_planner::status::{ConditionType, Reason};
 use jiff::SignedDuration;
 use proptest::prelude::*;
 use serde_json::json;

@@ -1,9 +1,9 @@
 //! An authority whose Secret is overwritten, as cert-manager does at each renewal (ADR 0092).
 
+use althing_planner::health::status::ConditionType;
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, inspect, issue};
 use althing_planner::plan::{CertificateOrder, Identity, IssueReason, KeyState, NamespacePlan};
-use althing_planner::status::ConditionType;
 use jiff::SignedDuration;
 use serde_json::json;
 

@@ -2,8 +2,8 @@
 
 use althing_governance::Governance;
 use althing_planner::genesis::GenesisDocument;
+use althing_planner::health::status::{Condition, ConditionStatus, ConditionType};
 use althing_planner::plan::NamespacePlan;
-use althing_planner::status::{Condition, ConditionStatus, ConditionType};
 use althing_types::{NodeId, SealerSet};
 use serde_json::json;
 

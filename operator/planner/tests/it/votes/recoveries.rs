@@ -1,9 +1,9 @@
 //! `spec.recovery` against the recoveries that the chain has recorded.
 
 use althing_planner::genesis::GenesisDocument;
+use althing_planner::health::status::{ConditionType, Reason};
 use althing_planner::plan::FileRef;
 use althing_planner::recovery::digest;
-use althing_planner::status::{ConditionType, Reason};
 use althing_types::recovery::render_recovery;
 use althing_types::{B256, Checkpoint, CheckpointFile, Recovery};
 

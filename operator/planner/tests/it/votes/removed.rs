@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use althing_governance::Role;
+use althing_planner::health::status::ConditionType;
 use althing_planner::name::GroupName;
 use althing_planner::plan::NamespacePlan;
-use althing_planner::status::ConditionType;
 use althing_types::GroupId;
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use serde_json::json;

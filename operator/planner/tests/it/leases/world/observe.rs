@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use althing_planner::governance::{Names, Voter};
 use althing_planner::name::Namespace;
-use althing_planner::plan::disruption::{
+use althing_planner::plan::{Observed, ObservedProcess, Ports, Process, ProcessState};
+use althing_planner::restarts::{
     Candidate, ChainLeases, DeclaredGroup, DesiredNode, GroupChain, LeaseContext, LeaseNode, LeasePlan, decide,
     take_snapshot,
 };
-use althing_planner::plan::{Disruption, DisruptionReason, Observed, ObservedProcess, Ports, Process, ProcessState};
+use althing_planner::restarts::{Disruption, DisruptionReason};
 use althing_planner::transaction::ChainTarget;
 use althing_types::B256;
 use althing_types::FaultModel;

@@ -1,0 +1,307 @@
+//! Verifies the bundles that local nodes have received from their peers, and decides which of them to store. A bundle
+//! is an agency's signed public data. It is checked as strictly as one that a user imports from a file.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use althing_types::Address;
+
+use super::{is_agency, is_node, pinned_key, renewals, root_of};
+use crate::exchange::attestation::{self, Baseline, FIELD, Statement};
+use crate::exchange::bundle_gossip::{BundleError, Contents, Record, SignedBundle};
+use crate::exchange::claims::Claims;
+use crate::health::status::Obstacle;
+use crate::kinds::certificate::Certificate;
+use crate::kinds::consortium::ChainFacts;
+use crate::kinds::{Context, Hold};
+use crate::name::{AgencyName, ConsortiumName, NodeName};
+use crate::pipeline::outcomes::Outcomes;
+use crate::pki::inspect;
+use crate::plan::{Identity, PublicKey};
+
+/// The maximum number of agencies without a manifest whose gossiped public data is kept, for users to approve. Those
+/// with the newest certificates are preferred.
+const UNKNOWN_MAX: usize = 8;
+
+/// The result of verifying the bundles of public agency data that local nodes have received by gossip.
+#[derive(Debug, Default)]
+pub(crate) struct Arrivals {
+    /// The bundle data to store for each agency, including data that is unchanged.
+    pub(crate) records: BTreeMap<AgencyName, Record>,
+    /// For each declared agency whose newest received bundle of public data was refused, the reason.
+    pub(crate) refusals: BTreeMap<AgencyName, String>,
+    /// For each local agency whose renewed certificate was refused, the reason.
+    pub(crate) refused_renewals: BTreeMap<AgencyName, renewals::Refusal>,
+    /// Local agencies' signed bundles of public data that came back from peers and are not stored here. After a backup
+    /// is restored, their sequence numbers may be ahead of the local ones.
+    pub(crate) echoes: Vec<(SignedBundle, Contents)>,
+}
+
+impl Arrivals {
+    /// Adds the bundles of public agency data that local agencies have signed to the records to be stored.
+    pub(crate) fn keep_own(&mut self, outcomes: &Outcomes, signed: &BTreeMap<AgencyName, SignedBundle>) {
+        for agency in outcomes.agencies.values().flatten() {
+            if let Some(bundle) = signed.get(&agency.name) {
+                let record = self.records.entry(agency.name.clone());
+                record
+                    .or_insert_with(|| Record::empty(agency.consortium.clone()))
+                    .bundle = Some(bundle.clone());
+            }
+        }
+    }
+}
+
+pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
+    let stored = ctx.observed.bundles.iter();
+    let mut arrivals = Arrivals {
+        records: stored
+            .filter_map(|(name, text)| Some((name.clone(), Record::read(text)?)))
+            .collect(),
+        ..Arrivals::default()
+    };
+    let received = ctx.observed.received.values();
+    let received = received.filter_map(|it| Some((&**it, Certificate::read(&it.certificate).ok()?)));
+    let mut received: Vec<_> = received.collect();
+    received.sort_by_key(|(bundle, certificate)| Reverse((certificate.facts.not_before, bundle.sequence)));
+    let keys: Vec<_> = ctx
+        .manifests
+        .agencies
+        .keys()
+        .filter_map(|name| Some((key_of(ctx, name)?, name)))
+        .collect();
+    let mut unknown = 0;
+    for (bundle, certificate) in &received {
+        let Some(key) = certificate.facts.key() else { continue };
+        // An outside authority may have rewritten the subject, so a declared agency is found by its key.
+        let declared = keys
+            .iter()
+            .find(|(known, _)| *known == key)
+            .map(|(_, name)| (*name).clone());
+        let Some(name) = declared
+            .clone()
+            .or_else(|| AgencyName::new(certificate.facts.common_name.as_str()).ok())
+        else {
+            continue;
+        };
+        let arrival = Arrival {
+            ctx,
+            name: &name,
+            bundle,
+            certificate,
+            key,
+        };
+        let outcome = match ctx.manifests.agencies.get(&name) {
+            None if unknown == UNKNOWN_MAX => continue,
+            None => {
+                unknown += usize::from(arrival.store(outcomes, &mut arrivals.records).is_ok());
+                continue;
+            }
+            Some(_) if declared.is_none() => Err(Rejection::OtherKey),
+            Some(agency) if agency.spec.external.is_some() => arrival.store(outcomes, &mut arrivals.records),
+            Some(_) => bundle
+                .open(&key)
+                .map_err(Rejection::Bundle)
+                .map(|contents| arrivals.echoes.push(((*bundle).clone(), contents))),
+        };
+        if let Err(why) = outcome {
+            arrivals.refusals.entry(name).or_insert_with(|| why.to_string());
+        }
+    }
+    bound_unknown(ctx, &mut arrivals.records);
+    renewals::adopt(ctx, outcomes, &mut arrivals);
+    arrivals
+}
+
+/// Returns the public key that must sign a declared agency's bundles: the key in the manifest of an external agency, or
+/// the stored key of a local one.
+fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
+    match &ctx.manifests.agencies.get(name)?.spec.external {
+        Some(external) => pinned_key(external),
+        None => ctx.identity(&Identity::AgencyCa(name.clone()))?.key.public().copied(),
+    }
+}
+
+/// Why a received bundle of public agency data is not stored.
+#[derive(Debug, thiserror::Error)]
+enum Rejection {
+    #[error(transparent)]
+    Bundle(#[from] BundleError),
+    #[error("it is not signed by the key that is already known for this agency")]
+    OtherKey,
+    #[error("the agency is revoked")]
+    Revoked,
+    #[error("a field does not match the schema of the manifests")]
+    Schema,
+    #[error("its contents contradict its certificate")]
+    ContradictsCertificate,
+    #[error("its certificate is not an agency certificate signed by a trusted chain certificate")]
+    UntrustedCertificate,
+    #[error("it describes a different agency, Agency {agency} of Consortium {consortium}")]
+    OtherAgency {
+        agency: AgencyName,
+        consortium: ConsortiumName,
+    },
+    #[error("Consortium {0} is not ready")]
+    ConsortiumNotReady(ConsortiumName),
+    #[error("the certificate of Node {node} is not the agency's: {error}")]
+    NodeCertificate {
+        node: NodeName,
+        error: inspect::InspectError,
+    },
+    #[error("its certificate is valid only from {from} to {to}")]
+    OutsideValidity { from: jiff::Timestamp, to: jiff::Timestamp },
+    #[error("{}", .0.message)]
+    InvalidFacts(Obstacle),
+}
+
+impl From<Hold> for Rejection {
+    fn from((Hold::Pending(obstacle) | Hold::Stalled(obstacle)): Hold) -> Self {
+        Self::InvalidFacts(obstacle)
+    }
+}
+
+/// A received bundle of an external or unknown agency, with the certificate and key needed to verify it.
+struct Arrival<'a> {
+    ctx: &'a Context<'a>,
+    name: &'a AgencyName,
+    bundle: &'a SignedBundle,
+    certificate: &'a Certificate,
+    key: PublicKey,
+}
+
+impl Arrival<'_> {
+    fn store(&self, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
+        let manifests = self.ctx.manifests;
+        let record = records.get(self.name);
+        // Ignore a stored bundle that this key has not signed, whatever its sequence number.
+        let stored = record.and_then(|it| it.bundle.as_ref());
+        let before = stored.and_then(|it| Some((it, it.open(&self.key).ok()?)));
+        let declared = manifests.agencies.get(self.name);
+        // Some local nodes lag behind others, so an older bundle is not an error.
+        let is_older = match (&before, stored) {
+            (Some((stored, _)), _) => stored.version() >= self.bundle.version(),
+            (None, Some(stored)) => declared.is_none() && began(stored) >= began(self.bundle),
+            (None, None) => false,
+        };
+        if is_older {
+            return Ok(());
+        }
+        let contents = self.bundle.open(&self.key)?;
+        let consortium = &contents.consortium;
+        if contents.agency != *self.name || declared.is_some_and(|it| it.spec.consortium != consortium.as_str()) {
+            return Err(Rejection::OtherAgency {
+                agency: contents.agency,
+                consortium: contents.consortium,
+            });
+        }
+        let chain = outcomes.chains.get(consortium).and_then(|chain| chain.as_ref().ok());
+        let chain = chain.ok_or_else(|| Rejection::ConsortiumNotReady(consortium.clone()))?;
+        check_certificate(self.ctx, chain, self.certificate)?;
+        if declared.is_none() && chain.consortium.revocations.has_agency(self.certificate) {
+            return Err(Rejection::Revoked);
+        }
+        let before = before.map(|(_, contents)| contents);
+        self.check_facts(&contents, before.as_ref())?;
+        let mut nodes = record.map(|it| it.nodes.clone()).unwrap_or_default();
+        nodes.extend(before.into_iter().flat_map(|it| it.nodes));
+        let is_declared = |node: &str| {
+            manifests
+                .nodes
+                .get(node)
+                .is_some_and(|it| it.spec.agency == self.name.as_str())
+        };
+        nodes.retain(|node, _| is_declared(node.as_str()) && !contents.nodes.contains_key(node));
+        let record = Record {
+            bundle: Some(self.bundle.clone()),
+            nodes,
+            ..Record::empty(contents.consortium)
+        };
+        records.insert(self.name.clone(), record);
+        Ok(())
+    }
+
+    /// Verifies the contents of a bundle of public agency data. They must claim no account or Node of another agency,
+    /// and every attestation must be valid and no older than in `before`, the previous bundle.
+    fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), Rejection> {
+        let name = self.name.as_str();
+        let facts = &contents.facts;
+        let key = Some(self.key);
+        if !is_agency(facts) || !contents.nodes.values().all(is_node) {
+            return Err(Rejection::Schema);
+        }
+        let account = facts
+            .governance_account
+            .as_deref()
+            .and_then(|it| it.parse::<Address>().ok());
+        let certified = self.certificate.facts.governance_account;
+        if facts.certificate.as_ref() != Some(&self.bundle.certificate)
+            || certified.is_some_and(|it| Some(it) != account)
+        {
+            return Err(Rejection::ContradictsCertificate);
+        }
+        let mut claims = Claims::of_agency(name, contents.consortium.as_str(), facts);
+        claims.nodes.extend(contents.nodes.keys().map(NodeName::as_str));
+        claims.check_observed(self.ctx)?;
+        let newest = before.and_then(|it| it.facts.attestation.as_ref());
+        let statement = Statement::agency(name, contents.consortium.as_str(), facts);
+        attestation::check(FIELD, facts.attestation.as_ref(), &statement, Baseline { key, newest })?;
+        attestation::check_account(facts, certified, key)?;
+        attestation::check_genesis(&facts.genesis, key)?;
+        let owner = |node: &str| Some(self.ctx.manifests.nodes.get(node)?.spec.agency.as_str());
+        attestation::check_requests(name, &facts.requests, key, owner)?;
+        for (node, external) in &contents.nodes {
+            if let Some(Err(error)) = external
+                .certificate
+                .as_deref()
+                .map(|it| inspect::verify_issued_by(it, &self.certificate.pem))
+            {
+                return Err(Rejection::NodeCertificate {
+                    node: node.clone(),
+                    error,
+                });
+            }
+            let newest = before.and_then(|it| it.nodes.get(node)?.attestation.as_ref());
+            let statement = Statement::node(node.as_str(), name, external);
+            attestation::check(
+                FIELD,
+                external.attestation.as_ref(),
+                &statement,
+                Baseline { key, newest },
+            )?;
+        }
+        Ok(())
+    }
+}
+
+/// Fails unless the certificate is a currently valid CA certificate, issued by one of the consortium's trusted root CA
+/// certificates.
+fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), Rejection> {
+    let facts = &certificate.facts;
+    if !facts.is_ca || root_of(chain, certificate).is_none() {
+        return Err(Rejection::UntrustedCertificate);
+    }
+    if !facts.is_valid_at(ctx.now) {
+        return Err(Rejection::OutsideValidity {
+            from: facts.not_before,
+            to: facts.not_after,
+        });
+    }
+    Ok(())
+}
+
+fn began(bundle: &SignedBundle) -> Option<jiff::Timestamp> {
+    Some(inspect::first(&bundle.certificate).ok()?.not_before)
+}
+
+fn bound_unknown(ctx: &Context<'_>, records: &mut BTreeMap<AgencyName, Record>) {
+    let unknown = records
+        .iter()
+        .filter(|(name, _)| !ctx.manifests.agencies.contains_key(*name));
+    let mut unknown: Vec<_> = unknown
+        .map(|(name, it)| (Reverse(it.bundle.as_ref().and_then(began)), name.clone()))
+        .collect();
+    unknown.sort();
+    for (_, name) in unknown.iter().skip(UNKNOWN_MAX) {
+        records.remove(name);
+    }
+}

@@ -1,0 +1,193 @@
+//! Updates the in-memory manifests with newer data from stored gossiped bundles, such as a renewed certificate or a new
+//! address. The rules of each kind then verify this data as if a user had written it.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode};
+use althing_types::NodeId;
+
+use super::{is_agency, is_node, pinned_key};
+use crate::exchange::bundle_gossip::{GROUPS_MAX, Record};
+use crate::exchange::claims::effective_account;
+use crate::health::status::ObjectRef;
+use crate::kinds::node::external_id;
+use crate::manifest::NamespaceManifests;
+use crate::name::{AgencyName, NodeName};
+use crate::pki::inspect;
+use crate::plan::{Identity, Observed};
+
+/// A summary of how gossiped bundles of public agency data changed the manifests, for the objects' statuses.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Overlaid {
+    /// The objects whose manifest was updated with newer gossiped data.
+    pub(crate) objects: BTreeSet<ObjectRef>,
+    /// For each object whose newer gossiped data was not applied, the reason.
+    pub(crate) refusals: BTreeMap<ObjectRef, String>,
+}
+
+/// Returns the manifests updated with newer data from the stored bundles of public agency data, and a summary of the
+/// changes. The manifests are copied only if something changes.
+pub(crate) fn overlay<'a>(
+    written: &'a NamespaceManifests,
+    observed: &Observed,
+) -> (Cow<'a, NamespaceManifests>, Overlaid) {
+    let mut overlay = Overlay {
+        manifests: Cow::Borrowed(written),
+        observed,
+        result: Overlaid::default(),
+    };
+    for (name, agency) in &written.agencies {
+        let Some(record) = observed.bundles.get(name).and_then(|text| Record::read(text)) else {
+            continue;
+        };
+        match &agency.spec.external {
+            Some(external) => overlay.partner(name, external, record),
+            None => overlay.own_certificate(name, agency.spec.certificate.as_deref(), record),
+        };
+    }
+    (overlay.manifests, overlay.result)
+}
+
+struct Overlay<'a, 'o> {
+    manifests: Cow<'a, NamespaceManifests>,
+    observed: &'o Observed,
+    result: Overlaid,
+}
+
+impl Overlay<'_, '_> {
+    /// Replaces a local agency's `spec.certificate` with a newer gossiped certificate for the same key. An agency's
+    /// first certificate is never taken from peers.
+    fn own_certificate(&mut self, name: &AgencyName, written: Option<&str>, record: Record) -> Option<()> {
+        let written = inspect::first(written?).ok()?;
+        let stored = inspect::first(record.certificate.as_deref()?).ok()?;
+        if stored.key() == written.key() && stored.not_before > written.not_before {
+            self.manifests.to_mut().agencies.get_mut(name)?.spec.certificate = record.certificate;
+            self.result.objects.insert(ObjectRef::Agency(name.clone()));
+        }
+        Some(())
+    }
+
+    fn partner(&mut self, name: &AgencyName, written: &ExternalAgency, record: Record) -> Option<()> {
+        let contents = record.bundle?.open(&pinned_key(written)?).ok()?;
+        if contents.agency != *name {
+            return None;
+        }
+        let newest = merged(written, contents.facts);
+        let object = ObjectRef::Agency(name.clone());
+        if effective_account(written) != effective_account(&newest) {
+            let why =
+                "it names another governance account than spec.external does, and an agency's account never changes";
+            self.result.refusals.insert(object, why.to_owned());
+            return None;
+        }
+        if newest != *written && is_agency(&newest) {
+            self.manifests.to_mut().agencies.get_mut(name)?.spec.external = Some(newest);
+            self.result.objects.insert(object);
+        }
+        let mut nodes = record.nodes;
+        nodes.extend(contents.nodes);
+        for (node, external) in nodes {
+            self.node(name, node, external);
+        }
+        Some(())
+    }
+
+    fn node(&mut self, agency: &AgencyName, name: NodeName, stored: ExternalNode) -> Option<()> {
+        let spec = &self.manifests.nodes.get(&name)?.spec;
+        let written = spec.external.as_ref().filter(|_| spec.agency == agency.as_str())?;
+        if sequence(stored.attestation.as_ref()) <= sequence(written.attestation.as_ref()) || !is_node(&stored) {
+            return None;
+        }
+        let id = external_id(&stored)?;
+        let object = ObjectRef::Node(name.clone());
+        let status = self.observed.statuses.iter().find(|status| status.object == object);
+        // A manifest with an empty `external` takes the first gossiped nodeID, which the status then pins.
+        let refusal = match external_id(written).or_else(|| status?.facts.node_id) {
+            Some(pinned) if pinned == id => None,
+            Some(_) => {
+                Some("it gives this Node a different nodeID than before, and names are never reassigned".to_owned())
+            }
+            None => self
+                .name_of(&id)
+                .map(|other| format!("it gives this Node the nodeID of Node {other}")),
+        };
+        match refusal {
+            Some(why) => drop(self.result.refusals.insert(object, why)),
+            None => {
+                self.manifests.to_mut().nodes.get_mut(&name)?.spec.external = Some(stored);
+                self.result.objects.insert(object);
+            }
+        }
+        Some(())
+    }
+
+    /// Returns the Node that already has this nodeID, if any. Gossip must not introduce a duplicate, because planning
+    /// would stall the later Node by name, which could be a local one.
+    fn name_of(&self, id: &NodeId) -> Option<&NodeName> {
+        let has_it = |name: &NodeName, external: Option<&ExternalNode>| {
+            let own = || {
+                self.observed
+                    .identities
+                    .get(&Identity::Node(name.clone()))?
+                    .key
+                    .public()?
+                    .node_id()
+            };
+            let object = ObjectRef::Node(name.clone());
+            let pinned = || {
+                self.observed
+                    .statuses
+                    .iter()
+                    .find(|it| it.object == object)?
+                    .facts
+                    .node_id
+            };
+            external.and_then(external_id).or_else(own).or_else(pinned) == Some(*id)
+        };
+        let mut nodes = self.manifests.nodes.iter();
+        nodes.find_map(|(name, node)| has_it(name, node.spec.external.as_ref()).then_some(name))
+    }
+}
+
+fn sequence(attestation: Option<&Attestation>) -> i64 {
+    attestation.map_or(0, |it| it.sequence)
+}
+
+/// Merges an agency's data from its manifest and from a stored bundle of public data. For each separately signed part,
+/// the higher sequence number wins. The manifest wins a tie, because only it has genesis documents.
+fn merged(written: &ExternalAgency, stored: ExternalAgency) -> ExternalAgency {
+    let mut genesis = newest(&written.genesis, &stored.genesis, |it| {
+        (&it.group, it.attestation.sequence)
+    });
+    // A new checkpoint raises the number, and leaves the genesis document valid.
+    for entry in genesis.iter_mut().filter(|it| it.document.is_none()) {
+        let same = written
+            .genesis
+            .iter()
+            .find(|it| it.group == entry.group && it.hash == entry.hash);
+        entry.document = same.and_then(|it| it.document.clone());
+    }
+    let requests = newest(&written.requests, &stored.requests, |it| {
+        (&it.group, it.attestation.sequence)
+    });
+    let is_newer = sequence(stored.attestation.as_ref()) > sequence(written.attestation.as_ref());
+    ExternalAgency {
+        genesis,
+        requests,
+        ..if is_newer { stored } else { written.clone() }
+    }
+}
+
+fn newest<T: Clone>(written: &[T], stored: &[T], key: impl Fn(&T) -> (&String, i64)) -> Vec<T> {
+    let mut all = written.to_vec();
+    for entry in stored {
+        match all.iter_mut().find(|it| key(it).0 == key(entry).0) {
+            Some(known) if key(known).1 < key(entry).1 => known.clone_from(entry),
+            Some(_) => {}
+            None => all.push(entry.clone()),
+        }
+    }
+    // Over the limit, drop the manifest's entries first, because their groups started long ago.
+    all.split_off(all.len().saturating_sub(GROUPS_MAX))
+}

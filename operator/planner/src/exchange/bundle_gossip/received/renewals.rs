@@ -1,0 +1,80 @@
+//! Adopts the renewed certificates of local agencies that arrive in gossiped bundles.
+//!
+//! Nobody reviews these certificates, and the registrar chooses their contents. A renewal is therefore adopted only if
+//! it serves wherever the present certificate does. Otherwise the registrar could disconnect all nodes at any time.
+
+use super::admit::Arrivals;
+use super::{is_plain, root_of};
+use crate::exchange::bundle_gossip::{Contents, Record};
+use crate::kinds::Context;
+use crate::kinds::certificate::Certificate;
+use crate::kinds::consortium::ChainFacts;
+use crate::pipeline::outcomes::Outcomes;
+use crate::pki::renewal;
+
+/// Why a newer certificate for a local agency's key is not adopted.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum Refusal {
+    #[error("it expires earlier than the present one")]
+    ExpiresEarlier,
+    #[error("it differs from the present one in its subject, extensions or signature algorithm")]
+    OtherContents,
+}
+
+/// Looks for the newest certificate of each local agency in the stored bundles, and records it or the reason for refusing
+/// it. Any agency's bundle may deliver one, because the root's signature authenticates it.
+pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arrivals) {
+    let agencies = &ctx.manifests.agencies;
+    if agencies.values().all(|it| it.spec.certificate.is_none()) {
+        return;
+    }
+    let bundles = arrivals.records.values().filter_map(|it| it.bundle.as_ref());
+    let offers: Vec<_> = bundles
+        .filter_map(|it| serde_json::from_str::<Contents>(&it.body).ok())
+        .flat_map(|it| it.issued)
+        .filter(|(name, _)| agencies.contains_key(name))
+        .collect();
+    for (name, agency) in agencies {
+        let present = agency.spec.certificate.as_deref().map(Certificate::read);
+        let chain = outcomes.chains.get(agency.spec.consortium.as_str());
+        let (Some(Ok(present)), Some(Ok(chain))) = (present, chain) else {
+            continue;
+        };
+        let newest = offers
+            .iter()
+            .filter(|(of, _)| of == name)
+            .filter_map(|(_, pem)| Certificate::read(pem).ok())
+            // The sender controls any text around the certificate, and that text would reach the nodes' files.
+            .filter(|it| is_plain(&it.pem) && it.pem.matches("-----BEGIN").count() == 1)
+            .filter(|it| it.facts.key() == present.facts.key())
+            .filter(|it| it.facts.not_before > present.facts.not_before && it.facts.is_valid_at(ctx.now))
+            .filter_map(|it| Some((root_of(chain, &it)?, it)))
+            .max_by_key(|(_, it)| it.facts.not_before);
+        let Some((root, offered)) = newest else { continue };
+        if let Err(refusal) = check(chain, &present, &offered, root) {
+            arrivals.refused_renewals.insert(name.clone(), refusal);
+            continue;
+        }
+        let empty = || Record::empty(chain.consortium.name.clone());
+        arrivals.records.entry(name.clone()).or_insert_with(empty).certificate = Some(offered.pem);
+    }
+}
+
+/// Checks that `offered`, which `root` has issued, can take the place of `present`.
+fn check(chain: &ChainFacts, present: &Certificate, offered: &Certificate, root: &Certificate) -> Result<(), Refusal> {
+    // A certificate is of no use after its root expires. The newest root may expire early, because a person has chosen
+    // to trust it.
+    let newest_root = chain
+        .trusted
+        .iter()
+        .max_by_key(|it| it.facts.not_before)
+        .unwrap_or(root);
+    let required_until = present.facts.not_after.min(newest_root.facts.not_after);
+    if offered.facts.not_after.min(root.facts.not_after) < required_until {
+        return Err(Refusal::ExpiresEarlier);
+    }
+    if !renewal::keeps_contents(&present.pem, &offered.pem, &root.pem) {
+        return Err(Refusal::OtherContents);
+    }
+    Ok(())
+}

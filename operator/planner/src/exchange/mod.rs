@@ -1,0 +1,13 @@
+//! The public data that agencies in different namespaces exchange, such as certificates and addresses.
+//!
+//! - `attestation` plans and verifies an agency's signatures over that data, and `attestation_record` has their stored
+//!   form.
+//! - `signing` is the stage of planning that orders all signatures of a namespace.
+//! - `claims` keeps an external agency from claiming another agency's account or node.
+//! - `bundle_gossip` distributes the signed data through the nodes, and applies what they receive.
+
+pub mod attestation;
+pub mod attestation_record;
+pub mod bundle_gossip;
+pub mod claims;
+pub(crate) mod signing;

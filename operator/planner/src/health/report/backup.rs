@@ -1,0 +1,133 @@
+//! Reports on a node's backups and restores in its status. A failing backup has its own condition and leaves the Node
+//! ready, so that it delays no rollout.
+
+use althing_types::GroupId;
+use althing_types::backup::BackupStatus;
+use althing_types::status::{GroupStatus, NodeStatus};
+use jiff::Timestamp;
+
+use super::StatusContext;
+use crate::backup::target;
+use crate::backup::verification;
+use crate::health::status::{
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Obstacle, Reason, StatusFacts,
+};
+use crate::name::NodeName;
+use crate::restarts::Rule;
+
+/// The time beyond two intervals after which a backup is overdue. The alert `AlthingBackupOverdue` waits as long.
+const OVERDUE_GRACE_SECONDS: u64 = 15 * 60;
+
+impl StatusContext<'_> {
+    /// Returns the time of the oldest among the latest successful backups of the node's groups, or `None` if a group
+    /// has none. Returns `known`, the previous value, while the node does not report on every group.
+    pub(super) fn last_backup_time(&self, node: &NodeName, known: Option<Timestamp>) -> Option<Timestamp> {
+        if self.has_outdated_target(node) {
+            return None;
+        }
+        let Some(report) = self.current_report(node) else {
+            return known;
+        };
+        let times = of_open_groups(report).map(|(_, it)| Some(it.last_good?.taken_at));
+        let Some(oldest) = times.min() else { return known };
+        let oldest = Timestamp::from_second(oldest?.try_into().ok()?).ok();
+        let is_whole = report
+            .groups
+            .keys()
+            .all(|id| report.backups.contains_key(id) && !is_opening(report, *id));
+        if is_whole { oldest } else { known }
+    }
+
+    /// Returns whether the node was started with another backup target than it should have, or with none. Its reports
+    /// then say nothing about the target from which it would be restored.
+    fn has_outdated_target(&self, node: &NodeName) -> bool {
+        let Ok(Some(access)) = target::of_node(self.ctx.manifests, node) else {
+            return false;
+        };
+        let wanted = Some(access.config.place().map(str::to_owned));
+        let found = self.ctx.observed.processes.get(node);
+        found.is_some_and(|it| it.process.backup_place != wanted)
+    }
+
+    /// Builds a Node's `LedgersBackedUp` condition from its report and the new `facts` of its status. Returns `None` if
+    /// the node is not expected to take backups, or if the edge does not follow the nodes' reports.
+    ///
+    /// The messages contain no age, because the status would then change with every reconciliation.
+    pub(super) fn ledgers_backed_up(&self, node: &NodeName, facts: &StatusFacts) -> Option<ConditionUpdate> {
+        let config = target::of_node(self.ctx.manifests, node).ok()??.config;
+        let observed = self.ctx.observed;
+        let is_observed = observed.queries_nodes || !observed.reports.is_empty();
+        if !is_observed || facts.groups.is_empty() || self.suspended.contains(node) {
+            return None;
+        }
+        let kind = ConditionType::LedgersBackedUp;
+        let update = |truth, reason, text: &str| Some(ConditionUpdate::new(kind, truth, reason, text));
+        let object = ObjectRef::Node(node.clone());
+        let status = observed.statuses.iter().find(|it| it.object == object);
+        let previous = |reason: Reason| {
+            status
+                .and_then(|it| it.condition(kind))
+                .filter(|it| it.reason == reason)
+        };
+
+        // Unlike a rolling restart, this wait does not end by itself.
+        if self.has_outdated_target(node) && facts.blocked_by.as_deref() == Some(Rule::AnnouncedPauseOnly.id()) {
+            let text = "the node writes no backup to this target until it is restarted; set spec.local.pauseUntil on the Group that its condition RestartPending names";
+            return update(ConditionStatus::False, Reason::BackupFailed, text);
+        }
+
+        let backups: Vec<_> = self.current_report(node).into_iter().flat_map(of_open_groups).collect();
+        if let Some((id, why)) = backups.iter().find_map(|(id, it)| Some((id, it.error.as_ref()?))) {
+            let text = format!("group {id} is not backed up: {why}");
+            return update(ConditionStatus::False, Reason::BackupFailed, &text);
+        }
+        // A restart or a missed answer does not end a failure.
+        if let Some(failed) = previous(Reason::BackupFailed).filter(|_| backups.is_empty()) {
+            return update(ConditionStatus::False, Reason::BackupFailed, &failed.message);
+        }
+
+        let limit = config
+            .interval_seconds
+            .saturating_mul(2)
+            .saturating_add(OVERDUE_GRACE_SECONDS);
+        let pending_since = previous(Reason::BackupPending).map(|it| it.last_transition_time);
+        let is_overdue = match facts.last_backup_time.or(pending_since) {
+            Some(since) => u64::try_from(self.ctx.now.duration_since(since).as_secs()).is_ok_and(|age| age > limit),
+            None => previous(Reason::BackupOverdue).is_some(),
+        };
+        let interval = crate::backup::target::verify_interval(self.ctx.manifests, node).ok();
+        let unverified = interval.and_then(|interval| verification::fault(facts, interval, self.ctx.now));
+        if is_overdue {
+            let text = "a ledger has had no good backup for more than twice spec.backup.schedule.every; check that the node runs all its groups and waits for no restart, and whether a full backup takes that long";
+            update(ConditionStatus::False, Reason::BackupOverdue, text)
+        } else if let Some((reason, text)) = unverified {
+            update(ConditionStatus::False, reason, &text)
+        } else if facts.last_backup_time.is_some() {
+            update(
+                ConditionStatus::True,
+                Reason::BackedUp,
+                "every ledger has a recent backup",
+            )
+        } else {
+            let text = "the first backup of a ledger to this target is not complete yet";
+            update(ConditionStatus::Unknown, Reason::BackupPending, text)
+        }
+    }
+
+    /// Describes the first group whose ledger the node lacks and has failed to restore.
+    pub(super) fn restore_obstacle(&self, node: &NodeName) -> Option<Obstacle> {
+        let report = self.current_report(node)?;
+        let mut restoring = report.backups.iter().filter(|(id, _)| is_opening(report, **id));
+        let why = restoring.find_map(|(_, it)| it.error.as_deref())?;
+        Some(Obstacle::new(Reason::RestoreFailed, why))
+    }
+}
+
+/// Returns the backups of the groups that a node has opened. The entry of any other group describes its restore.
+fn of_open_groups(report: &NodeStatus) -> impl Iterator<Item = (&GroupId, &BackupStatus)> {
+    report.backups.iter().filter(move |(id, _)| !is_opening(report, **id))
+}
+
+fn is_opening(report: &NodeStatus, group: GroupId) -> bool {
+    report.groups.get(&group).is_some_and(GroupStatus::is_opening)
+}

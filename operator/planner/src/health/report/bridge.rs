@@ -1,0 +1,361 @@
+//! Builds the status of a Bridge from its planning result and the reports of its local agents.
+
+use althing_bridge_types::{Cause, Problem, Side};
+use althing_crds::v1alpha1::BridgeSignerStatus;
+use althing_types::Address;
+use althing_types::permissions::{Grantee, Permission, Permissions};
+
+use super::StatusContext;
+use crate::health::status::{
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
+    progress_conditions,
+};
+use crate::kinds::bridge::BridgeFacts;
+use crate::kinds::{Hold, Outcome, inherited, progress};
+use crate::name::{AgencyName, AgentName, BridgeName};
+use crate::plan::agent::{AgentReport, InForce, ObservedAgent};
+use crate::plan::{PodProblem, PodProblemKind, RpcSecurity};
+
+/// The maximum number of entries in a Bridge's `status.signers`, as set by the CRD's schema.
+const SIGNERS_MAX: usize = 64;
+
+impl StatusContext<'_> {
+    pub(super) fn bridge(&self, name: &BridgeName, outcome: &Outcome<BridgeFacts>) -> ObjectStatus {
+        let object = ObjectRef::Bridge(name.clone());
+        let Ok(facts) = outcome else {
+            let last = self.last_facts(&object);
+            return self.status(object, progress_conditions(&progress(outcome)).to_vec(), last);
+        };
+        let holds: Vec<_> = facts
+            .own
+            .keys()
+            .filter_map(|it| Some((it, self.agent_hold(facts, it)?)))
+            .collect();
+        let signers = facts.accounts.iter().take(SIGNERS_MAX).map(|(agency, account)| {
+            let found = holds
+                .iter()
+                .find(|(it, _)| *it == agency)
+                .map(|(_, hold)| obstacle(hold));
+            let is_suspended = inherited::suspends_agency(self.ctx.manifests, agency);
+            let idle = if is_suspended { Reason::Suspended } else { Reason::Done };
+            let reason = found.map_or(idle, |it| it.reason);
+            BridgeSignerStatus {
+                agency: agency.to_string(),
+                account: format!("{account:#x}"),
+                reason: facts.own.contains_key(agency).then(|| reason.as_str().to_owned()),
+                message: found.map(|it| it.message.clone()),
+            }
+        });
+        let signers = signers.collect();
+        let reports: Vec<_> = facts
+            .own
+            .keys()
+            .filter_map(|it| Some((it, self.agent_report(facts, it)?)))
+            .collect();
+        let state = match (overall(facts, &holds), &facts.hazard) {
+            (Progress::Stalled(it), _) if it.reason == Reason::Deficit => Progress::Stalled(it),
+            // Agents that cannot work cannot pause the bridge either, so both problems are shown.
+            (Progress::Stalled(mut it), Some(Hold::Stalled(hazard)))
+                if it.reason != Reason::UnsafeGroup && facts.lack().is_none() =>
+            {
+                it.message = format!("{}; also, {}", it.message, hazard.message);
+                Progress::Stalled(it)
+            }
+            (_, Some(hazard)) => hazard.clone().progress(),
+            (Progress::Ready, None) => self.too_few_signers(facts).map_or(Progress::Ready, Hold::progress),
+            (held, None) => held,
+        };
+        let mut found = progress_conditions(&state).to_vec();
+        found.extend(facts.lack().is_none().then(|| in_sync(facts, &reports)));
+        found.extend(disturbed(&reports));
+        let facts = StatusFacts {
+            signers,
+            ..StatusFacts::default()
+        };
+        self.status(object, found, facts)
+    }
+
+    /// Returns a finding if suspended agencies leave a bridge with fewer signers than its threshold. Returns `None` if
+    /// all local agents (relayers) are suspended, because the Bridge then counts as suspended itself.
+    fn too_few_signers(&self, facts: &BridgeFacts) -> Option<Hold> {
+        let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
+        let signers = &facts.bridge.signers;
+        let suspended: Vec<_> = signers.keys().filter(is_suspended).map(AgencyName::as_str).collect();
+        let left = signers.len() - suspended.len();
+        let needed = usize::from(facts.bridge.settings.threshold);
+        (left < needed && !facts.own.keys().all(|it| is_suspended(&it))).then(|| {
+            let text = format!(
+                "no transfer is delivered: it needs {needed} signers, and the suspension of {} leaves {left}; remove spec.suspend there",
+                suspended.join(", ")
+            );
+            Hold::pending(Reason::NotRunning, text)
+        })
+    }
+
+    fn observed_agent(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&ObservedAgent> {
+        let name = AgentName::new(facts.bridge.name.clone(), agency.clone());
+        self.ctx
+            .observed
+            .agents
+            .get(&name)
+            .filter(|_| facts.bridge.contracts.is_some())
+    }
+
+    fn agent_report(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&AgentReport> {
+        match self.observed_agent(facts, agency)? {
+            ObservedAgent::Reports(report) => Some(report),
+            _ => None,
+        }
+    }
+
+    /// Returns why an agency's bridge agent (relayer) is not working, or `None` if it works or is suspended.
+    fn agent_hold(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<Hold> {
+        if inherited::suspends_agency(self.ctx.manifests, agency) {
+            return None;
+        }
+        let reported = self.agent_report(facts, agency).and_then(|it| it.obstacle.as_ref());
+        // An agent that cannot be planned keeps running and reading the chains, so its serious findings come first.
+        if let Some(grave) = reported.filter(|it| it.cause <= Cause::Unreconciled) {
+            return Some(hold_of(grave));
+        }
+        if let Err(hold) = facts.own.get(agency)? {
+            return Some(hold.clone());
+        }
+        let is_refused = reported.is_some_and(|it| it.cause == Cause::TransactionsStuck);
+        self.lacking_permission(facts, agency, is_refused)
+            .or_else(|| match self.observed_agent(facts, agency) {
+                None | Some(ObservedAgent::Stopped(None)) => {
+                    Some(Hold::pending(Reason::NotRunning, "it does not run yet"))
+                }
+                Some(ObservedAgent::Stopped(Some(problem))) => Some(stopped(problem)),
+                Some(ObservedAgent::Silent) => Some(Hold::pending(Reason::NotObserved, "it runs and has not answered")),
+                Some(ObservedAgent::Reports(_)) => reported.map(hold_of),
+            })
+    }
+
+    fn lacking_permission(&self, facts: &BridgeFacts, agency: &AgencyName, is_refused: bool) -> Option<Hold> {
+        let client = Client {
+            agency: agency.as_str(),
+            governance_account: *self.outcomes.accounts.get(agency)?,
+            account: *facts.accounts.get(agency)?,
+            has_certificate: self
+                .ctx
+                .placement
+                .values()
+                .any(|it| it.rpc_security == RpcSecurity::Tls),
+            is_refused,
+        };
+        facts.bridge.groups().find_map(|group| {
+            let lack = client.lack(self.outcomes.chain_view(self.ctx, group)?.governance.permissions())?;
+            Some(Hold::pending(Reason::NotPermitted, format!("in Group {group}, {lack}")))
+        })
+    }
+}
+
+/// The credentials of a bridge agent (relayer), for checking them against a group's read and send permissions.
+struct Client<'a> {
+    agency: &'a str,
+    /// The governance account of the agent's agency.
+    governance_account: Address,
+    account: Address,
+    /// Whether the agent (relayer) authenticates with its agency's client certificate. Otherwise it uses its nodes'
+    /// admin tokens, and may always read.
+    has_certificate: bool,
+    /// Whether the agent (relayer) reports that its transactions are not getting through.
+    is_refused: bool,
+}
+
+impl Client<'_> {
+    fn lack(&self, permissions: &Permissions) -> Option<String> {
+        let agency = self.agency;
+        let account = self.account;
+        let read = permissions.get(Permission::Read);
+        let send = permissions.get(Permission::Send);
+        if self.has_certificate
+            && !read.is_open()
+            && !read.name_client(self.governance_account, &format!("{agency}-sdk"))
+        {
+            return Some(format!(
+                "it may not read; have the committee add certificate/{agency}/{agency}-sdk to permission read"
+            ));
+        }
+        // The lists of administrators are not in the governance state, so only a refusal shows that the account is on none.
+        let may_be_listed = !self.is_refused && send.entries().iter().any(|it| matches!(it, Grantee::Administrator(_)));
+        let is_entry = [Grantee::Account, Grantee::Administrator]
+            .iter()
+            .any(|it| send.entries().contains(&it(account)));
+        (!send.is_open() && !is_entry && !may_be_listed).then(|| {
+            format!(
+                "permission send does not name its account; have the committee add account/{account:#x}, or an administrator run \
+                 addPermittedAccounts send {account:#x}"
+            )
+        })
+    }
+}
+
+const fn obstacle(hold: &Hold) -> &Obstacle {
+    let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
+    obstacle
+}
+
+/// Derives a Bridge's overall state from the most serious problem among its agents (relayers). The message names one
+/// agent and counts the others with the same reason.
+fn overall(facts: &BridgeFacts, holds: &[(&AgencyName, Hold)]) -> Progress {
+    let lack = facts.lack();
+    let of_agents = holds.iter().filter(|(_, hold)| Some(hold) != lack.as_ref());
+    let rank = |hold: &Hold| {
+        (
+            obstacle(hold).reason != Reason::Deficit,
+            matches!(hold, Hold::Pending(_)),
+        )
+    };
+    let Some((agency, gravest)) = of_agents.min_by_key(|(_, hold)| rank(hold)) else {
+        return lack.map_or(Progress::Ready, Hold::progress);
+    };
+    let Obstacle { reason, message } = obstacle(gravest);
+    let others = match holds.iter().filter(|(_, it)| obstacle(it).reason == *reason).count() {
+        0 | 1 => String::new(),
+        all => format!(" and {} more", all - 1),
+    };
+    let found = Obstacle::new(*reason, format!("the agent of {agency}{others}: {message}"));
+    match gravest {
+        Hold::Pending(_) => Progress::Reconciling(found),
+        Hold::Stalled(_) => Progress::Stalled(found),
+    }
+}
+
+impl From<Cause> for Reason {
+    /// Returns the reason under which the operator records an agent's problem in the conditions of its Bridge.
+    fn from(cause: Cause) -> Self {
+        match cause {
+            Cause::Deficit => Self::Deficit,
+            Cause::Unreconciled => Self::Unreconciled,
+            Cause::UnsafeGroup => Self::UnsafeGroup,
+            Cause::WrongContracts => Self::WrongContracts,
+            Cause::BadConfig | Cause::WrongChain => Self::WrongEndpoints,
+            Cause::EndpointsDisagree | Cause::Unreachable | Cause::EndpointFaulty => Self::EndpointsFail,
+            Cause::CatchingUp => Self::Progressing,
+            Cause::NotASigner => Self::NotASigner,
+            Cause::SignerUnavailable => Self::SignerUnavailable,
+            Cause::NoGas => Self::NoGas,
+            Cause::TransactionsStuck | Cause::Undeliverable => Self::TransfersStuck,
+            Cause::FalseSignature => Self::FalseSignature,
+        }
+    }
+}
+
+fn hold_of(problem: &Problem) -> Hold {
+    let reason = Reason::from(problem.cause);
+    let text = format!("{}; {}", problem.message, problem.remedy);
+    if problem.cause <= Cause::WrongChain {
+        Hold::stalled(reason, text)
+    } else {
+        Hold::pending(reason, text)
+    }
+}
+
+fn stopped(problem: &PodProblem) -> Hold {
+    let (reason, what) = match problem.kind {
+        PodProblemKind::ImageCannotBePulled => (
+            Reason::ImageCannotBePulled,
+            "its image, which the operator's ALTHING_BRIDGE_IMAGE names, cannot be pulled",
+        ),
+        PodProblemKind::PodRefused => (Reason::PodRefused, "its pod was not admitted"),
+        PodProblemKind::Unschedulable => (Reason::Unschedulable, "its pod cannot be scheduled"),
+        PodProblemKind::ContainerCrashes => (Reason::ContainerCrashes, "it has ended"),
+        _ => (Reason::PodCannotStart, "it cannot be started"),
+    };
+    Hold::pending(reason, format!("{what}: {}", problem.message))
+}
+
+fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> ConditionUpdate {
+    let update = |truth, reason, text: &str| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
+    let seen = reports
+        .iter()
+        .find_map(|(_, it)| Some((it.in_force.as_ref()?, &it.changes)));
+    let Some((in_force, changes)) = seen else {
+        return update(
+            ConditionStatus::Unknown,
+            Reason::NotObserved,
+            "no agent has read the contracts",
+        );
+    };
+    let bridge = &facts.bridge;
+    let declared = InForce {
+        validators: bridge
+            .signers
+            .keys()
+            .filter_map(|it| facts.accounts.get(it))
+            .copied()
+            .collect(),
+        threshold: bridge.settings.threshold,
+        paused: bridge.settings.paused,
+        epoch: bridge.reconciled,
+    };
+    if !changes.is_empty() {
+        update(ConditionStatus::False, Reason::ChainDiffers, &changes.join("; "))
+    } else if !declared.paused && Side::BOTH.iter().any(|side| in_force[*side].paused) {
+        let text = "the contracts are paused although the manifest has no spec.paused; agents do not lift a pause that was set by hand \
+            (docs/add-ons/bridge-emergency.md)";
+        update(ConditionStatus::False, Reason::ChainDiffers, text)
+    } else if Side::BOTH.iter().any(|side| in_force[*side] != declared) {
+        // A kubelet takes up to two minutes to bring a changed file into a pod.
+        let text = "the contracts differ from the manifest, and the agents have not proposed a change yet";
+        update(ConditionStatus::False, Reason::ChainDiffers, text)
+    } else {
+        update(
+            ConditionStatus::True,
+            Reason::InSync,
+            "the contracts agree with the manifest",
+        )
+    }
+}
+
+fn disturbed(reports: &[(&AgencyName, &AgentReport)]) -> Option<ConditionUpdate> {
+    let warnings = reports
+        .iter()
+        .filter_map(|(agency, it)| Some((agency, it.warning.as_ref()?)));
+    let (agency, gravest) = warnings.min_by_key(|(_, it)| it.cause)?;
+    let (Hold::Pending(found) | Hold::Stalled(found)) = hold_of(gravest);
+    let text = format!("the agent of {agency}: {}", found.message);
+    Some(ConditionUpdate::new(
+        ConditionType::Disturbed,
+        ConditionStatus::True,
+        found.reason,
+        text,
+    ))
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_types::permissions::Grantees;
+
+    use super::*;
+
+    #[test]
+    fn lacking_permission_is_named_with_its_entry() {
+        let account = Address::repeat_byte(1);
+        let lack = |permission, entry: &str, has_certificate, is_refused| {
+            let mut permissions = Permissions::default();
+            permissions.set(permission, Grantees::parse(permission, entry).unwrap());
+            let client = Client {
+                agency: "bank",
+                governance_account: Address::repeat_byte(3),
+                account,
+                has_certificate,
+                is_refused,
+            };
+            client.lack(&permissions).unwrap_or_default()
+        };
+        let [bank, shop] = [3, 4].map(|byte| format!("agency/{}", Address::repeat_byte(byte)));
+        let own = format!("account/{account:#x}");
+        let administrator = format!("administrator/{:#x}", Address::repeat_byte(2));
+        assert_eq!(lack(Permission::Read, &bank, true, false), "");
+        assert_eq!(lack(Permission::Read, &shop, false, false), "");
+        assert!(lack(Permission::Read, &shop, true, false).contains("certificate/bank/bank-sdk"));
+        assert_eq!(lack(Permission::Send, &own, true, true), "");
+        assert!(lack(Permission::Send, "nobody", true, false).contains(&own));
+        assert_eq!(lack(Permission::Send, &administrator, true, false), "");
+        assert!(lack(Permission::Send, &administrator, true, true).contains(&own));
+    }
+}

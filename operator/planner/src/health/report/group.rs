@@ -1,0 +1,569 @@
+//! Builds the status of a Group: its members and open changes, and the conditions that show whether it has a quorum and
+//! matches its manifest.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter;
+
+use althing_crds::v1alpha1::PermissionName;
+use althing_types::NodeId;
+use althing_types::status::GroupRole;
+
+use super::{StatusContext, voted_out};
+use crate::accounts::key_warning;
+use crate::governance::tolerance::Shares;
+use crate::governance::{ChainView, Unresolved, VotePlan};
+use crate::health::status::{
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
+    progress_conditions,
+};
+use crate::kinds::group::GroupFacts;
+use crate::kinds::{Outcome, progress};
+use crate::name::{GroupName, NodeName};
+use crate::plan::ProcessState;
+use crate::recovery;
+use crate::restarts::{GroupSnapshot, NonParticipants, Sealer};
+
+impl StatusContext<'_> {
+    pub(super) fn group(&self, name: &GroupName, group: &Outcome<GroupFacts>) -> ObjectStatus {
+        let object = ObjectRef::Group(name.clone());
+        let mut facts = self.last_facts(&object);
+        let snapshot = self.snapshot.groups.get(name);
+        let vote_plan = self.vote_plans.get(name);
+        let fork = snapshot
+            .filter(|_| group.is_ok())
+            .and_then(|snapshot| self.fork(snapshot));
+        // A fork takes precedence. The sealers of the other branch appear to be down, and the advice for that case
+        // would do harm.
+        let progress = match self.group_progress(group, snapshot) {
+            stalled @ Progress::Stalled(_) => stalled,
+            _ if self.is_group_suspended(name) => group_progress(group, snapshot),
+            progress => fork.clone().map_or(progress, Progress::Reconciling),
+        };
+        let [mut ready, mut reconciling, stalled] = progress_conditions(&progress);
+        // Clients can use a group while this namespace's votes are on their way.
+        if let (Progress::Ready, Some(act)) = (progress, vote_plan.and_then(|vote_plan| vote_plan.acts.first())) {
+            ready = ConditionUpdate::new(
+                ConditionType::Ready,
+                ConditionStatus::True,
+                Reason::Progressing,
+                act.to_string(),
+            );
+            reconciling = ConditionUpdate {
+                kind: ConditionType::Reconciling,
+                ..ready.clone()
+            };
+        }
+        let mut found = vec![ready, reconciling, stalled];
+        found.extend(
+            fork.map(|it| ConditionUpdate::new(ConditionType::Forked, ConditionStatus::True, it.reason, it.message)),
+        );
+        found.extend(group.as_ref().ok().and_then(well_known_key));
+        if let (Ok(group), Some(snapshot)) = (group, snapshot) {
+            facts.genesis_hash = Some(group.genesis.hash);
+            self.record_attestations(name, &mut facts);
+            self.record_archive(name, &mut facts);
+            facts.requests = self.signed.requests.get(name).cloned().unwrap_or_default();
+            // A vote plan exists only if the reported chain has this Group's genesis.
+            let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
+            let is_current = !self.checkpoints.get(name).is_some_and(|it| it.is_ledger_outdated());
+            if let Some(chain) = chain.filter(|_| is_current) {
+                // The chain state is the newest source: it is fetched after the reports.
+                facts.sealers = chain.governance.sealers().as_slice().to_vec();
+                facts.observers = chain.governance.observers();
+                facts.protocol_version = Some(chain.governance.protocol_version());
+                let recoveries = chain.governance.recoveries().len();
+                facts.recoveries = u32::try_from(recoveries).ok().filter(|count| *count > 0);
+                facts.permissions = self.outcomes.names().permissions(&chain.governance);
+                facts.tolerance = Some(Shares::of_chain(&chain.governance, &self.outcomes.owners()).tolerance());
+            } else if snapshot.is_reported && is_current {
+                let sealers: Vec<_> = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
+                // The reports do not list the seats, so the tolerance of other sealers cannot be computed from them.
+                if BTreeSet::from_iter(&sealers) != BTreeSet::from_iter(&facts.sealers) {
+                    facts.tolerance = None;
+                }
+                facts.sealers = sealers;
+                facts.observers = self.observers(snapshot, &facts);
+            } else if facts.sealers.is_empty() {
+                facts.sealers = group.genesis.genesis.sealers.as_slice().to_vec();
+            }
+            facts.faults_tolerated = u32::try_from(snapshot.fault_model.faults_tolerated(facts.sealers.len())).ok();
+            if let Some(vote_plan) = vote_plan {
+                facts.changes = vote_plan.changes.clone();
+            }
+            found.extend([
+                group_in_sync(group, snapshot, self.suspended, chain, vote_plan, self.halt(snapshot)),
+                self.quorum_at_risk(&object, snapshot),
+            ]);
+            facts.voted_out = self.voted_out(name, &facts);
+            facts.voted_out_by = self.voted_out_by(name, &facts.voted_out);
+            found.extend(voted_out::condition(&facts.voted_out, &facts.voted_out_by));
+        }
+        let note = self.unknown_readers(name, &facts);
+        let mut status = self.status(object, found, facts);
+        let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note(self.ctx));
+        note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
+        status
+    }
+
+    /// Returns a group's observers while its governance state is unknown: the nodes that report that role, and the
+    /// observers in `facts` that have neither become sealers nor reported their removal. An observer that is merely
+    /// silent stays, so that the other nodes are not believed without it.
+    fn observers(&self, snapshot: &GroupSnapshot, facts: &StatusFacts) -> Vec<NodeId> {
+        let is_removed = |node: &NodeName| {
+            let report = self.current_report(node).and_then(|it| it.groups.get(&snapshot.id));
+            report.is_some_and(|it| it.role == Some(GroupRole::Removed))
+        };
+        let removed = self.outcomes.node_ids.iter().filter(|(node, _)| is_removed(node));
+        let removed: Vec<NodeId> = removed.map(|(_, id)| *id).collect();
+        let mut observers = facts.observers.clone();
+        observers.retain(|id| !facts.sealers.contains(id) && !removed.contains(id));
+        for id in &snapshot.observers {
+            if !observers.contains(id) {
+                observers.push(*id);
+            }
+        }
+        observers
+    }
+
+    /// Records in the status that the group has had an archive node, unless its manifest declares that it needs none.
+    fn record_archive(&self, name: &GroupName, facts: &mut StatusFacts) {
+        let object = self.ctx.manifests.groups.get(name);
+        let local = object.and_then(|it| it.spec.local.as_ref());
+        let mut reports = self.checkpoints.get(name).into_iter().flat_map(|it| it.reports());
+        facts.had_archive_node |= reports.any(|it| !it.history.archive_nodes.is_empty());
+        facts.had_archive_node &= local.is_none_or(|it| !it.allow_no_archive);
+    }
+
+    /// Copies each local agency's signature over the genesis hash into the Group's status, with the checkpoint (trusted
+    /// block) that it covers. While a new signature is pending, the previous pair stays.
+    fn record_attestations(&self, name: &GroupName, facts: &mut StatusFacts) {
+        for (agency, (attestation, checkpoint)) in self.signed.groups.get(name).into_iter().flatten() {
+            facts.attestations.insert(agency.clone(), attestation.clone());
+            match checkpoint {
+                Some(text) => facts.checkpoints.insert(agency.clone(), text.clone()),
+                None => facts.checkpoints.remove(agency),
+            };
+        }
+    }
+
+    /// Returns a warning if the group's declared or current read permission names an unknown agency or certificate. The
+    /// genesis is checked only until the chain's state is known, because it keeps a mistake that a vote has corrected.
+    fn unknown_readers(&self, name: &GroupName, facts: &StatusFacts) -> Option<String> {
+        let spec = &self.ctx.manifests.groups.get(name)?.spec;
+        let on_chain = facts
+            .permissions
+            .iter()
+            .find(|it| it.permission == PermissionName::Read);
+        let initial = || spec.genesis.permissions.as_ref().map(|it| &it.read);
+        let in_force = on_chain.map(|it| &it.allow).or_else(initial);
+        let declared = spec.agreed.iter().flat_map(|agreed| &agreed.permissions);
+        let declared = declared.filter(|it| it.permission == PermissionName::Read);
+        let entries: Vec<_> = declared.map(|it| &it.allow).chain(in_force).flatten().collect();
+        crate::permissions::unknown_readers(&entries, &self.outcomes.accounts)
+    }
+
+    fn quorum_at_risk(&self, object: &ObjectRef, snapshot: &GroupSnapshot) -> ConditionUpdate {
+        let count = snapshot.sealers.len();
+        let tolerated = snapshot.fault_model.faults_tolerated(snapshot.sealers.len());
+        if is_not_run(snapshot) {
+            return not_run(ConditionType::QuorumAtRisk);
+        }
+        let up = up(snapshot);
+        if self.ctx.observed.queries_nodes && up < snapshot.quorum() && !self.had_quorum(object) {
+            let text = format!("no quorum has been observed yet: {up} of {count} sealers are live");
+            return ConditionUpdate::new(
+                ConditionType::QuorumAtRisk,
+                ConditionStatus::Unknown,
+                Reason::NotObserved,
+                text,
+            );
+        }
+        let overloaded_machine = self.overloaded_machine(snapshot, tolerated);
+        let overloaded_store = self.overloaded_store(snapshot, tolerated);
+        let (truth, reason) = if up < count {
+            let is_at_risk = up <= snapshot.quorum();
+            (
+                if is_at_risk {
+                    ConditionStatus::True
+                } else {
+                    ConditionStatus::False
+                },
+                Reason::SealersDown,
+            )
+        } else if up <= snapshot.quorum() {
+            (ConditionStatus::True, Reason::NoFaultTolerated)
+        } else if overloaded_machine.is_some() {
+            (ConditionStatus::False, Reason::SealersShareMachine)
+        } else if overloaded_store.is_some() {
+            (ConditionStatus::False, Reason::SealersShareStore)
+        } else {
+            (ConditionStatus::False, Reason::FaultsTolerated)
+        };
+        let mut text = format!(
+            "faults tolerated: {tolerated} of {count} sealers; {} are down and {} must be live",
+            count - up,
+            snapshot.quorum()
+        );
+        if let Some((machine, nodes)) = overloaded_machine {
+            text.push_str(&format!(
+                "; machine {machine} runs {}: the loss of one machine stops the group",
+                nodes.join(", ")
+            ));
+        }
+        text.extend(overloaded_store.map(|store| format!("; {store}")));
+        let down = self.names_with_agencies(down(snapshot));
+        if !down.is_empty() {
+            text.push_str(&format!("; down: {down}"));
+        }
+        if let Some(unresponsive) = unresponsive_quorum(snapshot) {
+            text.push_str(&format!(
+                "; counted as down only because they do not answer: {unresponsive}"
+            ));
+        }
+        if let Some(until) = snapshot.pause_until.filter(|_| snapshot.is_paused(self.ctx.now)) {
+            text.push_str(&format!("; a pause is announced until {until}"));
+        }
+        ConditionUpdate::new(ConditionType::QuorumAtRisk, truth, reason, text)
+    }
+
+    /// Formats sealers as a sorted list like [`names`]. Adds the agency of each external sealer, so that the reader
+    /// knows whom to contact, and marks suspended ones.
+    fn names_with_agencies<'a>(&self, sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
+        let names = sealers.into_iter().map(|sealer| {
+            let node = sealer.node.as_ref().and_then(|node| self.ctx.manifests.nodes.get(node));
+            match node.filter(|_| !sealer.is_own) {
+                Some(node) => format!("{} of {}", name_of(sealer), node.spec.agency),
+                None if sealer.node.as_ref().is_some_and(|node| self.suspended.contains(node)) => {
+                    format!("{} (suspended)", name_of(sealer))
+                }
+                None => name_of(sealer),
+            }
+        });
+        join_sorted(names.collect())
+    }
+
+    /// Returns whether the Group's previous status shows that it has had a live quorum. This distinguishes a lost
+    /// quorum from a group that is still starting.
+    fn had_quorum(&self, object: &ObjectRef) -> bool {
+        let mut statuses = self.ctx.observed.statuses.iter();
+        let before = statuses.find(|status| status.object == *object);
+        let risk = before.and_then(|status| status.condition(ConditionType::QuorumAtRisk));
+        risk.is_some_and(|risk| risk.status != ConditionStatus::Unknown)
+    }
+
+    /// Finds a machine that hosts more of the group's sealers than may fail. Returns its name and the names of those
+    /// sealers.
+    fn overloaded_machine<'a>(
+        &'a self,
+        snapshot: &'a GroupSnapshot,
+        tolerated: usize,
+    ) -> Option<(&'a str, Vec<&'a str>)> {
+        let mut on_machines: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        let named: BTreeSet<_> = snapshot
+            .sealers
+            .iter()
+            .filter_map(|sealer| sealer.node.as_ref())
+            .collect();
+        for node in named {
+            if let Some(machine) = self.ctx.observed.machines.get(node) {
+                on_machines.entry(machine).or_default().push(node.as_str());
+            }
+        }
+        // In a group that tolerates no fault, every machine would qualify, so require at least two sealers.
+        let is_overloaded = |(_, nodes): &(&str, Vec<&str>)| nodes.len() > tolerated.max(1);
+        on_machines.into_iter().find(is_overloaded)
+    }
+
+    /// Describes the first local member on which the group has halted, for example because of a corrupt ledger. Waiting
+    /// for peers does not fix a halt.
+    fn halt(&self, snapshot: &GroupSnapshot) -> Option<Obstacle> {
+        let mut members = snapshot
+            .members
+            .iter()
+            .filter(|node| self.store_obstacle(node).is_none());
+        members.find_map(|node| {
+            let why = self.current_report(node)?.groups.get(&snapshot.id)?.halted.as_deref()?;
+            Some(Obstacle::new(
+                Reason::Halted,
+                format!("not in sync: {node}, on which the group has halted: {why}"),
+            ))
+        })
+    }
+
+    /// Returns advice for a group without a quorum. It lists absent sealers apart from those that answer but are not in
+    /// sync, because the latter may only be waiting to connect to a quorum of their peers.
+    fn remedy(&self, snapshot: &GroupSnapshot) -> String {
+        let answer = |sealer: &Sealer| {
+            let report = self.ctx.observed.reports.get(sealer.node.as_ref()?)?;
+            report.groups.get(&snapshot.id).filter(|group| group.halted.is_none())
+        };
+        let (waiting, absent): (Vec<_>, Vec<_>) = down(snapshot).partition(|sealer| answer(sealer).is_some());
+        match (absent.is_empty(), waiting.is_empty()) {
+            (_, true) => format!("bring back {}", self.names_with_agencies(absent)),
+            (false, false) => format!(
+                "bring back {} (running, not in sync: {})",
+                self.names_with_agencies(absent),
+                names(waiting)
+            ),
+            (true, false) => format!(
+                "see the condition InSync of {} (running, not in sync), which names the cause",
+                names(waiting)
+            ),
+        }
+    }
+
+    /// Explains why fewer sealers than a quorum appear to be live, distinguishing a real loss from missing reports.
+    /// Nodes are queried with their agency's credentials, so a missing report proves nothing when the Agency is gone.
+    fn lack_of_quorum(&self, snapshot: &GroupSnapshot) -> Obstacle {
+        let manifests = self.ctx.manifests;
+        let missing_agency = |sealer: &Sealer| {
+            let node = sealer.node.as_ref()?;
+            let runs = self.snapshot.nodes.get(node)?.state != ProcessState::Stopped;
+            let agency = manifests.nodes.get(node)?.spec.agency.as_str();
+            (runs && !manifests.agencies.contains_key(agency)).then_some(agency)
+        };
+        let unreachable: Vec<_> = down(snapshot)
+            .filter(|sealer| missing_agency(sealer).is_some())
+            .collect();
+        if up(snapshot) + unreachable.len() >= snapshot.quorum() {
+            let agencies: BTreeSet<_> = down(snapshot).filter_map(missing_agency).collect();
+            let text = format!(
+                "it is not known whether blocks are made: the operator cannot query {} without the manifest of Agency {}",
+                names(unreachable),
+                Vec::from_iter(agencies).join(", ")
+            );
+            return Obstacle::new(Reason::ReferenceMissing, text);
+        }
+        if let Some(unresponsive) = unresponsive_quorum(snapshot) {
+            let text = format!(
+                "it is not known whether blocks are made: the operator gets no answer from {unresponsive}; check the machines, and the network \
+                 between the operator's pod and the RPC ports"
+            );
+            return Obstacle::new(Reason::NotObserved, text);
+        }
+        let text = format!(
+            "no block can be made: {} sealers must be live and {} are; {}{}",
+            snapshot.quorum(),
+            up(snapshot),
+            self.remedy(snapshot),
+            self.silent_note(snapshot)
+        );
+        Obstacle::new(Reason::NoQuorum, text)
+    }
+
+    fn group_progress(&self, group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>) -> Progress {
+        let progress = group_progress(group, snapshot);
+        let lacking = snapshot.filter(|snapshot| self.ctx.observed.queries_nodes && up(snapshot) < snapshot.quorum());
+        let is_new = group.as_ref().is_ok_and(|facts| facts.is_new);
+        let loading = snapshot.and_then(|snapshot| self.loading(snapshot));
+        match (progress, lacking) {
+            (
+                Progress::Ready
+                | Progress::Reconciling(Obstacle {
+                    reason: Reason::Progressing,
+                    ..
+                }),
+                None,
+            ) if let Some(loading) = loading => Progress::Reconciling(loading),
+            // Ready means that clients can use the group.
+            (
+                Progress::Ready
+                | Progress::Reconciling(Obstacle {
+                    reason: Reason::Progressing,
+                    ..
+                }),
+                Some(snapshot),
+            ) if !is_new => Progress::Reconciling(self.lack_of_quorum(snapshot)),
+            (Progress::Ready, None) => match snapshot.and_then(|snapshot| snapshot.non_participants.as_ref()) {
+                Some(non_participants) if self.ctx.observed.queries_nodes => {
+                    let text = format!("none of your nodes takes part in the group: {}", non_participants.why);
+                    let halt = snapshot.and_then(|snapshot| self.halt(snapshot));
+                    Progress::Reconciling(halt.unwrap_or_else(|| Obstacle::new(Reason::NotInSync, text)))
+                }
+                _ => snapshot
+                    .and_then(|snapshot| self.standstill(snapshot))
+                    .map_or(Progress::Ready, Progress::Reconciling),
+            },
+            (progress, _) => progress,
+        }
+    }
+}
+
+/// Returns whether the group has a manifest here but no local node runs it. Its sealers are then known only from the
+/// genesis or an old status, and none is observed.
+fn is_not_run(snapshot: &GroupSnapshot) -> bool {
+    snapshot.members.is_empty() && !snapshot.is_reported && snapshot.non_participants.is_none()
+}
+
+fn not_run(kind: ConditionType) -> ConditionUpdate {
+    let text = "none of your nodes runs the group, so its state is not known here; a node that is a member needs its entry in \
+        spec.agreed.members";
+    ConditionUpdate::new(kind, ConditionStatus::Unknown, Reason::NotRunHere, text)
+}
+
+fn well_known_key(group: &GroupFacts) -> Option<ConditionUpdate> {
+    let kind = ConditionType::WellKnownKey;
+    let reason = Reason::WellKnownKey;
+    let text = key_warning(&group.genesis.genesis.accounts)?;
+    Some(ConditionUpdate::new(kind, ConditionStatus::True, reason, text))
+}
+
+/// Returns whether a sealer counts as live for the Group's status. Reports of participating local nodes are preferred
+/// to those of other local nodes. If no local node answers, external sealers are assumed to be live.
+fn is_up(snapshot: &GroupSnapshot, sealer: &Sealer) -> bool {
+    let is_seen = |non_participants: &NonParticipants| sealer.id.is_some_and(|id| non_participants.live.contains(&id));
+    sealer.is_live
+        || snapshot
+            .non_participants
+            .as_ref()
+            .map_or(!snapshot.is_reported && !sealer.is_own, is_seen)
+}
+
+fn up(snapshot: &GroupSnapshot) -> usize {
+    snapshot.sealers.iter().filter(|sealer| is_up(snapshot, sealer)).count()
+}
+
+fn down(snapshot: &GroupSnapshot) -> impl Iterator<Item = &Sealer> {
+    snapshot.sealers.iter().filter(|sealer| !is_up(snapshot, sealer))
+}
+
+/// Names the sealers that do not answer the operator but show other signs of life, if the group has a quorum only when
+/// they are counted. Returns `None` if a local node itself reports that it cannot take part, which outweighs such
+/// signs.
+fn unresponsive_quorum(snapshot: &GroupSnapshot) -> Option<String> {
+    let unresponsive: Vec<_> = down(snapshot).filter(|sealer| sealer.may_be_live).collect();
+    let is_short = (up(snapshot) + 1..=up(snapshot) + unresponsive.len()).contains(&snapshot.quorum());
+    (snapshot.non_participants.is_none() && is_short).then(|| names(unresponsive))
+}
+
+fn names<'a>(sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
+    join_sorted(sealers.into_iter().map(name_of).collect())
+}
+
+/// Joins names with commas in sorted order, so that the message is stable and causes no needless status update.
+fn join_sorted(mut names: Vec<String>) -> String {
+    names.sort();
+    names.join(", ")
+}
+
+/// Returns a sealer's Node name for messages. Without a manifest it returns the full nodeID, which is needed to vote
+/// the sealer out.
+fn name_of(sealer: &Sealer) -> String {
+    match (&sealer.node, &sealer.id) {
+        (Some(node), _) => node.to_string(),
+        (None, Some(id)) => {
+            format!("{id}, which no manifest here names (removeNode of kubectl althing console votes it out)")
+        }
+        (None, None) => "a sealer whose nodeID is not known yet".to_owned(),
+    }
+}
+
+fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>) -> Progress {
+    let Ok(facts) = group else {
+        return progress(group);
+    };
+    let mismatch = snapshot.and_then(|snapshot| snapshot.genesis_mismatches.first_key_value());
+    if let Some((node, hash)) = mismatch {
+        let text = format!(
+            "Node {node} runs group {} with the genesis {hash}, but the recorded genesis is {}: it is another chain under the same number. \
+             The node is left as it is; find out which of the two chains is the right one, and give the other chain another group number or \
+             folder",
+            facts.group.id, facts.genesis.hash
+        );
+        return Progress::Stalled(Obstacle::new(Reason::GenesisRecordDiffers, text));
+    }
+    if let Some(unconfirmed) = &facts.unconfirmed {
+        return Progress::Reconciling(unconfirmed.clone());
+    }
+    if facts.is_new {
+        Progress::Reconciling(Obstacle::new(Reason::Progressing, "the genesis is being recorded"))
+    } else {
+        Progress::Ready
+    }
+}
+
+/// Returns a problem to report if the chain was restarted after a lost quorum, but `spec.recovery` neither is nor
+/// refers to the document that authorised the latest such restart (ADR 0056). Without it, a new node would stop syncing
+/// before the block that records the restart.
+fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
+    let newest = chain.governance.recoveries().last()?;
+    let state = match &group.group.recovery {
+        None => "is missing",
+        Some(it) if it.earlier.contains(newest) => return None,
+        Some(it) if recovery::digest(it, group.genesis.genesis.cryptography) == newest.digest => return None,
+        Some(_) => "is another document",
+    };
+    let text = format!(
+        "spec.recovery {state}: the chain resumed with recovery {} in block {}, and without that document a new node or one with a new disk \
+         stops before that block. Put the output of the command recover {} --recorded into spec.recovery",
+        newest.digest, newest.height, group.group.name
+    );
+    Some(Obstacle::new(Reason::RecoveryMissing, text))
+}
+
+fn group_in_sync(
+    group: &GroupFacts,
+    snapshot: &GroupSnapshot,
+    suspended: &BTreeSet<NodeName>,
+    chain: Option<&ChainView>,
+    vote_plan: Option<&VotePlan>,
+    halt: Option<Obstacle>,
+) -> ConditionUpdate {
+    let in_sync = |truth, reason, text: String| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
+    // A missing recovery goes before the sealers that are not in sync, because it may be the cause.
+    if let Some(difference) = group
+        .difference
+        .clone()
+        .or_else(|| missing_recovery(group, chain?))
+        .or(halt)
+    {
+        return in_sync(ConditionStatus::False, difference.reason, difference.message);
+    }
+    let own = snapshot
+        .sealers
+        .iter()
+        .filter(|sealer| sealer.is_own && !sealer.is_live);
+    // Without a quorum no sealer is in sync, so name only the absent ones, and not those that wait for them.
+    let is_short = up(snapshot) < snapshot.quorum() && own.clone().any(|sealer| !is_up(snapshot, sealer));
+    let own = own.filter(|sealer| !is_short || !is_up(snapshot, sealer));
+    let mut down: Vec<_> = own
+        .filter_map(|sealer| sealer.node.as_ref())
+        .filter(|node| !suspended.contains(*node))
+        .map(NodeName::as_str)
+        .collect();
+    down.sort_unstable();
+    if !down.is_empty() {
+        let text = format!("not in sync: {}", down.join(", "));
+        return in_sync(ConditionStatus::False, Reason::NotInSync, text);
+    }
+    let mut differences: Vec<_> = group.lacking.iter().map(ToString::to_string).collect();
+    differences.extend(vote_plan.into_iter().flat_map(|it| &it.differences).cloned());
+    if !differences.is_empty() {
+        let has_unresolved_permission = group.lacking.iter().any(|it| matches!(it, Unresolved::Grantee { .. }));
+        let reason = if has_unresolved_permission || vote_plan.is_some_and(|it| it.permission_differs) {
+            Reason::PermissionDiffers
+        } else {
+            Reason::ChainDiffers
+        };
+        return in_sync(ConditionStatus::False, reason, differences.join("; "));
+    }
+    if vote_plan.is_none() && is_not_run(snapshot) {
+        return not_run(ConditionType::InSync);
+    }
+    if vote_plan.is_none() && !group.entries.is_empty() {
+        let text = "too few own nodes that are in sync have reported the chain's state; if a sealer is down for good, \
+                    give it the role Free in spec.agreed.members";
+        return in_sync(ConditionStatus::Unknown, Reason::NotObserved, text.to_owned());
+    }
+    let text = if group.entries.is_empty() {
+        "every own sealer is in sync"
+    } else {
+        "every own sealer is in sync, and the chain matches the manifest"
+    };
+    let text = iter::once(text).chain(group.gone.iter().map(String::as_str));
+    in_sync(
+        ConditionStatus::True,
+        Reason::InSync,
+        text.collect::<Vec<_>>().join("; "),
+    )
+}

@@ -1,0 +1,324 @@
+//! Builds the status of every object from the planning results and the nodes' reports. This file covers Consortium and
+//! Agency objects, and the submodules cover the other kinds.
+
+mod alarms;
+mod backup;
+mod bridge;
+pub(crate) mod bundle_gossip;
+mod group;
+mod node;
+mod signer;
+mod store;
+mod suspension;
+mod voted_out;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::iter;
+
+use jiff::Timestamp;
+
+use crate::backup::restore;
+use crate::exchange::signing::Signatures;
+use crate::governance::VotePlan;
+use crate::health::status::{
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts,
+    abridge_list, conditions, progress_conditions,
+};
+use crate::kinds::agency::AgencyFacts;
+use crate::kinds::certificate::Certificate;
+use crate::kinds::consortium::{ChainFacts, RevocationList};
+use crate::kinds::signer::key_places;
+use crate::kinds::{Context, Hold, Outcome, console, progress};
+use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName, SignerName};
+use crate::pipeline::accepted::Refusals;
+use crate::pipeline::checkpoints::Checkpoints;
+use crate::pipeline::outcomes::Outcomes;
+use crate::pipeline::revocations::RevocationsByConsortium;
+use crate::pipeline::runtimes::NodeRuntimes;
+use crate::pki::{renewal, request};
+use crate::plan::{Identity, Step};
+use crate::restarts::Disruption;
+use crate::restarts::NamespaceSnapshot;
+
+/// The results of all planning stages, from which the objects' statuses are built.
+pub(crate) struct StatusContext<'a> {
+    pub(crate) ctx: &'a Context<'a>,
+    pub(crate) outcomes: &'a Outcomes,
+    pub(crate) signed: &'a Signatures,
+    pub(crate) checkpoints: &'a Checkpoints<'a>,
+    pub(crate) revocations: &'a RevocationsByConsortium,
+    /// The objects whose edited spec was refused, each with the reason.
+    pub(crate) refused: &'a Refusals,
+    pub(crate) runtimes: &'a NodeRuntimes,
+    pub(crate) snapshot: &'a NamespaceSnapshot,
+    pub(crate) vote_plans: &'a BTreeMap<GroupName, VotePlan>,
+    pub(crate) disruptions: &'a [Disruption],
+    pub(crate) steps: &'a [Step],
+    /// The suspended nodes that have stopped or are allowed to stop now.
+    pub(crate) suspended: &'a BTreeSet<NodeName>,
+}
+
+/// The maximum number of nodes whose attestation sequence number an Agency's status keeps, as set by the CRD's schema.
+const NODE_SEQUENCES_MAX: usize = 256;
+
+impl StatusContext<'_> {
+    /// Builds the statuses of all objects in the namespace.
+    pub(crate) fn statuses(&self) -> Vec<ObjectStatus> {
+        let outcomes = self.outcomes;
+        let consortiums = outcomes.chains.iter().map(|(name, chain)| self.consortium(name, chain));
+        let nodes: Vec<_> = outcomes
+            .nodes
+            .iter()
+            .map(|(name, node)| self.node(name, node))
+            .collect();
+        let agencies = outcomes.agencies.iter().map(|(name, agency)| {
+            let mut status = self.agency(name, agency);
+            status.facts.node_sequences = self.node_sequences(&status.object, &nodes);
+            status
+        });
+        let agencies: Vec<_> = agencies.collect();
+        let groups = outcomes.groups.iter().map(|(name, group)| self.group(name, group));
+        let bridges = outcomes.bridges.iter().map(|(name, bridge)| self.bridge(name, bridge));
+        consortiums
+            .chain(agencies)
+            .chain(groups)
+            .chain(nodes)
+            .chain(bridges)
+            .collect()
+    }
+
+    fn node_sequences(&self, agency: &ObjectRef, nodes: &[ObjectStatus]) -> BTreeMap<String, i64> {
+        let accepted = nodes.iter().filter_map(|status| {
+            let spec = &self.ctx.manifests.nodes.get(status.object.name())?.spec;
+            spec.external.as_ref().filter(|_| spec.agency == agency.name())?;
+            Some((
+                status.object.name().to_owned(),
+                status.facts.attestation.as_ref()?.sequence,
+            ))
+        });
+        let mut sequences = self.last_facts(agency).node_sequences;
+        sequences.extend(accepted);
+        sequences.into_iter().take(NODE_SEQUENCES_MAX).collect()
+    }
+
+    pub(super) fn status(
+        &self,
+        object: ObjectRef,
+        mut found: Vec<ConditionUpdate>,
+        facts: StatusFacts,
+    ) -> ObjectStatus {
+        self.note_suspension(&object, &mut found);
+        if let Some(hold) = self.refused.get(&object) {
+            let (Hold::Pending(mut obstacle) | Hold::Stalled(mut obstacle)) = hold.clone();
+            obstacle
+                .message
+                .push_str("; the last accepted spec stays in force until it is corrected");
+            let refused = progress_conditions(&Progress::Stalled(obstacle));
+            found.retain(|finding| refused.iter().all(|new| new.kind != finding.kind));
+            found.extend(refused);
+        }
+        let before = self.ctx.observed.statuses.iter().find(|status| status.object == object);
+        let before = before.map(|status| status.conditions.as_slice()).unwrap_or_default();
+        let generation = self.ctx.manifests.metadata(&object).and_then(|it| it.generation);
+        ObjectStatus {
+            conditions: conditions(&found, before, generation, self.ctx.now),
+            object,
+            facts,
+        }
+    }
+
+    /// Returns the data in an object's previous status. The new status starts from it, so that known values survive
+    /// while the object cannot be planned.
+    pub(super) fn last_facts(&self, object: &ObjectRef) -> StatusFacts {
+        self.ctx.facts(object).cloned().unwrap_or_default()
+    }
+
+    /// Returns the `CertificatesValid` condition for an object's certificates, and the earliest time at which one of
+    /// them expires.
+    pub(super) fn certificates(&self, all: &[&Certificate]) -> (ConditionUpdate, Option<Timestamp>) {
+        let expired = all.iter().find(|it| !it.facts.is_valid_at(self.ctx.now));
+        let first = all.iter().min_by_key(|it| it.facts.not_after);
+        let (truth, reason) = match expired {
+            None => (ConditionStatus::True, Reason::CertificatesCurrent),
+            Some(_) => (ConditionStatus::False, Reason::CertificateExpired),
+        };
+        let described = expired.or(first).map(|described| &described.facts);
+        let text = described.map_or_else(String::new, |facts| {
+            format!(
+                "the certificate is valid from {} to {}",
+                facts.not_before, facts.not_after
+            )
+        });
+        let end = first.map(|first| first.facts.not_after);
+        (
+            ConditionUpdate::new(ConditionType::CertificatesValid, truth, reason, text),
+            end,
+        )
+    }
+
+    pub(super) fn no_certificate() -> ConditionUpdate {
+        let text = "there is no usable certificate yet";
+        ConditionUpdate::new(
+            ConditionType::CertificatesValid,
+            ConditionStatus::Unknown,
+            Reason::NotObserved,
+            text,
+        )
+    }
+
+    fn consortium(&self, name: &ConsortiumName, chain: &Outcome<ChainFacts>) -> ObjectStatus {
+        let object = ObjectRef::Consortium(name.clone());
+        let held = chain.as_ref().ok();
+        let held = held.and_then(|chain| chain.held.clone().or_else(|| console::fault(self.ctx, name)));
+        let signer = SignerName::of_consortium(name);
+        let progress = self.with_signer(&signer, held.map_or_else(|| progress(chain), Hold::progress));
+        let mut found = progress_conditions(&progress).to_vec();
+        let mut facts = self.last_facts(&object);
+        facts.keys = key_places(self.ctx, &signer);
+        match chain {
+            Ok(chain) => {
+                let (valid, end) = self.certificates(&[&chain.issuing]);
+                found.push(valid);
+                facts.certificate = Some(chain.issuing.pem.clone());
+                facts.fingerprint = Some(chain.issuing.facts.fingerprint.clone());
+                facts.revocations = self.signed.revocations.get(name).cloned();
+                facts.accepted_revocations = self.revocations.get(name).and_then(|it| it.accepted.clone());
+                facts.trusted = chain.trusted.iter().map(Certificate::pem_with_issuers).collect();
+                facts.certificate_not_after = end;
+            }
+            Err(_) => found.push(Self::no_certificate()),
+        }
+        found.extend(self.trust_in_sync(name));
+        found.extend(chain.as_ref().ok().map(|chain| self.renewal_needed(chain)));
+        facts.completed_restore = restore::completed(self.ctx).map(str::to_owned);
+        let mut status = self.status(object, found, facts);
+        if let Some(id) = restore::open(self.ctx) {
+            status.add_note(&restore::how_to_complete(id));
+        }
+        // The ledgers do not depend on the console's pod, so it leaves the Consortium ready.
+        let has_console = console::declared(self.ctx.manifests).is_some_and(|(owner, _)| owner == name);
+        if let Some(problem) = self.ctx.observed.console_problem.as_ref().filter(|_| has_console) {
+            status.add_note(&format!("the web console does not run: {}", problem.message));
+        }
+        status
+    }
+
+    /// Builds a Consortium's `RenewalNeeded` condition. It is true if the root CA certificate is due for renewal and
+    /// this operator does not manage it. Every certificate under it becomes invalid when it expires.
+    fn renewal_needed(&self, chain: &ChainFacts) -> ConditionUpdate {
+        let is_managed = chain.consortium.managed().is_some() && chain.consortium.secret_name().is_none();
+        let facts = &chain.issuing.facts;
+        if is_managed || !renewal::is_due(facts, self.ctx.now) {
+            return ConditionUpdate::new(
+                ConditionType::RenewalNeeded,
+                ConditionStatus::False,
+                Reason::CertificatesCurrent,
+                "",
+            );
+        }
+        let text = format!(
+            "the chain certificate is valid until {} and is not renewed automatically: all nodes refuse each other when it expires. Have the next one issued in time, and follow \"A key pair bought from a certificate authority\" in docs/guides/keys.md",
+            facts.not_after
+        );
+        ConditionUpdate::new(
+            ConditionType::RenewalNeeded,
+            ConditionStatus::True,
+            Reason::BoughtElsewhere,
+            text,
+        )
+    }
+
+    /// Builds a Consortium's `InSync` condition, which is false while a rollover of the root CA certificate or a
+    /// revocation is waiting.
+    fn trust_in_sync(&self, name: &ConsortiumName) -> Option<ConditionUpdate> {
+        let chain = self.outcomes.chains.get(name)?.as_ref().ok()?;
+        let revoked = &self.revocations.get(name)?.waiting;
+        let (reason, waiting) = if chain.waiting.is_empty() {
+            (Reason::RevocationWaits, revoked.clone())
+        } else {
+            (Reason::RolloverWaits, [chain.waiting.as_slice(), revoked].concat())
+        };
+        let (truth, reason, text) = if waiting.is_empty() {
+            (ConditionStatus::True, Reason::InSync, trusted(chain, self.outcomes))
+        } else {
+            (ConditionStatus::False, reason, waiting.join("; "))
+        };
+        Some(ConditionUpdate::new(ConditionType::InSync, truth, reason, text))
+    }
+
+    fn agency(&self, name: &AgencyName, agency: &Outcome<AgencyFacts>) -> ObjectStatus {
+        let object = ObjectRef::Agency(name.clone());
+        let held = agency.as_ref().ok().and_then(|agency| agency.held.clone());
+        let signer = SignerName::of_agency(name);
+        let progress = self.with_signer(&signer, held.map_or_else(|| progress(agency), Hold::progress));
+        let mut found = progress_conditions(&progress).to_vec();
+        let mut facts = self.last_facts(&object);
+        facts.keys = key_places(self.ctx, &signer);
+        if let Some(account) = self.outcomes.accounts.get(name) {
+            facts.governance_account = Some(*account);
+        }
+        let observed = self.ctx.identity(&Identity::AgencyCa(name.clone()));
+        if let Some(pem) = observed.and_then(|observed| observed.request.as_ref()) {
+            facts.csr_fingerprint = request::verify(pem).ok().map(|request| request.fingerprint);
+            facts.certificate_signing_request = Some(pem.clone());
+        }
+        match agency {
+            Ok(agency) => {
+                let authority = agency.client_authority.as_ref();
+                let all: Vec<_> = iter::once(&agency.certificate).chain(authority).collect();
+                let (valid, end) = self.certificates(&all);
+                found.push(valid);
+                facts.certificate = Some(agency.certificate.pem.clone());
+                facts.client_authority = authority.map(|certificate| certificate.pem.clone());
+                facts.certificate_not_after = end;
+                if !agency.is_own {
+                    facts.governance_proof.clone_from(&agency.governance_proof);
+                    facts.attestation = agency.attestation.clone().or_else(|| facts.attestation.take());
+                    facts.trust = None;
+                }
+            }
+            Err(_) => found.push(Self::no_certificate()),
+        }
+        // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
+        if let Some(record) = self.signed.agencies.get(name) {
+            facts.attestation = Some(record.attestation());
+            facts.governance_proof.clone_from(&record.governance_proof);
+            facts.trust.clone_from(&record.trust);
+        }
+        self.status(object, found, facts)
+    }
+}
+
+fn trusted(chain: &ChainFacts, outcomes: &Outcomes) -> String {
+    let signs = chain.issuing.facts.fingerprint.get(..16).unwrap_or_default();
+    let mut text = vec![match chain.trusted.len() {
+        1 => format!("the chain certificate {signs} is trusted"),
+        several => format!("{several} chain certificates are trusted, {signs} signs"),
+    }];
+    if chain.consortium.revocations != RevocationList::default() {
+        text.push("all revocations are enforced".to_owned());
+    }
+    // A mistyped entry must not look like a successful revocation.
+    let list = &chain.consortium.revocations;
+    let agencies = || outcomes.agencies.values().flatten();
+    let accounts = list.accounts.iter().map(|account| {
+        let owner = agencies().find(|it| it.governance_account == *account);
+        match owner {
+            Some(agency) => format!("Agency {} is revoked", agency.name),
+            None => format!("the revoked account {account:#x} is not that of any Agency here"),
+        }
+    });
+    let keys = list.key_hashes.iter().map(|key| {
+        let owner = agencies().find(|it| it.certificate.facts.key_hash == *key);
+        match owner {
+            Some(agency) => format!(
+                "the current CA key of Agency {} is refused, but only an entry in spec.revocations.accounts covers its other keys",
+                agency.name
+            ),
+            None => format!("the revoked key {key} is not the current key of any Agency here"),
+        }
+    });
+    text.extend(abridge_list(accounts));
+    text.extend(abridge_list(keys));
+    text.join("; ")
+}

@@ -1,0 +1,11 @@
+//! The rules for Agency objects. An agency is a member organisation of a consortium. This module validates its
+//! manifest, and plans its keys, certificates and governance account.
+
+mod clients;
+mod external;
+pub mod plan;
+pub mod tokens;
+pub mod validate;
+
+pub use plan::{AgencyFacts, Orders, plan};
+pub use validate::{AgencyForm, ValidatedAgency, validate};

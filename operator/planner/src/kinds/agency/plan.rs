@@ -1,0 +1,486 @@
+//! Plans an agency's keys and certificates.
+//!
+//! A local agency first gets its keys, then its certificate from the registrar, and then the client certificates for
+//! its applications and administrators. If the registrar is in another namespace, the agency publishes a signing
+//! request in its status and waits for `spec.certificate`.
+
+use std::collections::BTreeMap;
+
+use althing_crds::v1alpha1::{Attestation, SignedGenesis, SignedRequests};
+use althing_types::tokens::TokenPolicy;
+use althing_types::{Address, NodeId};
+
+use super::external::{ExternalForm, external, in_force};
+use super::{AgencyForm, ValidatedAgency, clients, tokens};
+use crate::exchange::attestation_record::AttestationOrder;
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
+use crate::kinds::consortium::ChainFacts;
+use crate::kinds::key::{self, KeyEvidence};
+use crate::kinds::{Context, Hold, Outcome, edition};
+use crate::name::{AgencyName, ConsortiumName};
+use crate::pki::{Profile, Request, Role, inspect, request};
+use crate::plan::{CertificateOrder, Identity, KeyOrder, RequestOrder, Step};
+
+/// The keys, signing requests, certificates and attestations that the plan asks the operator's I/O layer to create.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Orders {
+    pub keys: Vec<KeyOrder>,
+    pub requests: Vec<RequestOrder>,
+    pub certificates: Vec<CertificateOrder>,
+    /// Steps that store certificates which were issued outside this namespace, or a genesis that awaits its backup.
+    pub kept: Vec<Step>,
+    pub attestations: Vec<AttestationOrder>,
+}
+
+/// The result of planning an agency that has a certificate. The plans of nodes and groups build on it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct AgencyFacts {
+    pub name: AgencyName,
+    pub consortium: ConsortiumName,
+    pub certificate: Certificate,
+    /// The address of the account with which the agency votes.
+    pub governance_account: Address,
+    /// Whether the agency is local, which means that its private keys are in this namespace.
+    pub is_own: bool,
+    /// The certificate of the separate authority for RPC clients. Only local agencies of the SM (Chinese cryptography)
+    /// edition have one ([`crate::clients`]).
+    pub client_authority: Option<Certificate>,
+    /// The bearer tokens that a local agency's nodes accept. `None` for an external agency.
+    pub tokens: Option<TokenPolicy>,
+    /// The governance account's signature over an external agency's key, as the agency states it. `None` for a local
+    /// agency.
+    pub governance_proof: Option<String>,
+    /// The newest accepted signature of an external agency over its public data. `None` for a local agency.
+    pub attestation: Option<Attestation>,
+    /// The genesis hashes that an external agency has signed, all verified. Empty for a local agency.
+    pub genesis: Vec<SignedGenesis>,
+    /// The roles and committee seats that an external agency has requested, all verified. Empty for a local agency.
+    pub requests: Vec<SignedRequests>,
+    /// A problem that is reported on the Agency but does not block its nodes. For example, a client certificate is
+    /// pending, or the manifest was refused and the last accepted data applies.
+    pub held: Option<Hold>,
+}
+
+/// Plans one agency, and adds the keys and certificates that it needs to `orders`. Fails with a `Hold` until the agency
+/// has a usable certificate.
+///
+/// The governance account is added to `accounts` as soon as it is known, even on failure, because a genesis needs no
+/// certificate.
+pub fn plan(
+    ctx: &Context<'_>,
+    agency: &ValidatedAgency,
+    chains: &BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
+    accounts: &mut BTreeMap<AgencyName, Address>,
+    orders: &mut Orders,
+) -> Outcome<AgencyFacts> {
+    match &agency.form {
+        AgencyForm::Own { certificate: answer } => {
+            let keys = own_keys(ctx, agency, orders)?;
+            accounts.insert(agency.name.clone(), keys.governance_account);
+            let chain = chain_of(agency, chains)?;
+            // The client authority is self-signed, so it is ordered without waiting for the agency's certificate.
+            let authority = keys.clients.as_ref();
+            let authority = authority.map(|key| clients::authority_certificate(ctx, agency, key, orders));
+            let (certificate, keyless) = match own_certificate(ctx, agency, chain, &keys, answer.as_ref(), orders) {
+                Ok(certificate) => (certificate, None),
+                // A wrong or new key stops the agency from signing, but its nodes are still managed (ADR 0092).
+                Err(hold) => match kept_certificate(ctx, agency, chain) {
+                    Ok(kept) if !kept.has_key(ctx, &Identity::AgencyCa(agency.name.clone())) => (kept, Some(hold)),
+                    _ => return Err(hold),
+                },
+            };
+            let waits = answer
+                .as_ref()
+                .and_then(|answer| awaits_trust(ctx, chain, &certificate, answer));
+            let client_authority = authority.transpose()?;
+            let issuer = clients::issuer(agency, &certificate, client_authority.as_ref());
+            let leaves = [
+                (Identity::Sdk(agency.name.clone()), Role::Sdk, keys.sdk.clone()),
+                (Identity::Admin(agency.name.clone()), Role::Admin, keys.admin.clone()),
+            ];
+            let held = leaves.map(|(subject, role, key)| {
+                let leaf = key.and_then(|key| clients::leaf(ctx, agency, &issuer, (subject, role, key), orders));
+                leaf.err()
+            });
+            let (tokens, token_fault) = tokens::policy(ctx, &agency.name, keys.governance_account, keys.admin.ok());
+            Ok(AgencyFacts {
+                name: agency.name.clone(),
+                consortium: agency.consortium.clone(),
+                certificate,
+                governance_account: keys.governance_account,
+                is_own: true,
+                client_authority,
+                tokens: Some(tokens),
+                governance_proof: None,
+                attestation: None,
+                genesis: vec![],
+                requests: vec![],
+                held: keyless
+                    .into_iter()
+                    .chain(held.into_iter().flatten())
+                    .next()
+                    .or(waits)
+                    .or(token_fault),
+            })
+        }
+        AgencyForm::External {
+            certificate,
+            request,
+            governance_account,
+        } => {
+            let chain = chain_of(agency, chains)?;
+            let form = ExternalForm {
+                certificate: certificate.as_ref(),
+                request: request.as_ref(),
+                governance_account: *governance_account,
+            };
+            external(ctx, agency, chain, form, accounts, orders)
+        }
+        AgencyForm::Unreadable(hold) => {
+            let facts = in_force(ctx, agency, chain_of(agency, chains)?, hold.clone())?;
+            accounts.insert(agency.name.clone(), facts.governance_account);
+            Ok(facts)
+        }
+    }
+}
+
+fn chain_of<'a>(
+    agency: &ValidatedAgency,
+    chains: &'a BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
+) -> Outcome<&'a ChainFacts> {
+    match chains.get(&agency.consortium) {
+        Some(Ok(chain)) => Ok(chain),
+        Some(Err(_)) => Err(Hold::not_ready("spec.consortium", "Consortium", &agency.consortium)),
+        None => Err(Hold::missing(
+            "spec.consortium",
+            "Consortium",
+            agency.consortium.as_str(),
+            chains.keys(),
+        )),
+    }
+}
+
+struct OwnKeys {
+    agency: Outcome<NodeId>,
+    /// The public key of the agency's separate certificate authority for clients (SM edition only).
+    clients: Option<NodeId>,
+    /// The public key of the client certificate for applications, or why it is unavailable. Nodes wait neither for this
+    /// key nor for `admin`.
+    sdk: Outcome<NodeId>,
+    admin: Outcome<NodeId>,
+    governance_account: Address,
+}
+
+/// Returns the public keys of a local agency, and plans the creation of all missing keys in one pass.
+fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) -> Outcome<OwnKeys> {
+    let facts = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
+    let recorded = facts.and_then(|facts| facts.governance_account);
+    let recorded_key = facts.and_then(|facts| facts.certificate.as_deref());
+    let recorded_key = recorded_key
+        .and_then(|pem| Certificate::read(pem).ok())
+        .and_then(|c| c.facts.public_key);
+    let edition = || edition::of_consortium(ctx, agency.consortium.as_str());
+    let name = || agency.name.clone();
+    let identity = |identity: Identity, evidence: KeyEvidence<NodeId>, orders: &mut Orders| {
+        key::identity(ctx, &identity, edition(), &evidence, &mut orders.keys)
+    };
+    let certified = KeyEvidence {
+        found: node_evidence(ctx, agency),
+        recorded: recorded_key.filter(|_| !ctx.is_rekeyed_elsewhere(&Identity::AgencyCa(name()))),
+    };
+    let ca = identity(Identity::AgencyCa(name()), certified, orders);
+    let is_there = |identity: Identity| {
+        ctx.identity(&identity)
+            .is_some_and(|found| found.key.public().is_some())
+    };
+    let has_others = is_there(Identity::Sdk(name())) && is_there(Identity::Admin(name()));
+    if let (Err(hold @ Hold::Stalled(_)), false) = (&ca, has_others) {
+        // Several keys were lost together. Do not regenerate the replaceable ones, so that a restored backup still
+        // matches.
+        return Err(hold.clone());
+    }
+    let seated = KeyEvidence {
+        found: seat_evidence(ctx, agency),
+        recorded,
+    };
+    let governance = key::account(ctx, &Identity::Governance(name()), edition(), &seated, &mut orders.keys);
+    let authority = ctx.manifests.client_authority(&agency.name);
+    let authority = authority.map(|authority| identity(authority, clients::evidence(ctx, agency), orders));
+    let sdk = identity(Identity::Sdk(name()), KeyEvidence::default(), orders);
+    let admin = identity(Identity::Admin(name()), KeyEvidence::default(), orders);
+    // If several keys have problems, report that of the agency's main key.
+    let first = |hold| ca.clone().err().unwrap_or(hold);
+    Ok(OwnKeys {
+        clients: authority.transpose().map_err(first)?,
+        governance_account: governance.map_err(first)?,
+        agency: ca,
+        sdk,
+        admin,
+    })
+}
+
+/// Describes a node that has a certificate from this agency, which proves that the agency's key has existed. Returns
+/// `None` if there is no such node.
+fn node_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> {
+    let nodes = ctx
+        .manifests
+        .nodes
+        .iter()
+        .filter(|(_, node)| node.spec.agency == agency.name.as_str());
+    let mut certified = nodes.filter(|(name, _)| {
+        ctx.identity(&Identity::Node((*name).clone()))
+            .is_some_and(|observed| observed.certificate.is_some())
+    });
+    certified
+        .next()
+        .map(|(name, _)| format!("Node {name} has a certificate that this key signed"))
+}
+
+/// Describes a recorded genesis that gives this agency a committee seat, which proves that its governance key has
+/// existed. Returns `None` if there is no such genesis.
+fn seat_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> {
+    let groups = ctx
+        .manifests
+        .groups
+        .iter()
+        .filter(|(name, _)| ctx.observed.genesis.contains_key(*name));
+    let mut seated = groups.filter(|(_, group)| {
+        let seats = group
+            .spec
+            .genesis
+            .committee
+            .iter()
+            .flat_map(|committee| &committee.seats);
+        seats.into_iter().any(|seat| seat.agency == agency.name.as_str())
+    });
+    seated
+        .next()
+        .map(|(name, _)| format!("the genesis of Group {name} names its account"))
+}
+
+fn own_certificate(
+    ctx: &Context<'_>,
+    agency: &ValidatedAgency,
+    chain: &ChainFacts,
+    keys: &OwnKeys,
+    answer: Option<&Certificate>,
+    orders: &mut Orders,
+) -> Outcome<Certificate> {
+    let subject = Identity::AgencyCa(agency.name.clone());
+    let public_key = keys.agency.clone()?;
+    let Some(issuer) = &chain.issuer else {
+        return match chain.consortium.registrar {
+            Some(_) => kept_certificate(ctx, agency, chain),
+            None => certificate_from_elsewhere(ctx, agency, chain, keys, answer, orders),
+        };
+    };
+    check_not_evading_revocation(ctx, &subject, public_key, keys.governance_account, chain)?;
+    let desired = DesiredCertificate {
+        subject,
+        public_key,
+        issuer: issuer.clone(),
+        issuer_certificate: Some(&chain.issuing),
+        profile: agency_profile(agency, keys.governance_account),
+        common_name: agency.name.to_string(),
+        dns_names: vec![],
+        validity: Role::Agency.validity(),
+        request: None,
+    };
+    certificate::ensure(ctx, &desired, &mut orders.certificates)
+}
+
+/// Fails if `key` is a new key of a revoked account. Namespaces that lack the revocation list would accept its
+/// certificate. The present key is still certified, because the agency's sealers may be waiting to be voted out.
+pub(super) fn check_not_evading_revocation(
+    ctx: &Context<'_>,
+    subject: &Identity,
+    key: NodeId,
+    account: Address,
+    chain: &ChainFacts,
+) -> Outcome<()> {
+    if !chain.consortium.revocations.accounts.contains(&account) {
+        return Ok(());
+    }
+    let stored = ctx
+        .identity(subject)
+        .and_then(|it| inspect::first(it.certificate.as_deref()?).ok());
+    if stored.is_some_and(|it| it.public_key == Some(key)) {
+        return Ok(());
+    }
+    let text = format!(
+        "the agency's account {account:#x} is in spec.revocations.accounts of Consortium {}, so its new key gets no certificate. To \
+         return, the company must join as a new agency",
+        chain.consortium.name
+    );
+    Err(Hold::stalled(Reason::KeyMismatch, text))
+}
+
+/// Returns the agency's stored certificate, if it is still trusted and valid. This is the fallback while no new one can
+/// be issued, for example when the issuing root CA key is gone and its successor does not sign yet.
+pub(super) fn kept_certificate(
+    ctx: &Context<'_>,
+    agency: &ValidatedAgency,
+    chain: &ChainFacts,
+) -> Outcome<Certificate> {
+    let found = ctx.identity(&Identity::AgencyCa(agency.name.clone()));
+    let found = found
+        .and_then(|found| found.certificate.as_deref())
+        .and_then(|pem| Certificate::read(pem).ok());
+    let found = found.ok_or_else(|| {
+        let text = format!(
+            "the certificate waits for Consortium {}: {}",
+            chain.consortium.name,
+            chain.waiting.join("; ")
+        );
+        Hold::pending(Reason::RolloverWaits, text)
+    })?;
+    check_under_chain("the agency's certificate", &found, chain)?;
+    within_dates(ctx, "the agency's certificate", &found)
+}
+
+pub(super) fn agency_profile(agency: &ValidatedAgency, account: Address) -> Profile {
+    Profile {
+        role: Role::Agency,
+        organization: agency.consortium.to_string(),
+        governance_account: Some(account),
+    }
+}
+
+/// Obtains a local agency's certificate from a registrar (the consortium's root CA) in another namespace. Plans the
+/// creation of a signing request, then verifies and stores `answer`, the certificate in `spec.certificate`.
+fn certificate_from_elsewhere(
+    ctx: &Context<'_>,
+    agency: &ValidatedAgency,
+    chain: &ChainFacts,
+    keys: &OwnKeys,
+    answer: Option<&Certificate>,
+    orders: &mut Orders,
+) -> Outcome<Certificate> {
+    let identity = Identity::AgencyCa(agency.name.clone());
+    let key = keys.agency.clone()?;
+    let made = ctx.identity(&identity).and_then(|observed| observed.request.as_deref());
+    let fits = |request: &Request| request.public_key == key && request.governance_account == keys.governance_account;
+    let is_fitting = |pem: &&str| request::verify(pem).is_ok_and(|request| fits(&request));
+    if made.filter(is_fitting).is_none() {
+        let status = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
+        let published = status.and_then(|it| it.certificate_signing_request.as_deref());
+        orders.requests.push(RequestOrder {
+            identity: identity.clone(),
+            common_name: agency.name.to_string(),
+            organization: agency.consortium.to_string(),
+            governance_account: keys.governance_account,
+            published: published.filter(is_fitting).map(str::to_owned),
+        });
+    }
+    let Some(answer) = answer else {
+        let text = "status.certificateSigningRequest waits for the registrar to sign it. If you ran `join`, send the registrar the \
+            application file and run `accept` on the welcome file that you get back; otherwise put the signed certificate into \
+            spec.certificate";
+        return Err(Hold::pending(Reason::AwaitingCertificate, text));
+    };
+    let field = "spec.certificate";
+    check_under_chain(field, answer, chain)?;
+    if answer.facts.public_key != Some(key) && ctx.is_rekeyed_elsewhere(&identity) {
+        let text = "the agency's Secret has a new key: status.certificateSigningRequest waits for the registrar to sign it; put the signed \
+            certificate into spec.certificate";
+        return Err(Hold::pending(Reason::AwaitingCertificate, text));
+    }
+    if answer.facts.public_key != Some(key) {
+        return Err(Hold::field(
+            field,
+            "a certificate for another key",
+            "the answer to status.certificateSigningRequest",
+        ));
+    }
+    // A certificate authority may omit the account. The agency's signature over its bundle then vouches for it.
+    let named = answer.facts.governance_account;
+    if named.is_some_and(|account| account != keys.governance_account) {
+        return Err(Hold::field(
+            field,
+            "another governance account",
+            "the answer to status.certificateSigningRequest",
+        ));
+    }
+    let kept = ctx
+        .identity(&identity)
+        .and_then(|observed| observed.certificate.as_deref())
+        .and_then(|pem| Certificate::read(pem).ok());
+    if let Some(kept) = kept
+        .as_ref()
+        .filter(|kept| awaits_trust(ctx, chain, kept, answer).is_some())
+    {
+        return Ok(kept.clone());
+    }
+    // Compared by fingerprint, because the text around a PEM block may differ.
+    if kept.is_none_or(|kept| kept.facts.fingerprint != answer.facts.fingerprint) {
+        orders.kept.push(Step::StoreCertificate {
+            subject: identity,
+            certificate: answer.pem.clone(),
+        });
+        return Err(Hold::pending(
+            Reason::Progressing,
+            "the agency's certificate is being stored",
+        ));
+    }
+    within_dates(ctx, field, answer)
+}
+
+/// Returns a reason to keep the still valid certificate `present` instead of switching to `answer`, if `answer` was
+/// issued under another root CA certificate that some nodes do not trust yet. Those nodes would refuse this agency's
+/// nodes at their next connection.
+fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, answer: &Certificate) -> Option<Hold> {
+    let untrusting = chain.untrusting.as_ref()?;
+    let issuer = |it: &Certificate| {
+        chain
+            .trusted
+            .iter()
+            .position(|root| inspect::verify_issued_by(&it.pem, &root.pem).is_ok())
+    };
+    (issuer(present)? != issuer(answer)? && present.facts.is_valid_at(ctx.now)).then(|| {
+        let text = format!(
+            "spec.certificate is signed by another chain certificate than the current agency certificate, and is not used until all nodes \
+             trust that chain certificate: {untrusting}"
+        );
+        Hold::pending(Reason::RolloverWaits, text)
+    })
+}
+
+pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certificate) -> Outcome<Certificate> {
+    if certificate.facts.is_valid_at(ctx.now) {
+        Ok(certificate.clone())
+    } else {
+        Err(Hold::stalled(
+            Reason::CertificateExpired,
+            format!(
+                "{field}: the certificate is valid only from {} to {}; a new one is needed",
+                certificate.facts.not_before, certificate.facts.not_after
+            ),
+        ))
+    }
+}
+
+pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &ChainFacts) -> Outcome<()> {
+    edition::check_certificate(field, &certificate.facts, chain.consortium.cryptography)?;
+    let verify = |trusted: &Certificate| inspect::verify_issued_by(&certificate.pem, &trusted.pem);
+    let mut errors = vec![];
+    for trusted in &chain.trusted {
+        match verify(trusted) {
+            Ok(()) if certificate.facts.is_ca => return Ok(()),
+            Ok(()) => {
+                return Err(Hold::field(
+                    field,
+                    "a certificate that may not issue other certificates",
+                    "an agency certificate",
+                ));
+            }
+            Err(error) => errors.push(error.to_string()),
+        }
+    }
+    let text = format!(
+        "{field}: not signed by a trusted chain certificate of {}: {}",
+        chain.consortium.name,
+        errors.join("; ")
+    );
+    Err(Hold::stalled(Reason::CertificateInvalid, text))
+}

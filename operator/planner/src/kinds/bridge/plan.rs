@@ -1,0 +1,428 @@
+//! Plans a key for each local agency that signs for a bridge, and the configuration of the agent process that uses the
+//! key.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_bridge_types::{Chain, ClientTls, Config, Endpoints, Finality, Settings, Side, Sides, Signer, Timing};
+use althing_crds::v1alpha1::{AgencyTolerance, BridgeSignerStatus};
+use althing_types::Address;
+use althing_types::genesis::Cryptography;
+
+use super::{Foreign, ValidatedBridge};
+use crate::governance::tolerance::{Owners, bridge_hazards, caveats, describe_powers};
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::group::GroupFacts;
+use crate::kinds::key::{self, KeyEvidence};
+use crate::kinds::{Context, Hold, Outcome};
+use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
+use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
+use crate::plan::{Endpoint, GivenSecret, Identity, KeyOrder, RpcSecurity};
+use crate::sdk;
+
+/// The maximum number of nodes per group that a bridge agent (relayer) uses as RPC endpoints.
+const NODES_MAX: usize = 4;
+
+/// The result of planning a bridge whose groups and agencies all exist.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BridgeFacts {
+    pub bridge: ValidatedBridge,
+    /// The known account of each signer. It includes local signers that were removed from the spec but may still be in
+    /// the contracts.
+    pub accounts: BTreeMap<AgencyName, Address>,
+    pub own: BTreeMap<AgencyName, OwnSigner>,
+    /// Why a group has become unsafe for the deployed bridge, if it has. The agents see that themselves, and pause it.
+    pub hazard: Option<Hold>,
+}
+
+/// The planned bridge agent (relayer) of a local signer, or the reason why it cannot be planned. A failure does not
+/// affect other agents.
+pub type OwnSigner = Outcome<Agent>;
+
+/// The planning results for the groups that a bridge refers to.
+#[derive(Clone, Copy)]
+pub struct BridgeDependencies<'a> {
+    pub groups: &'a BTreeMap<GroupName, Outcome<GroupFacts>>,
+    /// Whether a node takes part in a group.
+    pub takes_part: &'a dyn Fn(&NodeName, &GroupName) -> bool,
+    /// What each agency can do to a group alone, or `None` if that is not known.
+    pub tolerance: &'a dyn Fn(&GroupName) -> Option<AgencyTolerance>,
+    pub owners: &'a Owners,
+}
+
+/// Lists the local agents (relayers) in a Bridge's `status.signers`, each with the unparsed text of its account.
+pub fn recorded_agents<'a>(
+    bridge: &'a BridgeName,
+    signers: &'a [BridgeSignerStatus],
+) -> impl Iterator<Item = (AgentName, &'a String)> {
+    let own = signers.iter().filter(|it| it.reason.is_some());
+    own.filter_map(|it| {
+        Some((
+            AgentName::new(bridge.clone(), AgencyName::new(&*it.agency).ok()?),
+            &it.account,
+        ))
+    })
+}
+
+/// Plans the agents (relayers) of one bridge, and adds their missing keys to `orders`.
+///
+/// # Errors
+///
+/// Fails if a Group or Agency that the bridge names is unavailable, or if the chain ids or the signers' accounts
+/// conflict. Also fails for a bridge that is not deployed yet if one agency controls a group of it.
+pub fn plan(
+    ctx: &Context<'_>,
+    bridge: ValidatedBridge,
+    known: &BridgeDependencies<'_>,
+    orders: &mut Vec<KeyOrder>,
+) -> Outcome<BridgeFacts> {
+    let home = group(ctx, "spec.group", &bridge.group, known)?;
+    let (foreign, foreign_id) = match &bridge.foreign {
+        Foreign::Chain(id) => (None, *id),
+        Foreign::Group(name, given) => {
+            let found = group(ctx, "spec.foreign.group", name, known)?;
+            let id = found.genesis.genesis.evm_chain_id;
+            if let Some(given) = given.filter(|given| *given != id) {
+                return Err(Hold::field(
+                    "spec.foreign.chainId",
+                    given,
+                    &format!("{id}, the chain id of Group {name}, or no value"),
+                ));
+            }
+            (Some(found), id)
+        }
+    };
+    if foreign_id == home.genesis.genesis.evm_chain_id {
+        let accepted = format!("another chain id than that of Group {}", bridge.group);
+        return Err(Hold::field(
+            "spec.foreign",
+            format!("the chain id {foreign_id}"),
+            &accepted,
+        ));
+    }
+    let hazard = bridge
+        .groups()
+        .find_map(|name| group_hazard(name, &(known.tolerance)(name)?));
+    let recorded = recorded(ctx, &bridge.name);
+    let hazard = match hazard {
+        // A Bridge that already has keys is planned further, so that the agents of contracts that were given up are removed.
+        Some(why) if bridge.contracts.is_none() && recorded.is_empty() => {
+            return Err(Hold::stalled(Reason::UnsafeGroup, why));
+        }
+        Some(why) if bridge.contracts.is_none() => Some(Hold::stalled(Reason::UnsafeGroup, why)),
+        why => why.map(|why| {
+            let pause = "the bridge must pause, which its agents do if enough of them run";
+            Hold::stalled(
+                Reason::UnsafeGroup,
+                format!("{pause} (otherwise see docs/add-ons/bridge-emergency.md): {why}"),
+            )
+        }),
+    };
+    let mut accounts = BTreeMap::new();
+    let mut keys = BTreeMap::new();
+    for (agency, given) in signers(ctx, &bridge, &recorded)? {
+        let mut account = given;
+        if is_own(ctx, &agency) {
+            let recorded = recorded.get(&agency).copied();
+            let key = own_account(
+                ctx,
+                AgentName::new(bridge.name.clone(), agency.clone()),
+                (given, recorded),
+                orders,
+            )?;
+            // A signer whose key is lost stays in the list, because omitting it would be a vote to remove it.
+            account = key.clone().ok().or(recorded).or(given);
+            keys.insert(agency.clone(), key);
+        }
+        accounts.extend(account.map(|account| (agency, account)));
+    }
+    check_distinct(&accounts)?;
+    let planner = Planner {
+        ctx,
+        known,
+        bridge: &bridge,
+        accounts: &accounts,
+        home,
+        foreign: (foreign, foreign_id),
+    };
+    let own = keys.into_iter().map(|(agency, key)| {
+        let agent = key.and_then(|_| planner.agent(&agency));
+        (agency, agent)
+    });
+    let own = own.collect();
+    Ok(BridgeFacts {
+        bridge,
+        accounts,
+        own,
+        hazard,
+    })
+}
+
+/// Explains why the group `name` is unsafe for a bridge, and what to do. Returns `None` if it is safe.
+pub fn group_hazard(name: &GroupName, tolerance: &AgencyTolerance) -> Option<String> {
+    let hazards = bridge_hazards(tolerance);
+    let clauses = [vec![describe_powers(&hazards)], caveats(tolerance)].concat();
+    (!hazards.is_empty()).then(|| {
+        format!(
+            "in Group {name}, {}, and could thereby take or freeze tokens. A bridge needs PBFT or Aura, not Raft, with less than a third \
+             of the sealers at each agency, and a committee in which none decides alone (docs/add-ons/bridge.md)",
+            clauses.join("; ")
+        )
+    })
+}
+
+impl BridgeFacts {
+    /// Returns why no agent (relayer) of the bridge can run yet: a signer's account is unknown, or the contracts are
+    /// not deployed. Returns `None` if neither applies.
+    pub fn lack(&self) -> Option<Hold> {
+        lack(&self.bridge, &self.accounts)
+    }
+}
+
+fn lack(bridge: &ValidatedBridge, accounts: &BTreeMap<AgencyName, Address>) -> Option<Hold> {
+    if let Some(agency) = bridge.signers.keys().find(|it| !accounts.contains_key(*it)) {
+        let text = format!(
+            "spec.signers: the account of {agency} is not known yet; for an external Agency, copy the account from status.signers of that \
+             agency's own Bridge into the field account here"
+        );
+        return Some(Hold::pending(Reason::AwaitingAccount, text));
+    }
+    bridge.contracts.is_none().then(|| {
+        let name = &bridge.name;
+        let text = format!("its contracts are not deployed; run althing bridge deploy --bridge {name} --key FILE (on a cluster: kubectl althing), and put the addresses into spec.contracts");
+        Hold::pending(Reason::NotDeployed, text)
+    })
+}
+
+fn group<'a>(
+    ctx: &Context<'_>,
+    field: &str,
+    name: &GroupName,
+    known: &BridgeDependencies<'a>,
+) -> Outcome<&'a GroupFacts> {
+    let found = known
+        .groups
+        .get(name)
+        .ok_or_else(|| Hold::missing(field, "Group", name.as_str(), known.groups.keys()))?;
+    let found = found.as_ref().map_err(|_| Hold::not_ready(field, "Group", name))?;
+    if ctx.manifests.edition(found.group.consortium.as_str()) == Some(Cryptography::Sm) {
+        let accepted =
+            "a Group of a consortium with the cryptography Standard, because the contracts need Keccak and secp256k1";
+        return Err(Hold::field(field, format!("{name}, of the SM edition"), accepted));
+    }
+    Ok(found)
+}
+
+fn is_own(ctx: &Context<'_>, agency: &AgencyName) -> bool {
+    let found = ctx.manifests.agencies.get(agency);
+    found.is_some_and(|it| it.spec.external.is_none())
+}
+
+fn recorded(ctx: &Context<'_>, bridge: &BridgeName) -> BTreeMap<AgencyName, Address> {
+    let facts = ctx.facts(&ObjectRef::Bridge(bridge.clone()));
+    let agents = recorded_agents(bridge, facts.map_or(&[], |it| &it.signers));
+    agents
+        .filter_map(|(name, account)| Some((name.agency().clone(), account.parse().ok()?)))
+        .collect()
+}
+
+/// Returns the bridge's signers, each with the account that the spec gives. Local signers that were removed from the
+/// spec are included while the contracts may still list them, because the others might not reach the threshold for the
+/// removal without their signatures.
+fn signers(
+    ctx: &Context<'_>,
+    bridge: &ValidatedBridge,
+    recorded: &BTreeMap<AgencyName, Address>,
+) -> Outcome<BTreeMap<AgencyName, Option<Address>>> {
+    if let Some(agency) = bridge
+        .signers
+        .keys()
+        .find(|it| !ctx.manifests.agencies.contains_key(*it))
+    {
+        return Err(Hold::missing(
+            "spec.signers",
+            "Agency",
+            agency.as_str(),
+            ctx.manifests.agencies.keys(),
+        ));
+    }
+    let agents = ctx
+        .observed
+        .agents
+        .iter()
+        .filter(|(name, _)| *name.bridge() == bridge.name);
+    let seen = agents.filter_map(|(_, agent)| match agent {
+        ObservedAgent::Reports(report) => report.in_force.as_ref(),
+        _ => None,
+    });
+    let mut sides = seen.flat_map(|it| Side::BOTH.map(|side| &it[side])).peekable();
+    let is_unknown = sides.peek().is_none();
+    let listed: BTreeSet<&Address> = sides.flat_map(|it| &it.validators).collect();
+    let leaving = recorded.iter().filter(|(agency, account)| {
+        bridge.contracts.is_some() && is_own(ctx, agency) && (is_unknown || listed.contains(account))
+    });
+    let leaving = leaving.map(|(agency, _)| (agency.clone(), None));
+    Ok(leaving.chain(bridge.signers.clone()).collect())
+}
+
+/// Returns the account of a local bridge agent (relayer), and plans the generation of its key if it is new. `given` is
+/// the account in the spec, and `recorded` the one in the status.
+///
+/// The outer error means that the spec contradicts the key. The inner error means that the key is unavailable.
+fn own_account(
+    ctx: &Context<'_>,
+    agent: AgentName,
+    (given, recorded): (Option<Address>, Option<Address>),
+    orders: &mut Vec<KeyOrder>,
+) -> Outcome<Outcome<Address>> {
+    let evidence = KeyEvidence {
+        found: given.map(|account| format!("spec.signers gives its account {account:#x}")),
+        recorded,
+    };
+    let field = format!("spec.signers, account of {}", agent.agency());
+    let key = key::account(
+        ctx,
+        &Identity::Agent(agent),
+        Ok(Cryptography::Standard),
+        &evidence,
+        orders,
+    );
+    match (given, &key) {
+        (Some(given), Ok(key)) if given != *key => Err(Hold::field(
+            &field,
+            format!("{given:#x}"),
+            &format!("{key:#x}, the account of the agent's key, or no value"),
+        )),
+        _ => Ok(key),
+    }
+}
+
+fn check_distinct(accounts: &BTreeMap<AgencyName, Address>) -> Outcome<()> {
+    let mut owners = BTreeMap::new();
+    for (agency, account) in accounts {
+        if let Some(other) = owners.insert(account, agency) {
+            let found = format!("{account:#x} for both {other} and {agency}");
+            return Err(Hold::field(
+                "spec.signers",
+                found,
+                "a different account for each agency, so that no key counts twice",
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The inputs from which the configuration of each agent (relayer) of one bridge is built.
+struct Planner<'a> {
+    ctx: &'a Context<'a>,
+    known: &'a BridgeDependencies<'a>,
+    bridge: &'a ValidatedBridge,
+    accounts: &'a BTreeMap<AgencyName, Address>,
+    home: &'a GroupFacts,
+    /// The foreign chain: its Group, if it is a group of this namespace, and its chain id.
+    foreign: (Option<&'a GroupFacts>, u64),
+}
+
+impl Planner<'_> {
+    fn agent(&self, agency: &AgencyName) -> Outcome<Agent> {
+        let bridge = self.bridge;
+        let mut nodes = BTreeSet::new();
+        let home = self.endpoints(agency, self.home, &mut nodes)?;
+        let foreign = self.foreign.0.map(|group| self.endpoints(agency, group, &mut nodes));
+        let foreign = foreign
+            .transpose()?
+            .unwrap_or_else(|| Endpoints::File(URLS_FILE.into()));
+        lack(bridge, self.accounts).map_or(Ok(()), Err)?;
+        let contracts = bridge.contracts.unwrap_or_default();
+        let spec = self.ctx.manifests.bridges.get(&bridge.name).map(|it| &it.spec);
+        let secret = spec.and_then(|spec| spec.endpoints_secret(agency.as_str())).cloned();
+        let key = |name| (ObjectRef::Bridge(bridge.name.clone()), GivenSecret::endpoints(name));
+        let faults = &self.ctx.observed.secret_faults;
+        if let Some(fault) = secret.as_deref().and_then(|name| faults.get(&key(name))) {
+            return Err(Hold::pending(Reason::WrongEndpoints, fault));
+        }
+        let declared = self.accounts.iter().filter(|(it, _)| bridge.signers.contains_key(*it));
+        let signers = declared.map(|(agency, account)| Signer {
+            agency: agency.to_string(),
+            account: *account,
+        });
+        let config = Config {
+            bridge: bridge.name.to_string(),
+            agency: agency.to_string(),
+            key_file: KEY_FILE.into(),
+            chains: Sides {
+                foreign: Chain {
+                    chain_id: self.foreign.1,
+                    endpoints: foreign,
+                    finality: bridge.finality,
+                    contracts: contracts.foreign,
+                    owners: self.foreign.0.map(|_| self.known.owners.known()),
+                },
+                home: Chain {
+                    chain_id: self.home.genesis.genesis.evm_chain_id,
+                    endpoints: home,
+                    finality: Finality::Depth(0),
+                    contracts: contracts.home,
+                    owners: Some(self.known.owners.known()),
+                },
+            },
+            token: bridge.token,
+            founding: bridge.founding.clone(),
+            settings: Settings {
+                signers: signers.collect(),
+                ..bridge.settings.clone()
+            },
+            reconciled: bridge.reconciled,
+            paid_deliveries_per_day: bridge.paid_deliveries_per_day,
+            timing: Timing::default(),
+        };
+        Ok(Agent {
+            config,
+            endpoints_secret: secret,
+            nodes,
+        })
+    }
+
+    /// Returns the RPC endpoints through which an agency's bridge agent (relayer) reads `group`, and adds their nodes
+    /// to `asked`.
+    ///
+    /// Only the agency's own nodes are used. An agent that trusted another agency's node would in effect give that
+    /// agency a second signature.
+    fn endpoints(&self, agency: &AgencyName, group: &GroupFacts, asked: &mut BTreeSet<NodeName>) -> Outcome<Endpoints> {
+        let name = &group.group.name;
+        let id = group.group.id;
+        let is_its =
+            |node: &NodeName| (self.ctx.manifests.nodes.get(node)).is_some_and(|it| it.spec.agency == agency.as_str());
+        let placed = self.ctx.placement.iter();
+        let nodes = placed.filter(|(node, _)| is_its(node) && (self.known.takes_part)(node, name));
+        let nodes: Vec<_> = nodes.take(NODES_MAX).collect();
+        let Some((_, first)) = nodes.first() else {
+            let text = format!(
+                "Agency {agency} has no node in Group {name}, and an agent trusts only its own agency's nodes; add one, as an observer if need be (spec.agreed.members)"
+            );
+            return Err(Hold::pending(Reason::DependencyNotReady, text));
+        };
+        asked.extend(nodes.iter().map(|(node, _)| (*node).clone()));
+        let plain = nodes.iter().filter(|(_, it)| it.rpc_security == RpcSecurity::Plain);
+        Ok(Endpoints::Nodes {
+            tokens: plain.map(|(node, _)| token_file(node).into()).collect(),
+            urls: nodes
+                .iter()
+                .map(|(_, it)| format!("{}/group/{id}", origin(it)))
+                .collect(),
+            tls: (first.rpc_security == RpcSecurity::Tls).then(|| ClientTls {
+                ca_file: sdk::TRUST.into(),
+                certificate_file: sdk::CERTIFICATE.into(),
+                key_file: sdk::KEY.into(),
+            }),
+        })
+    }
+}
+
+/// Returns the scheme, host and port of a node's RPC URL. With TLS, the host is the first DNS name in the node's
+/// certificate, which names its Service for clients.
+fn origin(node: &Endpoint) -> String {
+    match (node.rpc_security, node.dns_names.first()) {
+        (RpcSecurity::Tls, Some(name)) => format!("https://{name}:{}", node.ports.rpc),
+        _ => format!("http://{}:{}", node.client_listen, node.ports.rpc),
+    }
+}

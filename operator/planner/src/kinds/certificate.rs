@@ -1,0 +1,214 @@
+//! Decides whether the certificate for an existing key must be issued, must be renewed, or can be kept.
+
+use althing_types::NodeId;
+use jiff::{SignedDuration, Timestamp};
+
+use super::{Context, Hold, Outcome};
+use crate::health::status::Reason;
+use crate::pki::{CertificateFacts, Profile, inspect, issuers, renewal};
+use crate::plan::{CertificateOrder, Identity, IssueReason};
+
+/// The time by which a new certificate is backdated, so that machines with a slow clock accept it.
+const CLOCK_LAG: SignedDuration = SignedDuration::from_mins(5);
+
+/// The description of a certificate that should exist, for comparison with the stored one.
+#[derive(Clone, Debug)]
+pub struct DesiredCertificate<'a> {
+    pub subject: Identity,
+    /// The subject's public key.
+    pub public_key: NodeId,
+    pub issuer: Identity,
+    /// The issuer's certificate, or `None` for a self-signed certificate.
+    pub issuer_certificate: Option<&'a Certificate>,
+    pub profile: Profile,
+    /// The subject's common name.
+    pub common_name: String,
+    pub dns_names: Vec<String>,
+    /// The lifetime of a newly issued certificate. It is cut short if the issuer's certificate expires earlier.
+    pub validity: SignedDuration,
+    /// The subject's certificate signing request in PEM, if its private key is not in this namespace.
+    pub request: Option<String>,
+}
+
+/// The identity and certificate of an issuing authority.
+#[derive(Clone, Debug)]
+pub struct Issuer<'a> {
+    pub identity: Identity,
+    pub certificate: &'a Certificate,
+}
+
+/// An X.509 certificate, both as PEM text and parsed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Certificate {
+    /// The certificate as a single PEM block. Any further certificates in the input are dropped, so that nodes do not
+    /// trust them.
+    pub pem: String,
+    /// The parsed fields of the certificate.
+    pub facts: CertificateFacts,
+    /// The outside authorities above a chain certificate, in PEM. Only applications may trust them.
+    issuers: String,
+}
+
+impl Certificate {
+    /// Parses the first certificate in a PEM text. Fails if there is none or it is malformed.
+    pub fn read(pem: &str) -> Result<Self, inspect::InspectError> {
+        let facts = inspect::first(pem)?;
+        let first = althing_key_files::certificates(pem.as_bytes()).unwrap_or_default();
+        let plain = first.first().map(|der| althing_key_files::certificate_pem(der));
+        let pem = plain
+            .filter(|plain| plain.trim() != pem.trim())
+            .unwrap_or_else(|| pem.to_owned());
+        Ok(Self {
+            pem,
+            facts,
+            issuers: String::new(),
+        })
+    }
+
+    /// Attaches the issuers of this chain certificate that the PEM text `candidates` contains.
+    pub fn with_issuers_from(mut self, candidates: &str) -> Self {
+        self.issuers = issuers::find(&self.pem, &[candidates.as_bytes()]);
+        self
+    }
+
+    /// Returns the certificate followed by its attached issuers, in PEM.
+    pub fn pem_with_issuers(&self) -> String {
+        if self.issuers.is_empty() {
+            self.pem.clone()
+        } else {
+            format!("{}\n{}", self.pem.trim_end(), self.issuers)
+        }
+    }
+
+    /// Returns whether `identity` has a private key in this namespace that matches this certificate. Only then can it
+    /// sign as the certificate's subject.
+    pub fn has_key(&self, ctx: &Context<'_>, identity: &Identity) -> bool {
+        let key = ctx.identity(identity).and_then(|found| found.key.public()?.point());
+        key.is_some() && key == self.facts.point()
+    }
+}
+
+/// Returns the subject's stored certificate if it is usable. Adds an entry to `orders` if the certificate is missing,
+/// is due for renewal or differs from `desired`.
+///
+/// # Errors
+///
+/// Returns `Hold::Pending` until a valid certificate exists, and `Hold::Stalled` if the stored one does not match a key
+/// that must never change.
+pub fn ensure(
+    ctx: &Context<'_>,
+    desired: &DesiredCertificate<'_>,
+    orders: &mut Vec<CertificateOrder>,
+) -> Outcome<Certificate> {
+    let found = ctx
+        .identity(&desired.subject)
+        .and_then(|observed| observed.certificate.as_deref());
+    let found = found.and_then(|pem| Certificate::read(pem).ok());
+    let certifies_key = |certificate: &Certificate| certificate.facts.point() == Some(desired.public_key);
+    // If the key was legitimately replaced, ignore the certificate of the old key.
+    let is_replaceable = desired.subject.kind().is_replaceable() || ctx.is_rekeyed_elsewhere(&desired.subject);
+    let found = found.filter(|certificate| certifies_key(certificate) || !is_replaceable);
+    if let Some(certificate) = &found
+        && !certifies_key(certificate)
+    {
+        let text = format!(
+            "the certificate of {} does not match its stored private key",
+            desired.subject
+        );
+        return Err(Hold::stalled(Reason::KeyMismatch, text));
+    }
+    if desired
+        .issuer_certificate
+        .is_some_and(|issuer| !issuer.has_key(ctx, &desired.issuer))
+    {
+        let text = format!(
+            "the certificate of {} waits for the key of {}",
+            desired.subject, desired.issuer
+        );
+        let valid = found.filter(|certificate| certificate.facts.is_valid_at(ctx.now));
+        return valid.ok_or_else(|| Hold::pending(Reason::DependencyNotReady, text));
+    }
+    let (not_before, not_after) = dates(ctx.now, desired)?;
+    let reason = match &found {
+        None => Some(IssueReason::First),
+        Some(certificate) => reason_to_issue(ctx.now, desired, certificate, not_after),
+    };
+    if let Some(reason) = reason {
+        orders.push(CertificateOrder {
+            subject: desired.subject.clone(),
+            issuer: desired.issuer.clone(),
+            profile: desired.profile.clone(),
+            common_name: desired.common_name.clone(),
+            not_before,
+            not_after,
+            dns_names: desired.dns_names.clone(),
+            request: desired.request.clone(),
+            reason,
+        });
+    }
+    // A certificate that is due for renewal stays in use, so that the renewal blocks nothing that depends on it.
+    match (found, reason) {
+        (Some(certificate), None | Some(IssueReason::Renewal)) if certificate.facts.is_valid_at(ctx.now) => {
+            Ok(certificate)
+        }
+        (Some(_), None) => {
+            let text = format!("the certificate of {} is outside its validity period", desired.subject);
+            Err(Hold::pending(Reason::CertificateExpired, text))
+        }
+        _ => {
+            let text = format!("the certificate of {} is being issued", desired.subject);
+            Err(Hold::pending(Reason::Progressing, text))
+        }
+    }
+}
+
+/// Returns the start and end of validity for a certificate issued at `now`. The period is slightly backdated, and lies
+/// within that of the issuer's certificate. Fails if the issuer's certificate is not valid now.
+fn dates(now: Timestamp, desired: &DesiredCertificate<'_>) -> Outcome<(Timestamp, Timestamp)> {
+    let whole = |at: Timestamp| Timestamp::from_second(at.as_second()).unwrap_or(at);
+    let now = whole(now);
+    let not_before = now.checked_sub(CLOCK_LAG).unwrap_or(now);
+    let not_after = now.checked_add(desired.validity).unwrap_or(Timestamp::MAX);
+    let Some(issuer) = desired.issuer_certificate else {
+        return Ok((not_before, not_after));
+    };
+    if !issuer.facts.is_valid_at(now) {
+        let text = format!(
+            "the certificate of {}, which issues that of {}, is outside its validity period",
+            desired.issuer, desired.subject
+        );
+        return Err(Hold::pending(Reason::CertificateExpired, text));
+    }
+    Ok((
+        not_before.max(issuer.facts.not_before),
+        not_after.min(issuer.facts.not_after),
+    ))
+}
+
+fn reason_to_issue(
+    now: Timestamp,
+    desired: &DesiredCertificate<'_>,
+    found: &Certificate,
+    not_after: Timestamp,
+) -> Option<IssueReason> {
+    let issuer = desired
+        .issuer_certificate
+        .map_or(found.pem.as_str(), |issuer| issuer.pem.as_str());
+    if inspect::verify_issued_by(&found.pem, issuer).is_err() {
+        return Some(IssueReason::IssuerChanged);
+    }
+    let facts = &found.facts;
+    let has_profile = facts.role == Some(desired.profile.role)
+        && facts.common_name == desired.common_name
+        && facts.organization == desired.profile.organization
+        && facts.governance_account == desired.profile.governance_account
+        && facts.dns_names == desired.dns_names;
+    if !has_profile {
+        return Some(IssueReason::ProfileChanged);
+    }
+    if now < facts.not_before {
+        return Some(IssueReason::NotYetValid);
+    }
+    // Skip a renewal that would not extend the validity. The issuer must be renewed first.
+    (renewal::is_due(facts, now) && not_after > facts.not_after).then_some(IssueReason::Renewal)
+}

@@ -1,0 +1,41 @@
+//! Keeps a Consortium's revocation list from going back. An older list has a valid signature too, and would admit
+//! everyone who was revoked after it.
+
+use super::ValidatedConsortium;
+use crate::health::status::ObjectRef;
+use crate::kinds::{Context, Hold, Outcome};
+
+/// Fails if the revocation list is missing, is older than the one in force, lacks one of its entries, or differs from it
+/// under the same sequence number.
+///
+/// The list in force is read from the status. A refusal puts the stored spec in force, which anyone who may write a
+/// ConfigMap can forge, so that spec must not be able to cause the refusal.
+pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outcome<()> {
+    let facts = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
+    let Some(before) = facts.and_then(|it| it.accepted_revocations.as_ref()) else {
+        return Ok(());
+    };
+    let refuse = |found: String| {
+        let accepted = format!(
+            "the list with sequence {}, or one with a higher sequence that keeps all its entries",
+            before.sequence
+        );
+        Err(Hold::field("spec.revocations", found, &accepted))
+    };
+    let Some(sequence) = consortium.revocation_sequence else {
+        return refuse("no list".to_owned());
+    };
+    if sequence < before.sequence {
+        return refuse(format!("an older list, with sequence {sequence}"));
+    }
+    let entries = consortium.revocations.entries();
+    let mut earlier = before.enforced.iter().chain(&before.waiting);
+    if let Some(dropped) = earlier.find(|entry| !entries.contains(*entry)) {
+        return refuse(format!("a list without the entry {dropped}"));
+    }
+    let has_more = entries.len() > before.enforced.len() + before.waiting.len();
+    if sequence == before.sequence && (has_more || consortium.revokes_by_force != before.force) {
+        return refuse(format!("a changed list that still has sequence {sequence}"));
+    }
+    Ok(())
+}

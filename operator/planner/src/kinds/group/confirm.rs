@@ -1,0 +1,124 @@
+//! Checks that all founding agencies of a group have computed the same genesis before it starts. Each agency computes
+//! the document from its own manifests and signs the hash.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_crds::v1alpha1::SignedGenesis;
+
+use super::ValidatedGroup;
+use super::inventory;
+use crate::genesis::GenesisDocument;
+use crate::health::status::{Obstacle, Reason};
+use crate::kinds::agency::AgencyFacts;
+use crate::kinds::{Context, Hold, Outcome};
+use crate::name::{AgencyName, NodeName};
+
+type Agencies = BTreeMap<AgencyName, Outcome<AgencyFacts>>;
+
+/// Checks whether another agency has signed a different genesis hash for the group. If no local node runs the group
+/// yet, a difference is an error. Afterwards block 0 is fixed, and the difference is returned as a warning.
+pub(super) fn conflicting_hash(
+    ctx: &Context<'_>,
+    group: &ValidatedGroup,
+    genesis: &GenesisDocument,
+    agencies: &Agencies,
+) -> Outcome<Option<Obstacle>> {
+    let hash = genesis.hash.to_string();
+    let others = others(ctx, group);
+    let signed = others
+        .iter()
+        .filter_map(|agency| Some((*agency, signed(agencies, group, agency)?)));
+    let Some((agency, other)) = signed.into_iter().find(|(_, signed)| signed.hash != hash) else {
+        return Ok(None);
+    };
+    let document = other.document.as_deref().map(GenesisDocument::recorded);
+    let is_other_chain = matches!(&document, Some(Ok(theirs)) if theirs.genesis.chain_id != genesis.genesis.chain_id);
+    let fields = match document {
+        Some(Ok(document)) => genesis.describe_differences("here", &document.genesis, agency),
+        _ => None,
+    };
+    let fields = fields.map_or_else(
+        || "compare spec.genesis with theirs, field by field, or import the file of their bundle export --for, which names the fields".to_owned(),
+        |fields| format!("differing fields: {fields}"),
+    );
+    let cause = if is_other_chain {
+        "The chain id is the Consortium's spec.chainId, which is immutable: delete the wrong Consortium too, and apply it corrected. "
+    } else {
+        ""
+    };
+    let name = &group.name;
+    let text = format!(
+        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {cause}Before it applies a corrected \
+         manifest, the agency with the wrong genesis must delete Group {name} (with spec.local.allowDelete) and then the recorded genesis \
+         (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
+        other.hash
+    );
+    let obstacle = Obstacle::new(Reason::GenesisHashDiffers, text);
+    if runs(ctx, group) {
+        Ok(Some(obstacle))
+    } else {
+        Err(Hold::Stalled(obstacle))
+    }
+}
+
+/// Returns why the group must wait for other agencies to confirm its genesis, or `None` if it may start.
+///
+/// A group with only local sealers needs no confirmation. Otherwise all other founding agencies must have signed the
+/// genesis hash, or the user must pin it in `spec.genesis.hash`.
+pub(super) fn unconfirmed(
+    ctx: &Context<'_>,
+    group: &ValidatedGroup,
+    genesis: &GenesisDocument,
+    agencies: &Agencies,
+) -> Option<Obstacle> {
+    let is_external = |name: &&NodeName| {
+        let node = ctx.manifests.nodes.get(*name);
+        node.is_some_and(|node| node.spec.external.is_some())
+    };
+    let external = group.sealers.iter().find(is_external).filter(|_| group.pin.is_none())?;
+    let others = others(ctx, group);
+    let unsigned = others.iter().filter(|agency| signed(agencies, group, agency).is_none());
+    let unsigned: Vec<_> = unsigned.map(|agency| agency.as_str()).collect();
+    if !others.is_empty() && (unsigned.is_empty() || runs(ctx, group)) {
+        return None;
+    }
+    let unsigned = if unsigned.is_empty() {
+        "the other agencies".to_owned()
+    } else {
+        unsigned.join(", ")
+    };
+    let text = format!(
+        "the genesis of Group {} has hash {}, which is not confirmed yet: Node {external} belongs to another agency, whose nodes send that \
+         agency's signed genesis hash once it has applied the same manifest. If the nodes are not connected, import the bundle with the \
+         signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",
+        group.name, genesis.hash
+    );
+    Some(Obstacle::new(Reason::GenesisUnconfirmed, text))
+}
+
+/// Returns the external agencies that have a committee seat or a sealer in the group's genesis.
+fn others<'a>(ctx: &Context<'a>, group: &ValidatedGroup) -> BTreeSet<&'a AgencyName> {
+    let object = ctx.manifests.groups.get(&group.name);
+    let seats = object.and_then(|object| object.spec.genesis.committee.as_ref());
+    let seats = seats.into_iter().flat_map(|committee| &committee.seats);
+    let seated = seats.map(|seat| seat.agency.as_str());
+    let nodes = group.sealers.iter().filter_map(|node| ctx.manifests.nodes.get(node));
+    let named: BTreeSet<_> = seated.chain(nodes.map(|node| node.spec.agency.as_str())).collect();
+    let external = ctx
+        .manifests
+        .agencies
+        .iter()
+        .filter(|(name, object)| object.spec.external.is_some() && named.contains(name.as_str()));
+    external.map(|(name, _)| name).collect()
+}
+
+fn signed<'a>(agencies: &'a Agencies, group: &ValidatedGroup, agency: &AgencyName) -> Option<&'a SignedGenesis> {
+    let facts = agencies.get(agency)?.as_ref().ok()?;
+    facts.genesis.iter().find(|signed| signed.group == group.name.as_str())
+}
+
+/// Returns whether a node of this namespace already runs the group.
+fn runs(ctx: &Context<'_>, group: &ValidatedGroup) -> bool {
+    let mut nodes = ctx.manifests.nodes.keys();
+    nodes.any(|node| inventory::groups_run(ctx, node).contains(&group.id))
+}

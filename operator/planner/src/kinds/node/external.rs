@@ -1,0 +1,101 @@
+//! Decides whether to accept the manifest of an external node, which another namespace runs. Its nodeID, address and
+//! certificate are accepted only if its agency's key has signed them.
+
+use std::collections::BTreeMap;
+
+use super::plan::agency_of;
+use super::{NodeForm, ValidatedNode};
+use crate::exchange::attestation::{self, Baseline, Statement};
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::agency::AgencyFacts;
+use crate::kinds::{Context, Hold, Outcome, edition};
+use crate::name::AgencyName;
+use crate::pki::inspect;
+
+/// The decision on which version of a Node's data is used for planning.
+#[derive(Clone, Debug)]
+pub enum Acceptance {
+    /// The manifest is accepted as it is written.
+    AsWritten(ValidatedNode),
+    /// The manifest is refused or cannot be verified, for the given reason. The last accepted data is used instead.
+    AsLastAccepted(ValidatedNode, Hold),
+    /// The manifest is refused, and there is no earlier accepted data to fall back on.
+    Rejected(Hold),
+}
+
+/// Verifies the attestation of an external node, and decides which data to use. The last accepted data is kept while
+/// the manifest is refused or cannot be verified, so a Git revert removes no peer. Local nodes are always accepted.
+pub fn accept(
+    ctx: &Context<'_>,
+    node: ValidatedNode,
+    agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+) -> Acceptance {
+    match check(ctx, &node, agencies) {
+        Ok(()) => Acceptance::AsWritten(node),
+        Err(hold) => match last_accepted(ctx, node) {
+            Some(node) => Acceptance::AsLastAccepted(node, hold),
+            None => Acceptance::Rejected(hold),
+        },
+    }
+}
+
+fn check(
+    ctx: &Context<'_>,
+    node: &ValidatedNode,
+    agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+) -> Outcome<()> {
+    let certificate = match &node.form {
+        NodeForm::Own(_) => return Ok(()),
+        NodeForm::External { certificate, .. } => certificate,
+        NodeForm::Unreadable(hold) => return Err(hold.clone()),
+    };
+    let object = ctx.manifests.nodes.get(&node.name);
+    let Some(external) = object.and_then(|object| object.spec.external.as_ref()) else {
+        return Ok(());
+    };
+    let agency = agency_of(node, agencies)?;
+    if let Some(certificate) = certificate {
+        let edition = edition::of_consortium(ctx, agency.consortium.as_str())?;
+        edition::check_certificate("spec.external.certificate", &certificate.facts, edition)?;
+        inspect::verify_issued_by(&certificate.pem, &agency.certificate.pem).map_err(|error| {
+            let text = format!("spec.external.certificate: not by Agency {}: {error}", node.agency);
+            Hold::stalled(Reason::CertificateInvalid, text)
+        })?;
+    }
+    let known = ctx.facts(&ObjectRef::Node(node.name.clone()));
+    let before = Baseline {
+        key: agency.certificate.facts.key(),
+        newest: known.and_then(|facts| facts.attestation.as_ref()),
+    };
+    let statement = Statement::node(node.name.as_str(), node.agency.as_str(), external);
+    attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
+    // A Node's status is deleted with it, so the Agency's status keeps the sequence number to prevent the replay of an
+    // old manifest.
+    let of_agency = ctx.facts(&ObjectRef::Agency(node.agency.clone()));
+    let newest = of_agency.and_then(|facts| facts.node_sequences.get(node.name.as_str()));
+    match external.attestation.as_ref().zip(newest) {
+        Some((found, newest)) if found.sequence < *newest => {
+            let text = format!(
+                "{}.sequence: found {}, and a deleted Node of this name had {newest}; import a newer bundle of {}",
+                attestation::FIELD,
+                found.sequence,
+                node.agency
+            );
+            Err(Hold::stalled(Reason::AttestationInvalid, text))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Rebuilds an external node from the last accepted nodeID and address in its status. Returns `None` if none were ever
+/// accepted.
+fn last_accepted(ctx: &Context<'_>, node: ValidatedNode) -> Option<ValidatedNode> {
+    let facts = ctx.facts(&ObjectRef::Node(node.name.clone()))?;
+    let form = NodeForm::External {
+        node_id: Some(facts.node_id?),
+        address: facts.address.as_deref().and_then(|address| address.parse().ok()),
+        certificate: None,
+    };
+    // A status without an attestation does not count. An operator that required none may have written it.
+    facts.attestation.as_ref().map(|_| ValidatedNode { form, ..node })
+}

@@ -1,0 +1,290 @@
+//! Plans a node's keys and the certificates that its agency issues for them, and checks its image and Secrets.
+
+use std::collections::BTreeMap;
+use std::iter;
+
+use althing_crds::v1alpha1::NodeStoreStatus;
+use althing_types::NodeId;
+
+use super::{NodeForm, OwnNodeSpec, ValidatedNode, store};
+use crate::backup::{key_backup, target};
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::agency::{AgencyFacts, Orders};
+use crate::kinds::certificate::{self, Certificate, DesiredCertificate, Issuer};
+use crate::kinds::key::{self, KeyEvidence};
+use crate::kinds::{Context, Hold, Outcome, edition, inherited};
+use crate::name::{AgencyName, NodeName};
+use crate::pki::{Profile, Role};
+use crate::plan::{Endpoint, GivenSecret, Identity, SecretLabel};
+
+/// The result of planning a node: its nodeID and, for a local node, what is needed to run it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct NodeFacts {
+    pub name: NodeName,
+    pub agency: AgencyName,
+    /// The node's public key, which identifies it to peers and on the chain.
+    pub node_id: NodeId,
+    /// The certificates and settings of a node that this namespace runs, or `None` for an external node.
+    pub own: Option<OwnNode>,
+}
+
+/// The certificates and settings of a local node.
+#[derive(Clone, Debug, PartialEq)]
+pub struct OwnNode {
+    pub certificate: Certificate,
+    /// The certificate of the agency that issued the node's certificate.
+    pub agency_certificate: Certificate,
+    /// The separate certificates for the RPC port, which only the SM (Chinese cryptography) edition needs
+    /// ([`crate::clients`]).
+    pub listener: Option<Listener>,
+    /// The TLS certificate for FISCO SDKs that support only secp256k1.
+    pub channel: Certificate,
+    /// Whether the node's main key is in an HSM.
+    pub is_key_in_hsm: bool,
+    pub endpoint: Endpoint,
+    pub spec: OwnNodeSpec,
+    /// How far the node's ledgers have moved into or out of its external database, or `None` if it has no such
+    /// database.
+    pub store: Option<NodeStoreStatus>,
+    /// The user's Secrets whose files the node gets.
+    pub secrets: Vec<GivenSecret>,
+}
+
+/// The TLS certificates of a node's RPC port that does not use the certificate that peers see
+/// ([`crate::clients`]).
+#[derive(Clone, Debug, PartialEq)]
+pub struct Listener {
+    pub certificate: Certificate,
+    /// The certificate of the separate authority that issues the listener's certificate and those of the agency's
+    /// clients, or `None` if the agency's own key does.
+    pub authority: Option<Certificate>,
+}
+
+/// Returns a node's nodeID, and plans the generation of the key of a new local node. Fails with a `Hold` while the key
+/// is unavailable.
+///
+/// This is separate from `plan`, because a genesis needs only the nodeID and does not wait for certificates.
+pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) -> Outcome<NodeId> {
+    match &node.form {
+        NodeForm::External { node_id, .. } => node_id.ok_or_else(|| {
+            Hold::pending(
+                Reason::ReferenceMissing,
+                "spec.external: neither nodeId nor certificate is given yet",
+            )
+        }),
+        NodeForm::Unreadable(hold) => Err(hold.clone()),
+        NodeForm::Own(_) => {
+            let recorded = ctx
+                .facts(&ObjectRef::Node(node.name.clone()))
+                .and_then(|facts| facts.node_id);
+            let evidence = KeyEvidence {
+                found: evidence(ctx, node),
+                recorded,
+            };
+            let identity = Identity::Node(node.name.clone());
+            let edition = edition::of_agency(ctx, node.agency.as_str());
+            key::identity(ctx, &identity, edition, &evidence, &mut orders.keys)
+        }
+    }
+}
+
+/// Describes any evidence that the node's key has existed.
+fn evidence(ctx: &Context<'_>, node: &ValidatedNode) -> Option<String> {
+    if ctx.observed.data.contains(&node.name) {
+        return Some("the node already has data".to_owned());
+    }
+    if ctx.observed.processes.contains_key(&node.name) {
+        return Some("it has run".to_owned());
+    }
+    let mut groups = ctx.manifests.groups.iter().filter(|(name, group)| {
+        ctx.observed.genesis.contains_key(*name) && group.spec.genesis.sealers.iter().any(|s| s == node.name.as_str())
+    });
+    groups
+        .next()
+        .map(|(name, _)| format!("the genesis of Group {name} names it"))
+}
+
+/// Returns the planning result of the node's agency, or `Hold::Pending` if that Agency is missing or not ready.
+pub(super) fn agency_of<'a>(
+    node: &ValidatedNode,
+    agencies: &'a BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+) -> Outcome<&'a AgencyFacts> {
+    match agencies.get(&node.agency) {
+        Some(Ok(agency)) => Ok(agency),
+        Some(Err(_)) => Err(Hold::not_ready("spec.agency", "Agency", &node.agency)),
+        None => Err(Hold::missing(
+            "spec.agency",
+            "Agency",
+            node.agency.as_str(),
+            agencies.keys(),
+        )),
+    }
+}
+
+/// Plans a node whose nodeID is known, and adds its missing keys and certificates to `orders`. An external node must
+/// have passed `accept` before.
+///
+/// # Errors
+///
+/// Fails while the agency, the certificates or a Secret are unavailable, and if the image, backup target or storage is
+/// not allowed.
+pub fn plan(
+    ctx: &Context<'_>,
+    node: &ValidatedNode,
+    node_id: NodeId,
+    agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+    orders: &mut Orders,
+) -> Outcome<NodeFacts> {
+    let agency = agency_of(node, agencies)?;
+    let facts = |own| NodeFacts {
+        name: node.name.clone(),
+        agency: node.agency.clone(),
+        node_id,
+        own,
+    };
+    let spec = match &node.form {
+        NodeForm::External { .. } => return Ok(facts(None)),
+        NodeForm::Unreadable(hold) => return Err(hold.clone()),
+        NodeForm::Own(spec) => spec.as_ref(),
+    };
+    if !agency.is_own {
+        let text = format!(
+            "spec.agency: Agency {} is external; its nodes need spec.external",
+            node.agency
+        );
+        return Err(Hold::stalled(Reason::InvalidSpec, text));
+    }
+    let endpoint = ctx
+        .placement
+        .get(&node.name)
+        .cloned()
+        .ok_or_else(|| Hold::pending(Reason::DependencyNotReady, "the node has no listen address yet"))?;
+    let by_agency = Issuer {
+        identity: Identity::AgencyCa(node.agency.clone()),
+        certificate: &agency.certificate,
+    };
+    let subject = Identity::Node(node.name.clone());
+    let certificate = leaf(ctx, agency, &endpoint, (subject, node_id), &by_agency, orders);
+    let by_authority = agency.client_authority.as_ref().map(|certificate| Issuer {
+        identity: Identity::ClientAuthority(node.agency.clone()),
+        certificate,
+    });
+    let mut for_clients = |subject: Identity, issuer: &Issuer<'_>| {
+        let edition = edition::of_agency(ctx, node.agency.as_str());
+        let key = key::identity(ctx, &subject, edition, &KeyEvidence::default(), &mut orders.keys)?;
+        leaf(ctx, agency, &endpoint, (subject, key), issuer, orders)
+    };
+    let issuer = by_authority.as_ref().unwrap_or(&by_agency);
+    let listener = ctx.manifests.listener(&node.name).map(|subject| {
+        for_clients(subject, issuer).map(|certificate| Listener {
+            certificate,
+            authority: agency.client_authority.clone(),
+        })
+    });
+    let channel = for_clients(Identity::Channel(node.name.clone()), issuer);
+    // The image is checked after the certificates are ordered, so that they are renewed even if it is no longer
+    // allowed.
+    let mut spec = spec.clone();
+    spec.container.image = inherited::image(ctx.manifests, &node.name).cloned();
+    let usual = endpoint.container.as_ref().and_then(|usual| usual.image.as_ref());
+    if let Some(image) = spec.container.image.as_ref().or(usual) {
+        inherited::check_allowed(image, &endpoint.allowed_images)?;
+    }
+    if endpoint.container.is_some() {
+        target::check_in_pod(ctx.manifests, &node.name)?;
+    }
+    if let Some(access) = target::node_access(ctx.manifests, &node.name)? {
+        spec.config.backup = access.config;
+    }
+    let secrets = usable_secrets(ctx, &node.name, endpoint.container.is_some())?;
+    account_hold(ctx, &node.name).map_or(Ok(()), Err)?;
+    let certificate = certificate?;
+    let providers = [&spec.config.encryption.current, &spec.config.encryption.previous];
+    if endpoint.container.is_none() && providers.iter().any(|it| it.vault_role.is_some()) {
+        let found = "vault.auth.kubernetes, which needs a pod";
+        return Err(Hold::field("spec.encryption", found, "vault.auth.tokenSecretName"));
+    }
+    let listener = listener.transpose()?;
+    let store = store::plan(ctx, &node.name, &spec.storage)?;
+    for secret in &secrets {
+        key_backup::check_secret(ctx, &node.name, secret)?;
+    }
+    Ok(facts(Some(OwnNode {
+        certificate,
+        agency_certificate: agency.certificate.clone(),
+        listener,
+        channel: channel?,
+        is_key_in_hsm: ctx
+            .identity(&Identity::Node(node.name.clone()))
+            .is_some_and(|it| it.reference.is_some()),
+        endpoint,
+        store,
+        secrets,
+        spec,
+    })))
+}
+
+/// Returns why a Node must wait, if it names or inherits a ServiceAccount that was observed to be unusable.
+fn account_hold(ctx: &Context<'_>, node: &NodeName) -> Option<Hold> {
+    let account = target::account_of(ctx.manifests, node)?;
+    let field = account.field();
+    let fault = ctx.observed.account_faults.get(&(node.clone(), account))?;
+    let text = format!("{field}: {fault}");
+    Some(Hold::pending(Reason::ReferenceMissing, text))
+}
+
+/// Returns the Secrets that a Node names or inherits. Fails if one of them was observed to be unusable.
+fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> Outcome<Vec<GivenSecret>> {
+    let secrets = target::node_secrets(ctx.manifests, node, is_in_container);
+    for secret in &secrets {
+        let key = (ObjectRef::Node(node.clone()), secret.clone());
+        if let Some(fault) = ctx.observed.secret_faults.get(&key) {
+            let text = match secret.label {
+                Some(SecretLabel::Consortium) => format!("the Consortium's {}: {fault}", secret.field),
+                _ => format!("{}: {fault}", secret.field),
+            };
+            // On a cluster, another controller may still create the Secret. On one machine, only the user can.
+            return Err(if ctx.observed.queries_nodes {
+                Hold::pending(Reason::ReferenceMissing, text)
+            } else {
+                Hold::stalled(Reason::ReferenceMissing, text)
+            });
+        }
+    }
+    Ok(secrets)
+}
+
+/// Returns one of a node's TLS certificates, valid for all its DNS names, and plans a new one when needed.
+fn leaf(
+    ctx: &Context<'_>,
+    agency: &AgencyFacts,
+    endpoint: &Endpoint,
+    (subject, public_key): (Identity, NodeId),
+    issuer: &Issuer<'_>,
+    orders: &mut Orders,
+) -> Outcome<Certificate> {
+    let name = subject.owner().to_owned();
+    let others = endpoint.dns_names.iter().filter(|other| **other != name);
+    let dns_names = iter::once(&name).chain(others).cloned().collect();
+    // Under the agency's key, the role of a node would let a reader of the listener's Secret connect to peers.
+    let role = match (&subject, &issuer.identity) {
+        (Identity::Listener(_), Identity::AgencyCa(_)) => Role::Listener,
+        _ => Role::Node,
+    };
+    let desired = DesiredCertificate {
+        subject,
+        public_key,
+        issuer: issuer.identity.clone(),
+        issuer_certificate: Some(issuer.certificate),
+        profile: Profile {
+            role,
+            organization: agency.consortium.to_string(),
+            governance_account: None,
+        },
+        common_name: name,
+        dns_names,
+        validity: role.validity(),
+        request: None,
+    };
+    certificate::ensure(ctx, &desired, &mut orders.certificates)
+}

@@ -1,0 +1,179 @@
+//! Validates a Node's spec and parses it into a [`ValidatedNode`].
+
+use std::cmp::Ordering;
+use std::net::IpAddr;
+
+use althing_crds::v1alpha1::{ExternalNode, Node, NodeSpec, NodeStorage, PeerService, ServiceType};
+use althing_types::NodeId;
+use althing_types::config::{NodeConfig, PeerAddress};
+
+use super::config::partial_config;
+use crate::backup::target;
+use crate::kinds::certificate::Certificate;
+use crate::kinds::{Hold, Outcome, template};
+use crate::name::{AgencyName, NodeName};
+use crate::pki::inspect;
+use crate::plan::{Container, console};
+use crate::quantity;
+
+/// A Node whose spec has been parsed and validated. References to other objects are not checked yet.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ValidatedNode {
+    pub name: NodeName,
+    pub agency: AgencyName,
+    pub form: NodeForm,
+}
+
+/// Whether a node is local (run by this namespace) or external, with the data specific to each case.
+#[derive(Clone, Debug, PartialEq)]
+pub enum NodeForm {
+    /// A local node, which this namespace runs.
+    Own(Box<OwnNodeSpec>),
+    /// A node that another namespace runs. Only its public data is known here.
+    External {
+        /// The node's public key, from `spec.external.nodeId` or else from its certificate.
+        node_id: Option<NodeId>,
+        /// The host and port at which peers connect to the node.
+        address: Option<PeerAddress>,
+        certificate: Option<Box<Certificate>>,
+    },
+    /// An external node whose `spec.external` cannot be parsed, with the error. The last accepted data stays in force.
+    Unreadable(Hold),
+}
+
+/// The parsed settings from a local Node's spec. The ports are not included, because they are assigned with the node's
+/// `Endpoint`.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct OwnNodeSpec {
+    /// The address at which other agencies connect to the node, if `spec.p2p.advertise` overrides the default.
+    pub advertise: Option<PeerAddress>,
+    /// The part of `config.ini` that the manifest determines; [`crate::node_files`] completes it.
+    pub config: NodeConfig,
+    /// The Node's `spec.storage`, which overrides the `[storage]` settings of each of its groups.
+    pub storage: NodeStorage,
+    /// The image and resources of the node's container, used where nodes run in containers.
+    pub container: Container,
+}
+
+/// Validates a Node's spec. Fails with a `Hold::Stalled` that names the invalid field.
+pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
+    let spec = &object.spec;
+    template::check(spec.template.as_ref())?;
+    if name.as_str() == console::NAME {
+        return Err(Hold::field(
+            "metadata.name",
+            "the name of the shared web console",
+            "another name",
+        ));
+    }
+    if spec.service_account_name.as_deref() == Some(name.as_str()) {
+        let found = "the Node's own name, which the operator uses for the ServiceAccount that it creates itself";
+        return Err(Hold::field("spec.serviceAccountName", found, "another name, or none"));
+    }
+    let agency = AgencyName::new(spec.agency.clone())
+        .map_err(|error| Hold::field("spec.agency", format!("{:?}", error.found), "the name of an Agency"))?;
+    let form = match &spec.external {
+        Some(external) => external_form(external).unwrap_or_else(NodeForm::Unreadable),
+        None => {
+            let p2p = spec.p2p.clone().unwrap_or_default();
+            if let Some(listen) = p2p.listen.as_ref().filter(|text| text.parse::<IpAddr>().is_err()) {
+                return Err(Hold::field(
+                    "spec.p2p.listen",
+                    format!("{listen:?}"),
+                    "an IP address without a port, such as 0.0.0.0",
+                ));
+            }
+            p2p.service.iter().try_for_each(check_service)?;
+            spec.backup.iter().try_for_each(target::check_node)?;
+            NodeForm::Own(Box::new(OwnNodeSpec {
+                advertise: address("spec.p2p.advertise", p2p.advertise.as_deref())?,
+                config: partial_config(spec)?,
+                storage: spec.storage.clone().unwrap_or_default(),
+                container: container(spec)?,
+            }))
+        }
+    };
+    Ok(ValidatedNode {
+        name: name.clone(),
+        agency,
+        form,
+    })
+}
+
+fn check_service(service: &PeerService) -> Outcome<()> {
+    let field = "spec.p2p.service.sourceRanges";
+    template::check_networks(field, &service.source_ranges)?;
+    if !service.source_ranges.is_empty() && service.type_ != Some(ServiceType::LoadBalancer) {
+        let found = "ranges that no load balancer would enforce";
+        return Err(Hold::field(field, found, "ranges together with type: LoadBalancer"));
+    }
+    template::check_annotations("spec.p2p.service.annotations", &service.annotations)
+}
+
+/// The lowest accepted memory limit for a node. It catches the common mistake `512m`, which Kubernetes reads as half a
+/// byte.
+const MEMORY_MIN: &str = "16Mi";
+
+fn container(spec: &NodeSpec) -> Outcome<Container> {
+    let limits = spec.resources.as_ref().and_then(|resources| resources.limits.as_ref());
+    if let Some(memory) = limits.and_then(|limits| limits.get("memory"))
+        && quantity::compare(&memory.0, MEMORY_MIN).is_some_and(Ordering::is_lt)
+    {
+        let accepted = format!("at least {MEMORY_MIN}, such as 512Mi (m is a thousandth, Mi a mebibyte)");
+        return Err(Hold::field("spec.resources.limits.memory", &memory.0, &accepted));
+    }
+    // A JSON value sorts its keys, so equal resources give equal text.
+    let canonical = |resources| serde_json::to_value(resources).map(|value| value.to_string());
+    let resources = spec.resources.as_ref().map(canonical).transpose();
+    Ok(Container {
+        image: spec.image.clone(),
+        template: None,
+        resources: resources.map_err(|error| Hold::field("spec.resources", error, "requests and limits"))?,
+    })
+}
+
+fn address(field: &str, text: Option<&str>) -> Outcome<Option<PeerAddress>> {
+    let read = |text: &str| {
+        text.parse::<PeerAddress>()
+            .map_err(|error| Hold::field(field, error, "host:port"))
+    };
+    text.map(read).transpose()
+}
+
+fn external_form(external: &ExternalNode) -> Outcome<NodeForm> {
+    let field = "spec.external.nodeId";
+    let stated = external.node_id.as_deref().map(|text| {
+        text.parse::<NodeId>()
+            .map_err(|error| Hold::field(field, error, "128 hex digits"))
+    });
+    let stated = stated.transpose()?;
+    let certificate = external.certificate.as_deref().map(|pem| {
+        Certificate::read(pem)
+            .map_err(|error| Hold::field("spec.external.certificate", error, "a node certificate in PEM"))
+    });
+    let certificate = certificate.transpose()?;
+    let certified = certificate
+        .as_ref()
+        .and_then(|certificate| certificate.facts.public_key);
+    if let (Some(stated), Some(certified)) = (stated, certified)
+        && stated != certified
+    {
+        let found = format!(
+            "{}…, but the certificate's key is {}…",
+            stated.short(),
+            certified.short()
+        );
+        return Err(Hold::field(field, found, "the public key of the certificate"));
+    }
+    Ok(NodeForm::External {
+        node_id: stated.or(certified),
+        address: address("spec.external.address", external.address.as_deref())?,
+        certificate: certificate.map(Box::new),
+    })
+}
+
+/// Returns an external node's nodeID from `spec.external.nodeId`, or else from its certificate.
+pub fn external_id(external: &ExternalNode) -> Option<NodeId> {
+    let stated = external.node_id.as_ref().and_then(|id| id.parse().ok());
+    stated.or_else(|| inspect::first(external.certificate.as_deref()?).ok()?.public_key)
+}
