@@ -2,7 +2,7 @@
 //! over FISCO's SDK protocol, the *channel*, on a second. Both ports share the same methods and limits.
 //!
 //! ```text
-//! http ─▶ connection ─▶ jsonrpsee ─▶ adapter ─┐
+//! http ─▶ jsonrpsee ─▶ http::adapter ─────────┐
 //!                                             ├─▶ dispatch, batch ─▶ eth, fisco, administration ─▶ backend
 //! channel ─┬──────────────────────────────────┘
 //!          └─▶ amop ◀─▶ peers
@@ -14,11 +14,10 @@
 //!
 //! # Modules
 //!
-//! - Transports: `http` accepts connections and buffers requests, `connection` and `request` serve one HTTP connection,
-//!   and `adapter` connects the jsonrpsee library to the dispatcher. `channel` is FISCO's protocol, and `amop` routes
-//!   its messages between applications.
-//! - Access control: `client`, `bearer` and `token` authenticate a client by a certificate, a bearer token and the admin
-//!   token. `admission` authorises each call, and `audit` logs administrative calls and refused credentials.
+//! - Transports: `http` serves HTTP and WebSocket connections, and connects the jsonrpsee library to the dispatcher.
+//!   `channel` is FISCO's protocol, and `amop` routes its messages between applications.
+//! - Access control: `client`, `http::bearer` and `token` authenticate a client by a certificate, a bearer token and the
+//!   admin token. `admission` authorises each call, and `audit` logs administrative calls and refused credentials.
 //! - Dispatch: `methods` is the table of methods, and `work` defines the kinds of handlers. `dispatch` and `batch` run
 //!   them, with `blocking` for expensive ones. `session` is a handler's context.
 //! - Handlers: `eth`, `fisco` and `administration`. `types` parses their parameters, and `response_writer` and `error`
@@ -35,18 +34,15 @@
 //! - Responses are never truncated silently. An oversized response becomes an error that states the limit, and an
 //!   incomplete trace carries such an error.
 
-mod adapter;
 mod administration;
 mod admission;
 pub mod amop;
 pub mod audit;
 pub mod backend;
 mod batch;
-mod bearer;
 mod blocking;
 mod channel;
 mod client;
-pub(crate) mod connection;
 mod dispatch;
 mod error;
 mod eth;
@@ -59,7 +55,6 @@ mod limits;
 mod longest;
 mod methods;
 mod metrics;
-mod request;
 mod response_writer;
 mod session;
 mod token;

@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::connection;
 use super::reader::End;
 use crate::client::{Access, ClientRefusal, ClientRegistration, ListenerTls, LiveClients};
-use crate::connection::close_when_unread;
+use crate::http::connection::close_when_unread;
 use crate::limits::flow_control::FlowControl;
 use crate::metrics::ConnectionRefusal;
 use crate::session::{ListenerContext, Session};

@@ -20,14 +20,14 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower_http::cors::{AllowHeaders, AllowOrigin, Any, CorsLayer};
 
-use crate::adapter::Dispatch;
 use crate::backend::NodeBackend;
 use crate::channel::{ChannelConfig, ChannelListener};
 use crate::client::{Access, ListenerTls, LiveClients};
-use crate::connection::{Connection, ConnectionPermit, TransportService};
 use crate::error::RpcError;
 use crate::eth::{FilterStore, HexIds, NonceQueries, ReceiptWaits, subscriptions};
+use crate::http::adapter::Dispatch;
 use crate::http::body::BODY_PERMITS;
+use crate::http::connection::{Connection, ConnectionPermit, TransportService};
 use crate::http::error::refuse_connection;
 use crate::http::origins::Origins;
 use crate::limits::Limits;

@@ -8,11 +8,11 @@ use http::{HeaderValue, Method, StatusCode, header};
 use jsonrpsee::server::{HttpBody, HttpRequest, HttpResponse};
 
 use crate::backend::GroupUnavailable;
-use crate::bearer::ValidToken;
 use crate::client::Access;
-use crate::connection::Connection;
 use crate::error::RpcError;
 use crate::eth::{MissedHeads, may_cache};
+use crate::http::bearer::ValidToken;
+use crate::http::connection::Connection;
 use crate::http::error::refusal;
 use crate::http::path::Path;
 use crate::http::transport::{Transport, WebSocket};

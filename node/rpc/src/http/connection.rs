@@ -28,11 +28,11 @@ use crate::client::{Access, ClientRefusal, ClientRegistration, ListenerTls, Live
 use crate::error::RpcError;
 use crate::http::body;
 use crate::http::error::{refusal, refuse_connection};
+use crate::http::request::prepare;
 use crate::http::websocket::WholeMessages;
 use crate::limits::flow_control::{FlowControl, FlowControlled};
 use crate::limits::permits::{ClientId, Permit};
 use crate::metrics::{ConnectionRefusal, Metrics};
-use crate::request::prepare;
 use crate::session::ListenerContext;
 
 /// The maximum size of an HTTP request line and headers. Every open connection may buffer this much.

@@ -13,8 +13,8 @@ use jsonrpsee::server::HttpResponse;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::audit;
-use crate::connection::Connection;
 use crate::error::RpcError;
+use crate::http::connection::Connection;
 use crate::http::error::refusal;
 
 /// The cost of checking a token's signature, expressed in bytes of requests to decode. It is one whole turn, so a flood
