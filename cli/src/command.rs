@@ -12,7 +12,7 @@ use crate::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::{
-    ExitStatus, backup, bridge, console, describe_error, doctor, founding, recover, state, store, token, vote,
+    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, recover, state, store, token, vote,
 };
 
 /// The pause between two queries of `status --watch`.
@@ -86,8 +86,8 @@ pub enum Command<P: Program> {
     /// The command creates, signs or checks the recovery document, which then goes into spec.recovery of the Group.
     Recover(recover::RecoverArgs),
     /// Run the commands of FISCO's console
-    #[command(after_help = console::ABOUT)]
-    Console(console::ConsoleArgs),
+    #[command(after_help = fisco_console::ABOUT)]
+    Console(fisco_console::ConsoleArgs),
     /// Issue and revoke bearer tokens for applications
     #[command(subcommand)]
     Token(token::Command<P::FoundingOptions>),
@@ -130,7 +130,7 @@ impl<P: Program> Command<P> {
             }
             Self::Recover(args) => recover::run(&*open(Selection::Namespace).await?, args, format).await,
             Self::Console(args) => {
-                return console::run(open(Selection::Namespace).await?, args, format).await;
+                return fisco_console::run(open(Selection::Namespace).await?, args, format).await;
             }
             Self::Token(token::Command::Create(args)) => {
                 token::create(&*open(Selection::Namespace).await?, args, format).await

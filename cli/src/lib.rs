@@ -25,7 +25,8 @@
 //! - `vote` lists and casts governance votes, and `recover` prepares the recovery of a group that has lost its quorum.
 //! - `resume` decides which groups of a restored namespace can be recovered without other agencies.
 //! - `backup` backs up and restores ledgers, and `store` verifies external databases.
-//! - `console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect with.
+//! - `fisco_console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect
+//!   with.
 //! - `token` issues and revokes the bearer tokens with which other applications connect.
 //! - `import` generates manifests from FISCO's node folders, and accounts from other nodes' genesis files.
 //! - `lifecycle` has the shared parts of `restart` and `stop`.
@@ -48,8 +49,8 @@ pub mod backup;
 pub mod bridge;
 pub mod bundle;
 pub mod command;
-pub mod console;
 pub mod doctor;
+pub mod fisco_console;
 pub mod founding;
 #[cfg(feature = "fuzzing")]
 pub mod fuzzing;

@@ -12,7 +12,7 @@ use althing_types::Address;
 use serde::Serialize;
 
 use super::observation::{Observation, Unreachable};
-use crate::console::decoding::plain;
+use crate::fisco_console::decoding::plain;
 use crate::terminal::wrap::elide_middle;
 
 const SYMBOL_CHARS_MAX: usize = 12;

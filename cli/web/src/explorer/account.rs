@@ -1,6 +1,6 @@
 //! The explorer's page for an account or a contract, which shows its state, permissions and transactions.
 
-use althing_cli::console::decoding::{Fit, system_contract};
+use althing_cli::fisco_console::decoding::{Fit, system_contract};
 use althing_governance::fisco_abi::{CHAIN_GOVERNANCE, LIFE_CYCLE, PERMISSION};
 use althing_types::{Address, Bytes, U256};
 use maud::{Markup, html};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_cli::console::decoding::TokenStandard;
+use althing_cli::fisco_console::decoding::TokenStandard;
 use althing_types::{Address, U256};
 use maud::{Markup, html};
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! Translated descriptions of receipt status codes and of the result codes of system contracts.
 
-use althing_cli::console::decoding;
+use althing_cli::fisco_console::decoding;
 
 use crate::t;
 use crate::words::Language;

@@ -1,7 +1,7 @@
 //! The explorer's Contracts page, which lists the contracts in FISCO's contract name service (CNS), the user's ABI
 //! files and the system contracts.
 
-use althing_cli::console::decoding::system_contracts;
+use althing_cli::fisco_console::decoding::system_contracts;
 use althing_cli::status::Platform;
 use althing_governance::fisco_abi::CNS;
 use althing_types::Address;
@@ -151,7 +151,7 @@ fn newest(view: View<'_>, journal: &Journal) -> Markup {
 
 fn files(view: View<'_>, matched: &[(Address, String)]) -> Markup {
     let files = &view.known.files.read;
-    let item = |(file, interface): &(String, std::sync::Arc<althing_cli::console::decoding::Interface>)| {
+    let item = |(file, interface): &(String, std::sync::Arc<althing_cli::fisco_console::decoding::Interface>)| {
         let named = interface.addresses();
         let found = matched.iter().filter(|it| it.1 == *file && !named.contains(&it.0));
         let addresses: Vec<Address> = named.iter().copied().chain(found.map(|it| it.0)).collect();

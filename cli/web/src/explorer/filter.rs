@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use althing_cli::console::decoding::{hashes, system_contracts};
+use althing_cli::fisco_console::decoding::{hashes, system_contracts};
 use althing_types::{Address, B256};
 use axum::http::StatusCode;
 use jiff::Timestamp;

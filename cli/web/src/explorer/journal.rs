@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use althing_cli::console::decoding::system_contract;
+use althing_cli::fisco_console::decoding::system_contract;
 use althing_types::{Address, B256};
 use serde_json::json;
 

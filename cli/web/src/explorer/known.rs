@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use althing_cli::backend::AbiFile;
-use althing_cli::console::decoding::{Decoded, Fit, Interface, Log, TokenStandard, plain, system_contract};
 use althing_cli::describe_error;
+use althing_cli::fisco_console::decoding::{Decoded, Fit, Interface, Log, TokenStandard, plain, system_contract};
 use althing_governance::fisco_abi::CNS;
 use althing_types::{Address, B256, Bytes};
 use serde_json::json;

@@ -1,8 +1,8 @@
 //! Renders a form for each `view` or `pure` function of a contract. Submitting a form makes a read-only call, never a
 //! transaction.
 
-use althing_cli::console::decoding::{Interface, ReadFunction};
 use althing_cli::describe_error;
+use althing_cli::fisco_console::decoding::{Interface, ReadFunction};
 use althing_types::Address;
 use maud::{Markup, html};
 

@@ -227,7 +227,9 @@ fn show_rows(view: View<'_>, fields: &[String], rows: Option<Vec<Row>>, from: us
 }
 
 fn grid(fields: &[String], rows: &[Row], from: usize, cell: impl Fn(&Row, &String) -> Markup) -> Table {
-    let titles = fields.iter().map(|field| althing_cli::console::decoding::plain(field));
+    let titles = fields
+        .iter()
+        .map(|field| althing_cli::fisco_console::decoding::plain(field));
     let mut table = Table::new(titles.map(Column::text).collect::<Vec<_>>());
     for (index, row) in (from..).zip(rows) {
         table.row(index, fields.iter().map(|field| cell(row, field)).collect::<Vec<_>>());

@@ -4,7 +4,7 @@
 //! the contract fails only means that the contract is not taken for a token.
 
 use althing_cli::bridge::amount;
-use althing_cli::console::decoding::{HashFn, TokenStandard};
+use althing_cli::fisco_console::decoding::{HashFn, TokenStandard};
 use althing_client::jsonrpc;
 use althing_types::text::shortened;
 use althing_types::{Address, Bytes, U256, rpc_code};

@@ -1,7 +1,7 @@
 //! The explorer's page for one transaction, which shows its status, decoded call and result, events and call tree.
 
-use althing_cli::console::decoding::{Field, plain, revert_reason, system_contract};
 use althing_cli::describe_error;
+use althing_cli::fisco_console::decoding::{Field, plain, revert_reason, system_contract};
 use althing_types::rpc_code::INCOMPLETE_TRACE;
 use althing_types::text::with_ellipsis;
 use althing_types::{Address, B256, Bytes, U256};
@@ -362,7 +362,7 @@ fn portion<T>(view: View<'_>, id: &str, class: &str, all: &[T], item: impl Fn(us
 }
 
 fn events(view: View<'_>, receipt: &Receipt) -> Markup {
-    let event = |index: usize, log: &althing_cli::console::decoding::Log| {
+    let event = |index: usize, log: &althing_cli::fisco_console::decoding::Log| {
         view.event(log, &html! { (view.account(log.address)) span.number { "#" (index) } })
     };
     let all = count(view.language(), receipt.logs.len(), ["event", "events", "个事件"]);

@@ -3,7 +3,7 @@
 //! Text from the chain is untrusted, because anybody who may send a transaction can choose it. Such text is escaped
 //! with [`plain`], truncated, and counted against the page's size limit.
 
-use althing_cli::console::decoding::{Decoded, Field, Log, TokenStandard, plain, system_contract};
+use althing_cli::fisco_console::decoding::{Decoded, Field, Log, TokenStandard, plain, system_contract};
 use althing_cli::status::GroupState;
 use althing_cli::terminal::wrap::elide_middle;
 use althing_types::{Address, B256, Bytes, NodeId, U256};

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-use althing_cli::console::is_missing_history;
+use althing_cli::fisco_console::is_missing_history;
 use althing_client::jsonrpc;
 use althing_types::rpc_code::METHOD_NOT_FOUND;
 use anyhow::ensure;

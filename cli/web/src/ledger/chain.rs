@@ -4,7 +4,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use althing_cli::console::decoding::{HASH_PROBE, HashFn, Log, hashes, system_contract};
+use althing_cli::fisco_console::decoding::{HASH_PROBE, HashFn, Log, hashes, system_contract};
 use althing_cli::status::{GroupState, NamespaceStatus};
 use althing_planner::name::NodeName;
 use althing_types::{Address, B256, Bytes, NodeId, U256};

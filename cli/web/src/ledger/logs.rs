@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use althing_cli::console::decoding::Log;
+use althing_cli::fisco_console::decoding::Log;
 use althing_client::{http, jsonrpc};
 use althing_types::{Address, B256, rpc_code};
 use anyhow::ensure;

@@ -1,7 +1,7 @@
 //! The columns of exported transactions and events. Amounts are decimal strings, because they exceed what JSON's numbers
 //! and spreadsheets hold exactly.
 
-use althing_cli::console::decoding::{Decoded, TokenStandard};
+use althing_cli::fisco_console::decoding::{Decoded, TokenStandard};
 use serde_json::{Map, Value, json};
 
 use crate::explorer::known::Known;
