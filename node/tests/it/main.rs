@@ -8,16 +8,15 @@ mod aura;
 mod backups;
 mod ethereum;
 mod flow_control;
-mod forgeries;
 mod missing_history;
 mod one_choice;
 mod ports;
+mod postgres;
 mod pruning;
 mod recorder;
 mod rpc_access;
 mod sdk_allowlist;
 mod snapshots;
-mod stores;
 mod suite;
 
 use althing_test_edition::Edition;
