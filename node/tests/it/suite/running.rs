@@ -8,6 +8,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::time::{Duration, Instant};
 
 use althing_types::config::{ADMIN_TOKEN_FILE, parse_node_config};
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use super::client::Client;
@@ -73,10 +74,7 @@ impl Running {
 
     /// Ends it in good order, by SIGTERM.
     pub(crate) fn stop(mut self) {
-        let told = Command::new("kill")
-            .args(["-TERM", &self.child.id().to_string()])
-            .status();
-        assert!(told.unwrap().success());
+        kill_process(Pid::from_child(&self.child), Signal::TERM).unwrap();
         self.until_said("node stopped");
     }
 

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use alloy_primitives::Address;
+use rustix::process::{Pid, Signal, kill_process};
 
 use super::account::Account;
 use super::folder::{Folder, identity, refuses};
@@ -197,8 +198,7 @@ fn a_node_stops_on_sigterm_when_its_log_is_closed() {
             .map_while(Result::ok)
             .any(|line| line.contains("node started"))
     );
-    let told = Command::new("kill").args(["-TERM", &child.id().to_string()]).status();
-    assert!(told.unwrap().success());
+    kill_process(Pid::from_child(&child), Signal::TERM).unwrap();
     let deadline = Instant::now() + PATIENCE;
     let ended = loop {
         match child.try_wait().unwrap() {
