@@ -11,7 +11,7 @@ endif
 BIN := $(or $(CARGO_TARGET_DIR),target)/debug
 SAMPLE ?= deploy/samples/quickstart
 
-.PHONY: help up down test test-full conformance e2e cluster cluster-down bench screenshot chart sim programs year soak torture record fuzz dist test-release fmt clippy deny audit docs book
+.PHONY: help up down test test-e2e test-full conformance e2e cluster cluster-down bench screenshot chart sim programs year soak torture record fuzz dist test-release fmt clippy deny audit docs book
 
 help: ## List the targets
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z0-9-]+):.*## (.*)/  make \1\t\2/' | expand -t 20
@@ -28,16 +28,19 @@ up: ## Build and start a sample consortium on this machine; SAMPLE=deploy/sample
 down: ## Stop the sample consortium; keys and ledgers are kept
 	@if [ -x $(BIN)/althing ]; then $(BIN)/althing down; else echo 'nothing was built here, so nothing runs'; fi
 
-test: ## Run the checks and tests of every change, as CI does; needs root
+test: ## Run the lints and the tests that need only what `make up` needs
 	@scripts/test.sh test
 
-test-full: ## Run the full tier of tests; PART=name runs one of the parts below; needs root
+test-e2e: ## Run the short tests with third-party programs and a cluster; needs root, Go and Node.js
+	@scripts/test.sh test-e2e
+
+test-full: ## Run all tests; PART=name runs one of the parts below; needs root
 	@scripts/test.sh test-full $(PART)
 
 conformance: ## Run Ethereum's tools on idle groups, and OpenZeppelin's own tests; not in CI; PART=tools|openzeppelin
 	@scripts/check/conformance.sh $(PART)
 
-e2e: ## Run the end-to-end cases; CASE=text filters by name, KIND=local|install|cluster by kind
+e2e: ## Run chosen end-to-end cases; CASE=text filters by name, KIND=local|install|cluster by kind
 	@scripts/e2e.sh $(KIND) $(CASE)
 
 cluster: ## Start a Kubernetes cluster on this machine, with the project's images; needs root

@@ -12,6 +12,7 @@ cd "$root"
 # Runs the end-to-end cases with their bounds on time enforced (e2e/src/wait.rs). One kind's miss does not hide the others' figures.
 pauses() {
   local kind code=0
+  require_root 'bench PART=pauses'
   require_full_run 'bench PART=pauses'
   export ALTHING_E2E_BOUNDS=1
   [ $# -eq 0 ] || exec scripts/e2e.sh "$@"
@@ -34,7 +35,7 @@ case $part in
   all) needs=(npm sm-peers peers) measured=("$node" "$bench") drivers=("$cli") ;;
   *) echo "bench.sh: unknown part '$part'; bench/README.md lists the parts" >&2 && exit 2 ;;
 esac
-[[ $* != *--hsm-ms* ]] || needs+=(clients) measured+=(althing-signer=althing-signer)
+[[ $* != *--hsm-ms* ]] || needs+=(softhsm) measured+=(althing-signer=althing-signer)
 
 [ "${2:-}" != --help ] || { scripts/setup.sh build && exec cargo run --quiet --package althing-bench -- --help; }
 

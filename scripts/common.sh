@@ -12,7 +12,6 @@ venv=$cache/venv
 tools=$cache/tools
 go_clients=$cache/bin/ethclient
 bridge_contracts=$cache/bridge-contracts/hyperlane-12.1.0-lock-7.1.2-safe-1.4.1
-advisories=${ALTHING_ADVISORY_DB:-$root/../shared/advisory-db}
 
 # Go compiles a package again for each set of options, its standard library too, so all programs here get the same. Nobody debugs
 # them, and the compiler is faster when it collects garbage less often.
@@ -62,7 +61,7 @@ ended() {
   for pid in "${begun_pids[@]}"; do kill -- -"$pid" 2>/dev/null || true; done
   rm -f "${begun_logs[@]}"
   if [ "$(id -u)" -eq 0 ] && [ -n "${SUDO_UID:-}" ]; then
-    chown -R "$SUDO_UID:$SUDO_GID" "$root"/{.cargo,target,dist,e2e/clients/{js,zk,caliper,hyperlane,azurite}/node_modules} 2>/dev/null || true
+    chown -R "$SUDO_UID:$SUDO_GID" "$root"/{.cargo,target,dist,e2e/clients/{js,browser,zk,caliper,hyperlane,azurite}/node_modules} 2>/dev/null || true
     # The files of a running cluster belong to its programs.
     [ -O "$HOME" ] || find "$HOME"/{.cargo,.rustup,.npm,go,.cache/go-build,.cache/pip} "$cache" -path "$cache/cluster/state/*" -prune -o \
       -user root -exec chown --no-dereference "$SUDO_UID:$SUDO_GID" {} + 2>/dev/null || true
@@ -70,26 +69,30 @@ ended() {
 }
 trap ended EXIT
 
-# require_full_run TARGET ends the script where cases of this target of make would skip themselves, do less, or test other programs than this
-# checkout's. A cluster that is running already does not do: it has the images of an earlier build, and some cases stop its programs.
+# require_root TARGET ends the script unless it runs as root. This target of make starts its own cluster: one that is running already
+# has the images of an earlier build, and some cases stop its programs.
+require_root() {
+  [ "$(id -u)" -ne 0 ] || return 0
+  say "make $1 starts a Kubernetes cluster, which needs root: run \`sudo --preserve-env=HOME,PATH make $1\`." >&2
+  say '`make test` needs no root.' >&2
+  exit 1
+}
+
+# require_full_run TARGET ends the script if the tests of this target of make would do less than usual, or would test other programs
+# than this checkout's.
 require_full_run() {
   local variable built
-  if [ "$(id -u)" -ne 0 ]; then
-    say "make $1 starts a Kubernetes cluster, which needs root: run \`sudo --preserve-env=HOME,PATH make $1\`." >&2
-    say '`make e2e KIND=local` and `cargo test` need none.' >&2
-    exit 1
-  fi
   for variable in CARGO_BUILD_TARGET PROPTEST_CASES INSTA_{FORCE_PASS,UPDATE} ALTHING_{TORTURE,CHURN,SAMPLE}_ROUNDS \
     ALTHING_{BIN,IMAGES,NODE_BINARY,E2E_KUBECONFIG,E2E_PEER,E2E_BOUNDS,MISTAKES,MISTAKES_WORLDS,POINTS,TEST_EDITION}; do
     [ -n "${!variable+set}" ] || continue
-    say "make $1 runs whole cases on this checkout's programs and its own cluster, and $variable changes that: unset it." >&2
+    say "make $1 runs its tests in full and on this checkout's programs, and $variable changes that: unset it." >&2
     exit 1
   done
   # Without Cargo, setup.sh says what to install.
   has cargo || return 0
   built=$(cargo metadata --no-deps --format-version 1 | grep -oP '"target_directory":"\K[^"]+')
   [ "$(realpath -m "$built/debug")" != "$(realpath -m "$programs")" ] || return 0
-  say "Cargo builds into $built, and the images would be made from $programs: export CARGO_TARGET_DIR=$built." >&2
+  say "Cargo builds into $built, and the tests would run the programs in $programs: export CARGO_TARGET_DIR=$built." >&2
   exit 1
 }
 

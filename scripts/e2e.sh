@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
-# The end-to-end cases, each kind with what it needs.
+# Runs end-to-end cases, after installing the third-party programs that they use (e2e/third-party.txt).
 #
-#   scripts/e2e.sh                on processes, ways to install, on a cluster
-#   scripts/e2e.sh NAME           those with NAME in theirs
-#   scripts/e2e.sh KIND [NAME]    those of one kind: local, install, cluster; or with a third-party program: helm3, flux
-#   scripts/e2e.sh release [NAME] those of a release, for scripts/release/test.sh
-#   scripts/e2e.sh fast KIND      those of that kind in e2e/fast-tier.txt
-#   scripts/e2e.sh part PART      those of one part in scripts/test-parts.txt, such as local-web
+#   scripts/e2e.sh                 all cases: on processes, of the installation methods, and on a cluster
+#   scripts/e2e.sh NAME            those whose name contains NAME
+#   scripts/e2e.sh KIND [NAME]     those of one kind: local, install or cluster; or helm3 or flux, which install with that program
+#   scripts/e2e.sh release [NAME]  those of a release, for scripts/release/test.sh
+#   scripts/e2e.sh test            those of `make test`: the local cases in e2e/fast-tier.txt that use no third-party program
+#   scripts/e2e.sh test-e2e KIND   those of `make test-e2e`: the other cases of that kind in e2e/fast-tier.txt
+#   scripts/e2e.sh part PART       those of one part in scripts/test-parts.txt, such as local-web
 #
 # Clusters need root, or a kubeconfig in ALTHING_E2E_KUBECONFIG; without either their cases say that they are skipped.
 set -euo pipefail
@@ -14,9 +15,10 @@ source "$(dirname "$0")/common.sh"
 cd "$root"
 
 kinds=(local install cluster)
-fast= part=
+tier= part=
 case ${1:-} in
-  fast) fast=yes && shift ;;
+  test) tier=test && set -- local ;;
+  test-e2e) tier=test-e2e && set -- "${2:?expected local, install or cluster}" ;;
   # The name of a part begins with the kind of its cases.
   part)
     part=${2:-}
@@ -44,20 +46,16 @@ stop_cluster() {
   "$programs/althing-cluster" down --name "$1" >/dev/null
 }
 
+# The Cargo features that the selected cases need.
+features=()
+
 cases() {
-  cargo test --workspace --test "$@"
+  cargo test --workspace "${features[@]}" --test "$@"
 }
 
-# Whether a kind has cases with the name that was given. The whole list is read, or its writer fails.
-has_cases() {
-  local listed
-  listed=$(cases "$1" --quiet -- --list "${@:2}") || exit
-  [[ $listed == *': test'* ]]
-}
-
-# Prints the names of all cases of a kind.
+# list_cases TARGET [OPTION…] prints the names of the cases in a test target that these options of its harness select.
 list_cases() {
-  cases "$1" --quiet -- --list | sed -n 's/: test$//p'
+  cases "$1" --quiet -- --list "${@:2}" | sed -n 's/: test$//p'
 }
 
 # Prints "PART MODULE" for each module that scripts/test-parts.txt assigns to a part of this kind.
@@ -84,19 +82,41 @@ check_parts() {
   return "$code"
 }
 
-# fast_cases KIND CASES prints those of the cases that are in the fast tier.
+# check_third_party KIND CASES fails if a line of e2e/third-party.txt matches none of these cases. A renamed case would otherwise lose
+# its programs, which only a fresh machine would show.
+check_third_party() {
+  local prefix code=0
+  for prefix in $(awk -v kind="$1" '$1 == kind { print $2 }' e2e/third-party.txt); do
+    grep -q "^$prefix" <<<"$2" && continue
+    say "e2e/third-party.txt has a line for $prefix, and no $1 case has a name that begins so: correct or remove the line" >&2
+    code=1
+  done
+  return "$code"
+}
+
+# third_party_of KIND CASES prints the parts of scripts/setup.sh that these cases need, each once.
+third_party_of() {
+  local kind prefix parts
+  while read -r kind prefix parts; do
+    if [ "$kind" = "$1" ] && grep -q "^$prefix" <<<"$2"; then tr -s ' ' '\n' <<<"$parts"; fi
+  done <e2e/third-party.txt | sort -u
+}
+
+# tier_cases KIND CASES prints those of the cases that are in $tier.
 # A name that matches no case would drop out of the tier in silence, so it is an error.
-fast_cases() {
-  local name unknown
+tier_cases() {
+  local name unknown its_tier
   if unknown=$(grep -vE '^(#.*|(local|install|cluster) [a-z0-9_:]+|)$' e2e/fast-tier.txt); then
     say "e2e/fast-tier.txt: expected local, install or cluster and the name of a case, found: $unknown" >&2
     return 1
   fi
   for name in $(sed -n "s/^$1 //p" e2e/fast-tier.txt); do
-    if ! grep -xF "$name" <<<"$2"; then
+    if ! grep -qxF "$name" <<<"$2"; then
       say "e2e/fast-tier.txt names $name, and no $1 case has that name: correct or remove the line" >&2
       return 1
     fi
+    if [ "$1" = local ] && [ -z "$(third_party_of local "$name")" ]; then its_tier=test; else its_tier=test-e2e; fi
+    [ "$its_tier" != "$tier" ] || echo "$name"
   done
 }
 
@@ -108,44 +128,35 @@ part_cases() {
   done
 }
 
-# Prints the options that skip the cases of a kind outside the fast tier or $part. The harness of the cluster takes only one name to run,
-# but many to skip.
-skip_other_cases() {
-  local all selected
-  all=$(list_cases "$1") || return
-  [ "$1" = install ] || check_parts "$1" "$all" || return
-  if [ -n "$fast" ]; then selected=$(fast_cases "$1" "$all"); else selected=$(part_cases "$1" "$all"); fi || return
-  comm -23 <(sort <<<"$all") <(sort <<<"$selected") | sed 's/^/--skip /'
-}
-
 found=
 scripts/setup.sh build
 for kind in "${kinds[@]}"; do
-  target=$kind
+  target=$kind features=()
   case $kind in helm3 | flux | release) target=install && export ALTHING_E2E_PEER=$kind ;; esac
   step 'compile the cases' cases "$target" --no-run
-  if [ -n "$fast$part" ]; then
-    skipped=$(skip_other_cases "$kind")
-    # shellcheck disable=SC2086 # a word each
-    set -- --exact $skipped
+  all=$(list_cases "$target")
+  check_third_party "$kind" "$all"
+  if [ -n "$tier$part" ]; then
+    [ "$kind" = install ] || check_parts "$kind" "$all"
+    if [ -n "$tier" ]; then selected=$(tier_cases "$kind" "$all"); else selected=$(part_cases "$kind" "$all"); fi
+    # The harness of the cluster takes only one name to run, but many to skip.
+    # shellcheck disable=SC2046 # a word each
+    set -- --exact $(comm -23 <(sort <<<"$all") <(sort <<<"$selected") | sed 's/^/--skip /')
+  else
+    selected=$(list_cases "$target" "$@")
   fi
-  if [ $# -gt 0 ] && ! has_cases "$target" "$@"; then continue; fi
+  [ -n "$selected" ] || continue
   found=yes
+  mapfile -t needs < <(third_party_of "$kind" "$selected")
   if [ "$kind" = local ]; then
-    scripts/setup.sh clients postgres
-    [ -n "$fast" ] || scripts/setup.sh zk java caliper poco hyperlane mongodb vault seaweedfs azurite fake-gcs go-sdk etl geth
-    step 'build' cargo build --workspace --bins
+    [ ${#needs[@]} -eq 0 ] || scripts/setup.sh "${needs[@]}"
+    [[ " ${needs[*]} " != *' mongodb '* ]] || features=(--features mongodb)
+    step 'build' cargo build --workspace --bins "${features[@]}"
   elif has_cluster; then
-    scripts/setup.sh cluster kube-checks
-    [ -n "$fast" ] || [ "$kind" != cluster ] || scripts/setup.sh solc java postgres vault seaweedfs browser npm bridge cert-manager
-    # The tutorials use Foundry and solc, which come from npm.
-    [ -n "$fast" ] || [ "$kind" != install ] || scripts/setup.sh npm
+    [ "$kind" = cluster ] || needs+=(helm4)
+    scripts/setup.sh cluster "${needs[@]}"
     [ -n "${ALTHING_IMAGES:-}" ] || step 'images' scripts/release/images.sh
   fi
-  case $kind in
-    helm3) scripts/setup.sh helm3 ;;
-    flux) scripts/setup.sh gitops seaweedfs ;;
-  esac
   case $kind in
     # As many as e2e/tests/local/room.rs admits.
     local) RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) + 1))} step 'cases on processes' cases local -- --nocapture "$@" ;;

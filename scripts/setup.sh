@@ -1,19 +1,27 @@
 #!/usr/bin/env bash
-# Installs what a fresh Debian 12 machine with Rust, Go, Node.js and Python lacks. Nothing is done twice.
+# Installs the named parts on Debian 12. Each target of make asks for the parts that it needs, and nothing is installed twice.
 #
 #   scripts/setup.sh build     what compiling and running needs (make up)
-#   scripts/setup.sh clients   the Ethereum clients of the end-to-end suite, FISCO's compilers and Java SDK, and a clock that it moves
-#   scripts/setup.sh browser   of the clients, only Chromium, Playwright, axe-core and fonts, for the web console
-#   scripts/setup.sh bridge    of the clients, only Hyperlane's and Safe's contracts, which `althing bridge deploy` needs
-#   scripts/setup.sh checks    cargo-deny and cargo-audit
+#   scripts/setup.sh checks    cargo-deny and cargo-audit, which need no root (make test)
+#
+# make test-e2e also needs these, and e2e/third-party.txt says which case needs which:
+#
+#   scripts/setup.sh npm       the npm packages: Ethereum's clients, Foundry, and the contracts of tests and benchmarks
+#   scripts/setup.sh bridge    Hyperlane's and Safe's contracts, which `althing bridge deploy` needs
+#   scripts/setup.sh browser   Chromium, Playwright, axe-core and fonts, for the web console
+#   scripts/setup.sh solc      FISCO's Solidity compilers
+#   scripts/setup.sh java      a JDK, and FISCO's current Java SDK with those compilers
+#   scripts/setup.sh faketime  the library with which tests move a program's clock
+#   scripts/setup.sh softhsm   SoftHSM, a hardware security module in software
+#   scripts/setup.sh postgres  the PostgreSQL that tests start as a store
 #   scripts/setup.sh cluster   the programs of the Kubernetes cluster that the end-to-end suite starts
 #   scripts/setup.sh kube-checks  what checks charts, manifests and alert rules
-#   scripts/setup.sh postgres  the PostgreSQL that tests start as a store
-#   scripts/setup.sh packages  the Debian packages of all of these, for a run that goes on beside others
-#   scripts/setup.sh           all of these (make test); several parts may be named
 #
 # Only make test-full, make conformance, make bench and the targets for releases need:
 #
+#   scripts/setup.sh node      nothing; it only checks that Node.js is there
+#   scripts/setup.sh web3py    web3.py with its test suite
+#   scripts/setup.sh ethclient the test program for go-ethereum's client library
 #   scripts/setup.sh sm-peers  OpenSSL 4, Tongsuo and Go's gmsm, what the SM edition's TLS and certificates are held against
 #   scripts/setup.sh mongodb   the MongoDB that tests start as a store
 #   scripts/setup.sh vault     the Vault that wraps the data key of an encrypted node
@@ -29,9 +37,7 @@
 #   scripts/setup.sh cert-manager  cert-manager's controllers, for a case of disaster recovery
 #   scripts/setup.sh scale     what plays thousands of pods
 #   scripts/setup.sh book      mdBook, and Mermaid for its diagrams, for make book
-#   scripts/setup.sh npm       of the clients, only the npm packages: the contract of the benchmarks, and anvil
-#   scripts/setup.sh solc      of the clients, only FISCO's compilers
-#   scripts/setup.sh java      every SDK in e2e/clients/java/sdks
+#   scripts/setup.sh java-older  every SDK in e2e/clients/java/sdks
 #   scripts/setup.sh caliper   Caliper with its adapter for FISCO
 #   scripts/setup.sh zk        circom, snarkjs and solc, for the zero-knowledge example
 #   scripts/setup.sh poco      iExec's contracts, for the home chain
@@ -58,18 +64,16 @@ as_root() {
   elif has sudo; then
     sudo "$@"
   else
-    say 'there is no sudo here: install these packages as root (apt-get install), and begin again' >&2
+    say "there is no sudo here: run \`$*\` as root, and begin again" >&2
     return 1
   fi
 }
 
-# The Debian packages that compiling, clients and cluster need: the bindings to RocksDB libclang, other crates a C compiler,
-# downloaders a virtual environment, cases a clock that can be moved and SoftHSM; containers, their network and images.
+# The bindings to RocksDB need libclang, other crates a C compiler, and the downloaders a virtual environment.
 packages_of_build=(build-essential clang libclang-dev pkg-config python3-venv)
-packages_of_clients=(faketime softhsm2)
 packages_of_browser=(chromium fonts-inter fonts-wqy-microhei)
-has javac || packages_of_clients+=(default-jdk-headless)
-packages_of_cluster=(age containerd runc containernetworking-plugins nftables iptables iproute2 buildah binutils util-linux faketime softhsm2)
+# Containers, their network, and the images, one of which contains SoftHSM.
+packages_of_cluster=(age containerd runc containernetworking-plugins nftables iptables iproute2 buildah binutils util-linux softhsm2)
 
 # debian_packages PACKAGE… installs those that are missing.
 debian_packages() {
@@ -86,6 +90,10 @@ debian_packages() {
   if ! has apt-get; then
     say "this is no Debian: have the equivalents of ${wanted[*]}"
     return
+  fi
+  if [ "$(id -u)" -ne 0 ] && ! has sudo; then
+    say "there is no sudo here: run \`apt-get install --no-install-recommends ${wanted[*]}\` as root, and begin again" >&2
+    return 1
   fi
   say "installing ${wanted[*]}"
   export DEBIAN_FRONTEND=noninteractive
@@ -104,7 +112,8 @@ toolchains() {
     fi
   done
   [ ${#missing[@]} -gt 0 ] || return 0
-  say "missing: ${missing[*]}. Althing needs Rust (rustup), Go 1.26 (go.dev/dl), Node.js with npm, and Python 3.11" >&2
+  say "missing: ${missing[*]}. Every target needs Rust (rustup) and Python 3.11." >&2
+  say 'make test-e2e and make test-full also need Go 1.26 (go.dev/dl), and Node.js 20 with npm.' >&2
   return 1
 }
 
@@ -130,6 +139,7 @@ npm_packages() {
     say 'unchanged'
     return
   fi
+  toolchains node npm
   (cd "$folder" && npm ci --ignore-scripts --no-fund --no-audit --loglevel=error)
   write_stamp "$stamp" "$folder/package-lock.json"
 }
@@ -159,6 +169,7 @@ unpacked() {
     say 'already there'
     return
   fi
+  toolchains npm
   mkdir -p "$cache"
   folder=$(mktemp -d -p "$cache")
   archive=$(npm_archive "$1" "$2" "$folder")
@@ -199,11 +210,13 @@ python_packages() {
 }
 
 go_client() {
+  toolchains go
   mkdir -p "$(dirname "$go_clients")"
   (cd "$root/e2e/clients/go" && go build -o "$go_clients" .)
 }
 
 fisco_go_client() {
+  toolchains go
   mkdir -p "$cache/bin"
   (cd "$root/e2e/clients/fisco-go" && go build -o "$cache/bin/fisco-go" .)
 }
@@ -296,41 +309,24 @@ fisco_compilers() {
 
 browser() {
   step 'Debian packages of the browser' debian_packages "${packages_of_browser[@]}"
-  step 'tool chains of the browser' toolchains node npm
   step 'npm packages (Playwright, axe-core)' npm_packages browser
 }
 
-# `make test` begins this part in the background and asks for it again before the first case, so the second call waits for the first.
-clients() {
-  exec 9<"$root/e2e/clients"
-  flock --nonblock 9 || { say 'waiting for the clients, which another run is installing' && flock 9; }
-  step 'Debian packages of the clients' debian_packages "${packages_of_clients[@]}"
-  step 'tool chains of the clients' toolchains go node npm python3
-  step 'npm packages (ethers, viem, web3.js, cast, forge, contracts)' npm_packages
-  step "Hyperlane's and Safe's contracts" bridge_contracts
-  step 'Python packages (web3.py)' python_packages
-  step "Go modules (go-ethereum's ethclient)" go_client
-  fisco_compilers
+java() {
+  has javac || step 'a JDK' debian_packages default-jdk-headless
   step "FISCO's java-sdk 2.10.1" java_sdk java-sdk-2.10.1
-  browser
-  exec 9<&-
+  fisco_compilers
 }
 
-java_sdks() {
+older_java_sdks() {
   local file
-  step 'Debian packages of the clients' debian_packages "${packages_of_clients[@]}"
   for file in "$root"/e2e/clients/java/sdks/*.txt; do
     step "FISCO's $(basename "$file" .txt)" java_sdk "$(basename "$file" .txt)"
   done
 }
 
-npm_only() {
-  step 'tool chains of the npm packages' toolchains node npm
-  step 'npm packages (contracts, anvil)' npm_packages
-}
-
 conformance() {
-  step 'Debian packages of the conformance suites' debian_packages "${packages_of_clients[@]}" python3-venv
+  step 'Debian packages of the conformance suites' debian_packages faketime python3-venv
   step 'tool chains of the conformance suites' toolchains node npm python3 git curl
   step 'Python packages (web3.py)' python_packages
 }
@@ -381,16 +377,9 @@ scale() {
   step 'kwok' kwok
 }
 
-# Without a part: what make test needs.
-[ $# -gt 0 ] || set -- build postgres clients checks cluster kube-checks
+[ $# -gt 0 ] || set -- ''
 for part in "$@"; do
   case $part in
-    packages)
-      step 'tool chains' toolchains cargo go node npm python3
-      step 'Debian packages' debian_packages "${packages_of_build[@]}" "${packages_of_clients[@]}" "${packages_of_browser[@]}" \
-        "${packages_of_cluster[@]}"
-      step 'promtool' promtool
-      ;;
     build) build ;;
     postgres) step 'PostgreSQL' postgres ;;
     mongodb) step 'MongoDB' conda_program mongodb mongod mongos ;;
@@ -398,11 +387,16 @@ for part in "$@"; do
     seaweedfs) step 'SeaweedFS' conda_program seaweedfs weed ;;
     azurite) step 'npm packages (Azurite)' npm_packages azurite ;;
     fake-gcs) step 'fake-gcs-server (the first time takes some minutes)' fake_gcs ;;
-    clients) clients ;;
+    faketime) step 'libfaketime' debian_packages faketime ;;
+    softhsm) step 'SoftHSM' debian_packages softhsm2 ;;
+    node) step 'Node.js' toolchains node ;;
+    web3py) step 'Python packages (web3.py)' python_packages ;;
+    ethclient) step "Go modules (go-ethereum's ethclient)" go_client ;;
     browser) browser ;;
-    npm) npm_only ;;
+    npm) step 'npm packages (ethers, viem, web3.js, Foundry, contracts)' npm_packages ;;
     solc) fisco_compilers ;;
-    java) java_sdks ;;
+    java) java ;;
+    java-older) older_java_sdks ;;
     caliper) step 'npm packages (Caliper)' npm_packages caliper ;;
     zk) step 'npm packages (circom, snarkjs, solc)' npm_packages zk ;;
     poco) step "iExec's PoCo" poco ;;
@@ -435,8 +429,9 @@ for part in "$@"; do
     peers) peers ;;
     conformance) conformance ;;
     *)
-      echo "setup.sh: unknown part '$part'; accepted are packages, build, clients, browser, checks, cluster, kube-checks, sm-peers, helm4, helm3," \
-        'postgres, mongodb, vault, seaweedfs, azurite, fake-gcs, images, gitops, cert-manager, scale, npm, solc, java, caliper, zk, poco, bridge, hyperlane, slither, specification, go-sdk, etl, geth, book, peers, conformance or none' >&2 && exit 2
+      echo "setup.sh: expected one of these parts, found '$part':" >&2
+      sed -n 's|^#   scripts/setup.sh |  |p' "$0" >&2
+      exit 2
       ;;
   esac
 done

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Runs the two tiers of checks and tests.
+# Runs the three tiers of checks and tests. CONTRIBUTING.md says what each needs.
 #
-#   scripts/test.sh test                the fast tier, for every change; it stops at the first failure
+#   scripts/test.sh test                the tests that need only what `make up` needs; it stops at the first failure
+#   scripts/test.sh test-e2e            the short tests with third-party programs and a cluster; it stops at the first failure
 #   scripts/test.sh test-full [PART…]   the full tier, or the named parts of it; a failed part does not stop the others
 #   scripts/test.sh parts               prints the name and description of each part, from scripts/test-parts.txt
 #
@@ -10,13 +11,22 @@ set -euo pipefail
 source "$(dirname "$0")/common.sh"
 cd "$root"
 
-# The tests of these packages compute for minutes, so the fast tier runs them beside the end-to-end cases, which often wait.
+# The tests of these packages compute for minutes, so `make test` runs them beside the other tests, which often wait.
 computing='althing-planner althing-program-generator althing-sim'
+# These seeds take about a minute on two cores. They are fixed, so that a commit always gives the same result.
+first_seed=1000 seeds=400
+# These test targets need PostgreSQL, SoftHSM or anvil, so they are not part of `make test`. Neither are modules named `postgres`.
+e2e_targets='postgres softhsm agent contracts'
 # These test targets need third-party programs that take long to install. Only the part `third-party` runs them.
 third_party_targets='sm_interop pki_peers mongodb'
 
+# counted COMMAND… runs tests, and keeps their output in the folder $outputs for the totals.
+counted() {
+  "$@" | tee "$(mktemp -p "$outputs")"
+}
+
 # integration_tests computing|others [OPTION…] runs the integration tests of the packages in $computing, or of all others.
-# It leaves out the end-to-end cases and $third_party_targets. The options go to the test programs.
+# It leaves out the end-to-end cases, $e2e_targets and $third_party_targets. The options go to the test programs.
 integration_tests() {
   local selection
   selection=$(cargo metadata --no-deps --format-version 1 | python3 -c '
@@ -28,17 +38,22 @@ for package in json.load(sys.stdin)["packages"]:
         print("--package", package["name"])
         names |= {target["name"] for target in package["targets"] if "test" in target["kind"]}
 for name in sorted(names - set(left_out)):
-    print("--test", name)' "$1" "$computing" "$third_party_targets") || return
+    print("--test", name)' "$1" "$computing" "$e2e_targets $third_party_targets") || return
   # shellcheck disable=SC2086 # a word each
-  cargo test --no-fail-fast $selection -- "${@:2}"
+  counted cargo test --no-fail-fast $selection -- "${@:2}"
 }
 
-# These seeds take about a minute on two cores. They are fixed, so that a commit always gives the same result.
 computing_tests() {
-  integration_tests computing "$@" && "$programs/althing-sim" --seeds 1000..1400
+  integration_tests computing "$@" && "$programs/althing-sim" --seeds "$first_seed..$((first_seed + seeds))"
 }
-export -f integration_tests computing_tests
-export programs computing third_party_targets
+export -f counted integration_tests computing_tests
+export programs computing first_seed seeds e2e_targets third_party_targets
+
+# target_tests TARGETS [OPTION…] runs the test targets with these names. The options go to the test programs.
+target_tests() {
+  # shellcheck disable=SC2046,SC2086 # a word each
+  counted cargo test --no-fail-fast --workspace $(printf -- '--test %s ' $1) -- "${@:2}"
+}
 
 # check_sources step|try_step runs the static checks, each with that function.
 check_sources() {
@@ -50,7 +65,6 @@ check_sources() {
   "$1" 'import cycles' scripts/check/cycles.py
   "$1" "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
   "$1" 'licences and sources of dependencies' scripts/check/supply_chain.sh deny
-  "$1" 'known vulnerabilities of dependencies' scripts/check/supply_chain.sh audit
   "$1" 'doctests of scripts' python3 -m doctest scripts/build.py scripts/check/cycles.py scripts/check/references.py scripts/check/settings.py
   "$1" 'shared Cargo features' scripts/check/features.py
   "$1" 'lints' cargo clippy --workspace --all-targets -- -D warnings
@@ -62,23 +76,36 @@ compile() {
   step 'compile the tests' cargo test --workspace --lib --bins --tests --no-run --quiet
 }
 
-fast_tier() {
-  step 'build prerequisites' scripts/setup.sh packages postgres build
-  begin 'install clients, cluster programs and chart tools' 19 scripts/setup.sh clients cluster kube-checks
+first_tier() {
+  step 'build prerequisites' scripts/setup.sh build
   check_sources step
   compile
-  finish
-  begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 \
-    bash -c 'scripts/check/charts.sh && scripts/e2e.sh fast install'
-  step 'unit tests' cargo test --workspace --lib --bins
-  step 'examples in the documentation' cargo test --workspace --doc
-  begin 'integration tests of operator and simulator, and its seeds' 19 bash -c 'computing_tests --skip long::'
-  step 'integration tests' integration_tests others --skip long::
+  begin 'integration tests of planner and simulator, and its seeds' 19 bash -o pipefail -c 'computing_tests --skip long::'
+  step 'unit tests' counted cargo test --workspace --lib --bins
+  step 'examples in the documentation' counted cargo test --workspace --doc
+  step 'integration tests' integration_tests others --skip long:: --skip postgres::
   # The case that kills nodes takes minutes with the 50 rounds that it has in the full tier.
-  step 'end-to-end: clients and faults, on processes' env ALTHING_TORTURE_ROUNDS=8 scripts/e2e.sh fast local
+  step 'end-to-end: on processes' counted env ALTHING_TORTURE_ROUNDS=8 scripts/e2e.sh test
   finish
-  step 'end-to-end: on a cluster' scripts/e2e.sh fast cluster
+}
+
+e2e_tier() {
+  step 'install third-party programs' scripts/setup.sh build postgres softhsm npm bridge cluster kube-checks
+  compile
+  begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 \
+    bash -o pipefail -c 'scripts/check/charts.sh && counted scripts/e2e.sh test-e2e install'
+  step 'integration tests with PostgreSQL, SoftHSM and anvil' target_tests "$e2e_targets" --skip long::
+  step "the node's integration tests with PostgreSQL" integration_tests others postgres:: --skip long::
   finish
+  step 'end-to-end: third-party clients and servers, on processes' counted scripts/e2e.sh test-e2e local
+  step 'end-to-end: on a cluster' counted scripts/e2e.sh test-e2e cluster
+}
+
+# print_totals TARGET [MORE] prints the last line of a tier that has passed.
+print_totals() {
+  local passed
+  passed=$(cat "$outputs"/* | awk '/^test result: / { passed += $4 } END { print passed }')
+  printf 'make %s passed: %d tests%s in %d min %d s\n' "$1" "$passed" "${2:-}" $((SECONDS / 60)) $((SECONDS % 60))
 }
 
 # try_step NAME COMMAND… is like `step`, but only records a failure in $failed_steps, so that the following steps still run.
@@ -99,6 +126,7 @@ run_part() {
   case $1 in
     checks)
       check_sources try_step
+      try_step 'known vulnerabilities of dependencies' scripts/check/supply_chain.sh audit
       try_step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
       step 'install the linter of workflows' scripts/setup.sh actionlint
       try_step 'workflows' "$cache/bin/actionlint"
@@ -110,12 +138,13 @@ run_part() {
       try_step 'charts with Helm 3' scripts/check/charts.sh helm3
       ;;
     crates)
-      step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
+      step 'install the programs that the tests start' scripts/setup.sh postgres softhsm npm bridge
       compile
       try_step 'unit tests' cargo test --no-fail-fast --workspace --lib --bins
       try_step 'examples in the documentation' cargo test --no-fail-fast --workspace --doc
       ALTHING_PARALLEL_BLOCKS=20000 try_step 'integration tests' integration_tests others
-      try_step 'integration tests of operator and simulator, and its seeds' computing_tests
+      try_step 'integration tests with PostgreSQL, SoftHSM and anvil' target_tests "$e2e_targets"
+      try_step 'integration tests of planner and simulator, and its seeds' computing_tests
       ;;
     mutants) step 'planted bugs' scripts/check/mutants.py ;;
     specification)
@@ -131,12 +160,11 @@ run_part() {
       try_step 'simulation of the agents' env ALTHING_BRIDGE_SEEDS=0..10000 cargo test --package althing-bridge --lib simulation::
       ;;
     editions)
-      step 'install the programs that the tests start' scripts/setup.sh packages postgres clients
       compile
-      # The tests that depend on the edition are in a module `suite`, except in the operator, where all do.
+      # The tests that depend on the edition are in a module `suite`, except in the planner, where all do.
       try_step 'suites of the node in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --no-fail-fast --workspace --test it -- suite::
       try_step 'block assembly in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-replica --lib assemble_tests::
-      try_step 'the operator in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-planner --test it
+      try_step 'the planner in the SM edition' env ALTHING_TEST_EDITION=sm cargo test --package althing-planner --test it
       try_step 'execution with SM3 in the EVM' env ALTHING_TEST_EDITION=sm-evm cargo test --package althing-execution --test it -- suite::
       ;;
     local-* | cluster-*) step 'end-to-end cases' scripts/e2e.sh part "$1" ;;
@@ -168,6 +196,7 @@ full_tier() {
       exit 2
     fi
   done
+  require_root test-full
   require_full_run test-full
   # The cluster cases catch Ctrl-C to clean up, which would otherwise count as one failed part.
   trap 'exit 130' INT
@@ -187,31 +216,45 @@ list_parts() {
   grep '^[a-z]' scripts/test-parts.txt
 }
 
-# Makes the end-to-end cases record their times, and prints the slowest when this script ends.
-report_slowest_cases() {
-  ALTHING_E2E_TIMES=$(mktemp)
-  export ALTHING_E2E_TIMES
-  trap 'print_slowest_cases; ended' EXIT
+# Creates a temporary folder for the output of tests and the times of the end-to-end cases.
+record_results() {
+  results=$(mktemp -d)
+  export outputs=$results/outputs ALTHING_E2E_TIMES=$results/times
+  mkdir "$outputs"
+  trap 'rm -r "$results"; ended' EXIT
 }
 
 print_slowest_cases() {
-  [ ! -s "$ALTHING_E2E_TIMES" ] || printf '\n=== the 20 slowest cases\n'
+  [ -s "$ALTHING_E2E_TIMES" ] || return 0
+  printf '\n=== the slowest cases\n'
   sort -rn "$ALTHING_E2E_TIMES" | awk 'NR <= 20 { printf "%6d s  %s\n", $1, $2 }'
-  rm "$ALTHING_E2E_TIMES"
 }
 
 case ${1:-} in
   test)
     require_full_run test
-    report_slowest_cases
-    fast_tier
-    say "make test passed in $SECONDS s"
+    record_results
+    first_tier
+    printf '\n%s\n%s\n\n' \
+      'make test-e2e adds third-party clients, a browser, PostgreSQL, the charts and a Kubernetes cluster. It needs root, Go and Node.js.' \
+      'make test-full adds the long tests, every other end-to-end case, the SM edition and the check for known vulnerabilities.'
+    print_totals test " and $seeds seeds of the simulator"
+    ;;
+  test-e2e)
+    require_root test-e2e
+    require_full_run test-e2e
+    record_results
+    e2e_tier
+    print_slowest_cases
+    echo
+    print_totals test-e2e
     ;;
   test-full) full_tier "${@:2}" ;;
   one-part)
-    report_slowest_cases
+    record_results
+    trap 'print_slowest_cases; rm -r "$results"; ended' EXIT
     run_part "$2"
     ;;
   parts) list_parts ;;
-  *) echo "test.sh: expected test, test-full or parts, found '${1:-}'" >&2 && exit 2 ;;
+  *) echo "test.sh: expected test, test-e2e, test-full or parts, found '${1:-}'" >&2 && exit 2 ;;
 esac

@@ -16,7 +16,7 @@ pub fn faketime_library() -> anyhow::Result<PathBuf> {
         .join(LIBRARY);
     ensure!(
         library.is_file(),
-        "{} is not there: scripts/setup.sh clients installs it",
+        "{} is not there: scripts/setup.sh faketime installs it",
         library.display()
     );
     Ok(library)

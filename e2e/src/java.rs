@@ -93,7 +93,7 @@ impl JavaSdk {
         let jars = cache()?.join("java").join(self.0);
         ensure!(
             jars.join(".installed").exists(),
-            "{} is not installed; run scripts/setup.sh java",
+            "{} is not installed; run scripts/setup.sh java java-older",
             self.0
         );
         let classes = folder.join(format!("classes-{}-{scenario}", self.0));

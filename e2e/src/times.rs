@@ -1,4 +1,4 @@
-//! The durations of cases, for the list of the slowest that ends `make test`.
+//! The durations of cases, for the list of the slowest that ends `make test-e2e`.
 
 use std::fs::OpenOptions;
 use std::io::Write;

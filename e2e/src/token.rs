@@ -18,7 +18,7 @@ const DEPLOYMENT_GAS: u64 = 5_000_000;
 /// Gas of a transfer to an account that has none yet, with some room.
 const TRANSFER_GAS: u64 = 80_000;
 
-/// The build artifact inside the npm package (`make setup` fetches it).
+/// The build artifact inside the npm package (`scripts/setup.sh npm` fetches it).
 const ARTIFACT: &str =
     "e2e/clients/js/node_modules/@openzeppelin/contracts/build/contracts/ERC20PresetFixedSupply.json";
 
@@ -39,8 +39,8 @@ pub async fn deploy_code(owner: &Account, rpc: &Rpc, code: Bytes) -> anyhow::Res
 /// Returns the code that creates a token whose whole supply belongs to `owner`.
 pub fn creation(owner: Address, symbol: &str, supply: U256) -> anyhow::Result<Bytes> {
     let path = repository().join(ARTIFACT);
-    let text = std::fs::read(&path)
-        .with_context(|| format!("read {}; scripts/setup.sh clients fetches it", path.display()))?;
+    let text =
+        std::fs::read(&path).with_context(|| format!("read {}; scripts/setup.sh npm fetches it", path.display()))?;
     let artifact: serde_json::Value = serde_json::from_slice(&text)?;
     let mut code = hex::decode(artifact["bytecode"].as_str().context("bytecode")?)?;
     code.extend((symbol.to_owned(), symbol.to_owned(), supply, owner).abi_encode_params());

@@ -9,13 +9,17 @@ case ${1:-} in
     "$tools/bin/cargo-deny" --workspace check licenses bans sources
     ;;
   audit)
-    if [ -d "$advisories/crates" ]; then
+    advisories=${ALTHING_ADVISORY_DB:-}
+    if [ -z "$advisories" ]; then
+      say "fetching RustSec's advisory database; on a machine without access to it, name a copy in ALTHING_ADVISORY_DB"
+      "$tools/bin/cargo-audit" audit --db "$cache/advisory-db"
+    elif [ -d "$advisories/crates" ]; then
       "$tools/bin/cargo-audit" audit --db "$advisories" --no-fetch --stale
       newest=$(grep -rhoP '^date = "\K[0-9-]+' "$advisories/crates" | sort | tail -n 1)
       say "checked against the copy at $advisories; advisories after its newest, of $newest, are not known here"
     else
-      say "no copy of the RustSec advisory database at $advisories (ALTHING_ADVISORY_DB names another): fetching it"
-      "$tools/bin/cargo-audit" audit --db "$cache/advisory-db"
+      say "ALTHING_ADVISORY_DB names $advisories, which has no folder crates: name a copy of RustSec's advisory database, or unset it" >&2
+      exit 1
     fi
     ;;
   *)

@@ -25,7 +25,7 @@ pack_images() {
 folder=$(mktemp -d)
 trap 'code=$?; ended; rm -rf "$folder"; exit $code' EXIT
 step 'unpack and install the archive' use_release "$folder"
-scripts/setup.sh build cluster
+scripts/setup.sh build cluster postgres seaweedfs npm bridge
 step 'the invented next release' build_programs althing-next=althing-node-next
 step 'further images' pack_images
 # The set-up, the upgrade and the final checks take up to an hour more than the random events.

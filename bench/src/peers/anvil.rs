@@ -28,7 +28,7 @@ pub(super) async fn start() -> anyhow::Result<Peer> {
     let program = repository().join(PROGRAM);
     ensure!(
         program.is_file(),
-        "no program at {}; scripts/setup.sh clients fetches it",
+        "no program at {}; scripts/setup.sh npm fetches it",
         program.display()
     );
     let [port] = free_ports()?;

@@ -35,7 +35,7 @@ impl SoftHsm {
     pub fn new(delay_ms: u64) -> anyhow::Result<Self> {
         ensure!(
             Path::new(LIBRARY).exists(),
-            "SoftHSM is not installed; run scripts/setup.sh clients"
+            "SoftHSM is not installed; run scripts/setup.sh softhsm"
         );
         let hsm = Self(tempfile::Builder::new().prefix("althing-hsm-").tempdir()?);
         fs::create_dir(hsm.path("tokens"))?;

@@ -13,7 +13,7 @@ const COMPILERS: [&str; 2] = ["0.4.25.1", "0.5.2.0"];
 
 fn compiler(version: &str, edition: &str) -> PathBuf {
     let program = cache().unwrap().join(format!("bin/solcJ-{version}-{edition}"));
-    assert!(program.is_file(), "run scripts/setup.sh clients");
+    assert!(program.is_file(), "run scripts/setup.sh solc");
     program
 }
 
