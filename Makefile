@@ -21,8 +21,8 @@ help: ## List the targets
 up: ## Build and start a sample consortium on this machine; SAMPLE=deploy/samples/quickstart
 	@scripts/setup.sh build
 	@if grep -rqs '^kind: Bridge' $(SAMPLE); then scripts/setup.sh bridge; fi
-	@echo; echo '=== building althing, althing-node, althing-bridge and althing-signer'
-	@scripts/build.py -p althing-local -p althing-node -p althing-bridge -p althing-signer
+	@echo; echo '=== building althing, althing-node, althing-bridge and althing-signer; the first build takes several minutes'
+	@cargo build --locked -p althing-local -p althing-node -p althing-bridge -p althing-signer
 	@$(BIN)/althing up -f $(SAMPLE) --canary-seconds 3
 
 down: ## Stop the sample consortium; keys and ledgers are kept
@@ -60,7 +60,7 @@ bench: ## Run the benchmarks of bench/README.md; PART=throughput|compare (with B
 
 screenshot: ## Take the pictures of the web console from the samples; their ports must be free
 	@scripts/setup.sh build browser npm
-	@scripts/build.py -p althing-local -p althing-node
+	@cargo build --locked -p althing-local -p althing-node
 	@scripts/docs/screenshot.sh $(BIN)
 
 chart: ## Run the benchmark `peers`, and draw the chart in bench/README.md from its output

@@ -65,14 +65,14 @@ check_sources() {
   "$1" 'import cycles' scripts/check/cycles.py
   "$1" "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
   "$1" 'licences and sources of dependencies' scripts/check/supply_chain.sh deny
-  "$1" 'doctests of scripts' python3 -m doctest scripts/build.py scripts/check/cycles.py scripts/check/references.py scripts/check/settings.py
+  "$1" 'doctests of scripts' python3 -m doctest scripts/check/cycles.py scripts/check/references.py scripts/check/settings.py
   "$1" 'shared Cargo features' scripts/check/features.py
   "$1" 'lints' cargo clippy --workspace --all-targets -- -D warnings
 }
 
 # Compiles the programs and all tests at once, so that no later step waits for Cargo's lock.
 compile() {
-  step 'build' scripts/build.py --workspace
+  step 'build' cargo build --locked --workspace
   step 'compile the tests' cargo test --workspace --lib --bins --tests --no-run --quiet
 }
 

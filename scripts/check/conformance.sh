@@ -28,7 +28,7 @@ if [ -n "${ALTHING_BIN:-}" ]; then
   programs=$(realpath "$ALTHING_BIN")
 else
   scripts/setup.sh build
-  step 'building althing and althing-node' scripts/build.py -p althing-local -p althing-node
+  step 'building althing and althing-node' cargo build --locked -p althing-local -p althing-node
 fi
 
 # start_consortium PART [VARIABLE=VALUE…]: the variables are for its nodes.
