@@ -23,10 +23,12 @@ pauses() {
 part=${1:-}
 # Package and program.
 node=althing-node=althing-node cli=althing-local=althing bench=althing-bench=althing-bench operator=althing-operator=althing-operator
+# The Cargo features of the measured programs.
+features=
 case $part in
   pauses) pauses "${@:2}" ;;
   throughput | latency | idle | memory | restart | editions | attacks | wan | sealers | compare) needs=(npm) measured=("$node" "$bench") drivers=("$cli") ;;
-  stores) needs=(npm postgres mongodb) measured=("$node" "$bench") drivers=("$cli") ;;
+  stores) needs=(npm postgres mongodb) measured=("$node" "$bench") drivers=("$cli") features=mongodb ;;
   peers) needs=(npm peers) measured=("$node" "$bench") drivers=("$cli") ;;
   scale) needs=(cluster scale) measured=("$operator") drivers=("$bench") ;;
   # These run the measured code inside althing-bench.
@@ -44,10 +46,10 @@ target=$(realpath -m "$programs/..")
 export ALTHING_BIN=$target/bench/$part
 export ALTHING_NODE_BINARY=$ALTHING_BIN/althing-node
 
-# build PROFILE FOLDER PACKAGE=PROGRAM… builds the programs in one run of Cargo, and links them.
+# build PROFILE FOLDER FEATURES PACKAGE=PROGRAM… builds the programs in one run of Cargo, and links them.
 build() {
-  local profile=$1 folder=$2 program options=()
-  shift 2
+  local profile=$1 folder=$2 program options=(--features "$3")
+  shift 3
   for program in "$@"; do
     options+=(--package "${program%%=*}" --bin "${program#*=}")
     ln -s "$target/$folder/${program#*=}" "$ALTHING_BIN"
@@ -83,8 +85,8 @@ scripts/setup.sh build "${needs[@]}"
 [ "$part" != compare ] || step "optimised build of commit $commit" build_base
 rm -rf "$ALTHING_BIN"
 mkdir -p "$ALTHING_BIN"
-[ ${#drivers[@]} -eq 0 ] || step "development build of ${drivers[*]#*=}" build dev debug "${drivers[@]}"
-step "optimised build of ${measured[*]#*=}" build release release "${measured[@]}"
+[ ${#drivers[@]} -eq 0 ] || step "development build of ${drivers[*]#*=}" build dev debug '' "${drivers[@]}"
+step "optimised build of ${measured[*]#*=}" build release release "$features" "${measured[@]}"
 "$ALTHING_BIN/althing-bench" "$@"
 case $part in
   all | crypto) step 'handshake' cargo run --locked --release --package althing-sm-tls --example handshake_cost ;;

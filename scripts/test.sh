@@ -127,6 +127,7 @@ run_part() {
     checks)
       check_sources try_step
       try_step 'known vulnerabilities of dependencies' scripts/check/supply_chain.sh audit
+      try_step 'lints with MongoDB' cargo clippy --workspace --all-targets --features mongodb -- -D warnings
       try_step 'documentation of the crates' env RUSTDOCFLAGS='-D warnings' cargo doc --workspace --no-deps --quiet
       step 'install the linter of workflows' scripts/setup.sh actionlint
       try_step 'workflows' "$cache/bin/actionlint"
@@ -176,7 +177,7 @@ run_part() {
     third-party)
       step 'install third-party programs' scripts/setup.sh sm-peers mongodb
       # shellcheck disable=SC2046,SC2086 # a word each
-      step 'third-party programs' cargo test --no-fail-fast --workspace $(printf -- '--test %s ' $third_party_targets)
+      step 'third-party programs' cargo test --no-fail-fast --workspace --features mongodb $(printf -- '--test %s ' $third_party_targets)
       ;;
     *) say "scripts/test-parts.txt lists the part $1, but scripts/test.sh does not define it" >&2 && exit 2 ;;
   esac

@@ -36,7 +36,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Mode {
-    /// Print the peer protocols, ledger formats and protocol versions that this program supports
+    /// Print the peer protocols, ledger formats, protocol versions and storage engines that this program supports
     Supports,
     /// Check the node's external databases against the certified headers instead of running it; `althing store verify` starts this
     VerifyStore(verify::Options),

@@ -1,4 +1,4 @@
-//! The peer protocols, ledger formats and protocol versions that a release of the program supports
+//! The peer protocols, ledger formats, protocol versions and storage engines that a release of the program supports
 //! (docs/guides/upgrade.md).
 
 use std::fmt;
@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 
 use althing_execution::Versions;
 use althing_ledger::format::{self, Migration};
+use althing_types::config::StorageEngine;
 
 static OF_PROGRAM: OnceLock<Release> = OnceLock::new();
 
@@ -47,6 +48,12 @@ impl fmt::Display for Release {
             "ledger formats     {oldest} to {}",
             oldest as usize + self.migrations.len()
         )?;
-        write!(f, "protocol versions  1 to {}", self.versions.newest())
+        writeln!(f, "protocol versions  1 to {}", self.versions.newest())?;
+        // `althing up` looks for an engine's name in this output.
+        let engines = StorageEngine::NAMES
+            .iter()
+            .filter(|(_, engine)| althing_store::supports(*engine));
+        let names: Vec<_> = engines.map(|(name, _)| *name).collect();
+        write!(f, "storage engines    {}", names.join(" "))
     }
 }

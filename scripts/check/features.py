@@ -3,6 +3,8 @@
 
 Cargo gives a crate the features that the selected packages ask for together: `make up` selects three packages, `make test` all of
 them, a person one. workspace-hack/Cargo.toml makes the answer the same, and `cargo hakari generate` writes it.
+
+It also fails if a build without the feature `mongodb` compiles MongoDB's driver or its TLS provider.
 """
 
 import json
@@ -10,6 +12,8 @@ import subprocess
 import sys
 
 UP = ("--package=althing-local", "--package=althing-node", "--package=althing-bridge", "--package=althing-signer")
+# The driver and the TLS provider that it forces, which take a minute to compile.
+ONLY_WITH_MONGODB = ("mongodb", "aws-lc-sys")
 
 
 def features(*selection):
@@ -40,7 +44,10 @@ def main():
         print(line, file=sys.stderr)
     if again:
         print("Compiled again with these features. Run `cargo hakari generate` (cargo install cargo-hakari)", file=sys.stderr)
-    return bool(again)
+    unwanted = [crate for crate in features("--workspace", "--edges=normal,build,dev") if crate.split()[0] in ONLY_WITH_MONGODB]
+    for crate in unwanted:
+        print(f"{crate} is compiled without the feature `mongodb`; `cargo tree --workspace -i {crate.split()[0]}` shows why", file=sys.stderr)
+    return bool(again or unwanted)
 
 
 if __name__ == "__main__":

@@ -32,6 +32,10 @@ compile() {
     say "althing-node contains glibc's allocator; check that mimalloc has the feature override in Cargo.toml" >&2
     return 1
   fi
+  if [[ $("$release_programs/althing-node" supports) != *mongodb* ]]; then
+    say 'althing-node lacks MongoDB; check its features in scripts/release/release.sh' >&2
+    return 1
+  fi
   build_signer
   # docs/guides/hsm.md promises that the signer runs with this version, which is that of Debian 12.
   local promised=GLIBC_2.36 needed
@@ -97,7 +101,7 @@ materials() {
   local program package folder
   has cargo-cyclonedx || [ -x "$tools/cyclonedx/bin/cargo-cyclonedx" ] ||
     env -u CARGO_TARGET_DIR cargo install --locked --debug --quiet --root "$tools/cyclonedx" cargo-cyclonedx@0.5.10
-  PATH=$tools/cyclonedx/bin:$PATH cargo cyclonedx --format json --describe crate --no-build-deps --target "$host" --quiet
+  PATH=$tools/cyclonedx/bin:$PATH cargo cyclonedx --format json --describe crate --no-build-deps --features mongodb --target "$host" --quiet
   for program in "${released[@]}" althing-signer; do
     package=${program%%=*}
     folder=$(dirname "$(cargo pkgid --package "$package" | sed -E 's|^path\+file://([^#]*)#.*|\1/Cargo.toml|')")

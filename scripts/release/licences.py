@@ -35,6 +35,9 @@ def crates_of(packages):
     """The crates that are linked into these packages, as {(name, "v" + version)}."""
     tree = ["cargo", "tree", "--locked", "--edges=normal", "--prune=althing-workspace-hack", "--prefix=none", "--format={p}"]
     tree += [option for name in packages for option in ("--package", name)]
+    # release.sh builds the node with this feature.
+    if "althing-node" in packages:
+        tree.append("--features=althing-node/mongodb")
     return {tuple(line.split()[:2]) for line in output(tree).splitlines() if line}
 
 
@@ -60,7 +63,7 @@ def runtime_notices(crates):
 
 def main(wanted):
     compiled = crates_of(wanted)
-    metadata = json.loads(output(["cargo", "metadata", "--locked", "--format-version=1"]))
+    metadata = json.loads(output(["cargo", "metadata", "--locked", "--all-features", "--format-version=1"]))
     packages = [package for package in metadata["packages"] if (package["name"], f"v{package['version']}") in compiled]
     texts, without = {}, []
     for package in sorted(packages, key=lambda package: package["name"]):

@@ -40,8 +40,13 @@ build_signer() {
 
 # build_programs PACKAGE=PROGRAM…
 build_programs() {
-  local program
-  for program in "$@"; do build_release --package "${program%%=*}" --bin "${program#*=}"; done
+  local program features
+  for program in "$@"; do
+    # licences.py names the same feature.
+    features=()
+    [ "${program%%=*}" != althing-node ] || features=(--features mongodb)
+    build_release --package "${program%%=*}" --bin "${program#*=}" "${features[@]}"
+  done
 }
 
 # use_release FOLDER verifies the files in dist/, and unpacks and installs the archive in FOLDER. It sets the variables that make

@@ -1,4 +1,5 @@
 //! Real database servers for tests and benchmarks, on loopback. `scripts/setup.sh postgres mongodb` installs them.
+//! MongoDB also needs the Cargo feature `mongodb`.
 //!
 //! ```text
 //! Server::start(engine) ──▶ connection(database, folder) ──▶ the files that a node reads
@@ -9,7 +10,10 @@
 
 mod azurite;
 mod gcs;
+#[cfg(feature = "mongodb")]
 mod mongo;
+#[cfg(not(feature = "mongodb"))]
+mod mongo_absent;
 mod postgres;
 mod process;
 mod s3;

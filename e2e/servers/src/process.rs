@@ -19,6 +19,10 @@ pub(crate) struct Process {
     log: PathBuf,
     pub(crate) port: u16,
     /// The replica set of a member of MongoDB.
+    #[cfg_attr(
+        not(feature = "mongodb"),
+        expect(dead_code, reason = "only the module `mongo` reads it")
+    )]
     pub(crate) set: Option<String>,
     /// Ends it at once, but lets it free its shared memory.
     last_signal: Signal,

@@ -6,6 +6,7 @@
 
 mod aura;
 mod backups;
+mod engines;
 mod ethereum;
 mod flow_control;
 mod missing_history;

@@ -11,6 +11,10 @@ pub const CA_FILE: &str = "ca.crt";
 /// The name of an optional PEM file, beside [`URI_FILE`], with the node's TLS client certificate and private key.
 pub const CLIENT_FILE: &str = "client.pem";
 
+/// The end of the message with which the node and `althing up` refuse MongoDB. It follows the name of the node's program.
+pub const BUILT_WITHOUT_MONGODB: &str = "was built without MongoDB; use the program or image of a release, or build it with \
+    `cargo build --locked -p althing-node --features mongodb`";
+
 /// The status of a group's external database as one node sees it. `althing_status` reports it as `stores.<group>`, even
 /// before the group has started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 
-use super::{clock, converge, manifests, source, wait};
+use super::{clock, converge, engines, manifests, source, wait};
 
 /// Applies the manifests at `path` and, if `until_blocks` is set, waits for each group's first blocks. Callers leave it
 /// unset when a group's quorum may depend on an agency that has not joined yet.
@@ -19,6 +19,7 @@ pub(crate) async fn apply(
 ) -> anyhow::Result<()> {
     let view = LocalView::new(&settings.state);
     let mut declaration = manifests::Declaration::read(path, &view)?;
+    engines::check(settings, &declaration)?;
     declaration.keep_stopped(&view)?;
     let manifests = &declaration.all;
     let mut progress = Progress::new();

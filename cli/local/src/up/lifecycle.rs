@@ -18,7 +18,7 @@ use jiff::Timestamp;
 
 use super::converge::{Remaining, converge};
 use super::manifests::Declaration;
-use super::{clock, source};
+use super::{clock, engines, source};
 use crate::args::GlobalArgs;
 use crate::program::NodeOptions;
 use crate::{binary, chain, namespace, state};
@@ -55,6 +55,7 @@ pub(crate) async fn run(global: &GlobalArgs, request: Request, options: &Options
         declaration.path.display()
     );
     if request == Request::Restart {
+        engines::check(&settings, &declaration)?;
         lifecycle::check_parents_run(declaration.manifests(), &node)?;
         ensure!(
             !declaration.manifests().nodes[&node].spec.suspend,

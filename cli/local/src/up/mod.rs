@@ -1,6 +1,7 @@
 //! `althing up`: starts or updates the consortium that the manifests describe.
 //!
-//! 1. `manifests` reads the files, `immutable` refuses forbidden edits, and `clock` checks that the system clock has not jumped.
+//! 1. `manifests` reads the files, `immutable` refuses forbidden edits, `engines` refuses a database that the node's program
+//!    lacks, and `clock` checks that the system clock has not jumped.
 //! 2. `converge` plans and applies steps until none is left, and `source` records the path of the manifests.
 //! 3. `wait` waits for the nodes and each group's first blocks, and `agents` waits for the bridge agents.
 //! 4. `converge` runs again if there is work that needs running groups, such as votes.
@@ -15,6 +16,7 @@ mod bundle_gossip;
 mod clock;
 mod converge;
 mod dry_run;
+mod engines;
 mod immutable;
 pub(crate) mod lifecycle;
 mod manifests;
@@ -75,6 +77,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         .clone()
         .map_or_else(|| state::required_source(&view), Ok)?;
     let declaration = manifests::Declaration::read(&path, &view)?;
+    engines::check(&settings, &declaration)?;
     if options.dry_run {
         return dry_run::run(&settings, &declaration, global.output).await;
     }

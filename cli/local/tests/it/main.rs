@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
 mod doctor;
+mod engines;
 mod fisco_folders;
 mod genesis;
 mod import;
