@@ -243,8 +243,10 @@ fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), Tr
         return Ok(());
     };
     let code = &created.result.output;
-    let has_code = created.result.is_ok() && !code.is_empty();
-    let Some(contract) = created.address.filter(|_| has_code) else {
+    if !created.result.is_ok() || code.is_empty() {
+        return Ok(());
+    }
+    let Some(contract) = created.address else {
         return Ok(());
     };
     if let Some(account) = evm.ctx.journaled_state.inner.state.get_mut(&contract) {

@@ -80,7 +80,7 @@ impl Governance {
         if role == Role::Sealer && self.faults_tolerated() == 0 && !pause {
             return Err(GovernanceRefusal::PauseRequired(node));
         }
-        let own = self.lease.as_ref().filter(|_| !must_wait);
+        let own = if must_wait { None } else { self.lease.as_ref() };
         // A renewal that does not extend the lease is always allowed, because that is how a lease is marked for return
         // (ADR 0015).
         if own.is_none_or(|own| until_ms > own.until_ms) {

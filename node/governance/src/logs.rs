@@ -89,7 +89,11 @@ pub fn removals(logs: &[LogData], hash: HashFn) -> Removals {
 
 fn removed_node(log: &LogData) -> Option<NodeId> {
     let (node, _, to) = Stepped::abi_decode_data(&log.data).ok()?;
-    node.parse().ok().filter(|_| to == Role::Free as u8)
+    if to == Role::Free as u8 {
+        node.parse().ok()
+    } else {
+        None
+    }
 }
 
 #[cfg(test)]

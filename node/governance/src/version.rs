@@ -32,8 +32,12 @@ impl Governance {
         let (version, since_ms) = self.agreed_version()?;
         // An attestation from before the vote does not count, because its node may have been downgraded since.
         let supported = |node: &NodeId| {
-            let proven = self.proofs.get(node).filter(|it| it.unix_ms >= since_ms);
-            proven.filter(|_| self.is_live(node, now)).map(|it| it.version)
+            let proven = self.proofs.get(node)?;
+            if proven.unix_ms >= since_ms && self.is_live(node, now) {
+                Some(proven.version)
+            } else {
+                None
+            }
         };
         let sealers = self.sealers();
         let all = sealers.as_slice().iter().map(|node| (*node, supported(node)));

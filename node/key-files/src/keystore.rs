@@ -70,7 +70,10 @@ fn derive(crypto: &Value, passphrase: Option<&[u8]>) -> Result<Zeroizing<[u8; 32
         let r = number("r")?.get();
         let p = number("p")?.get();
         check_scrypt(n.into(), r.into(), p.into())?;
-        let log_n = u8::try_from(n.ilog2()).ok().filter(|_| n.is_power_of_two());
+        if !n.is_power_of_two() {
+            return Err(wrong("n"));
+        }
+        let log_n = u8::try_from(n.ilog2()).ok();
         let cost = log_n.and_then(|log_n| scrypt::Params::new(log_n, r, p).ok());
         let cost = cost.ok_or_else(|| wrong("n"))?;
         scrypt::scrypt(passphrase?, &salt, &cost, &mut *derived).map_err(|_| wrong("dklen"))?;

@@ -141,10 +141,10 @@ fn eviction_candidate<'a>(
     let of_newcomer = agencies.get(&incoming.agency).map_or(0, Vec::len);
     let largest = agencies.into_values().max_by_key(Vec::len)?;
     let may_evict = incoming.rank > rank || (rank == Rank::NonMember && largest.len() > of_newcomer + 1);
-    largest
-        .into_iter()
-        .filter(|_| may_evict)
-        .max_by_key(|peer| peer.since_unix_ms)
+    if !may_evict {
+        return None;
+    }
+    largest.into_iter().max_by_key(|peer| peer.since_unix_ms)
 }
 
 /// A peer that connects when the peer limit is reached, and for which another may be evicted.

@@ -34,7 +34,10 @@ fn is_identity(point: &[u8]) -> bool {
 }
 
 fn issuer_key(bytes: &[u8; KEY_BYTES]) -> Option<BBSplusPublicKey> {
-    BBSplusPublicKey::from_bytes(bytes).ok().filter(|_| !is_identity(bytes))
+    if is_identity(bytes) {
+        return None;
+    }
+    BBSplusPublicKey::from_bytes(bytes).ok()
 }
 
 fn proof(bytes: &[u8; PROOF_BYTES]) -> Option<PoKSignature<Bbs>> {

@@ -201,7 +201,10 @@ impl Context {
     }
 
     fn checkpoint_at(&self, height: u64) -> Option<Checkpoint> {
-        let header = self.ledger.header(height).ok()?.filter(|_| height > 0)?;
+        if height == 0 {
+            return None;
+        }
+        let header = self.ledger.header(height).ok()??;
         let mut recoveries = recorded_recoveries(&self.ledger).ok()?;
         recoveries.retain(|it| it.height <= height);
         let sealers = self.ledger.sealers(height + 1).ok()??;

@@ -44,7 +44,10 @@ impl HaltReason {
             fallback,
             HaltCause::StoreUnavailable | HaltCause::StoreRefused | HaltCause::KeyUnavailable
         );
-        let cause = system.filter(|_| !is_remote).map_or(fallback, |(_, cause)| *cause);
+        let cause = match system {
+            Some((_, cause)) if !is_remote => *cause,
+            _ => fallback,
+        };
         Self { cause, message }
     }
 

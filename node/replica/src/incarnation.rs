@@ -37,8 +37,10 @@ impl Incarnation {
         is_log_empty: bool,
     ) -> io::Result<Self> {
         let file = folder.join(FILE);
-        let kept = files.read(&file).ok().filter(|_| !is_log_empty);
-        let kept = kept.and_then(|bytes| B256::try_from(&bytes[..]).ok());
+        let kept = match files.read(&file) {
+            Ok(bytes) if !is_log_empty => B256::try_from(&bytes[..]).ok(),
+            _ => None,
+        };
         let number = Mutex::new(kept.map_or_else(|| draw(&*files, host, &file), Ok)?);
         Ok(Self { files, file, number })
     }

@@ -150,7 +150,10 @@ impl ResponseWriter {
     /// There is no second attempt if `kept` exceeds [`WAITER_BYTES_MAX`].
     pub(crate) fn discard_if_refused(&self, kept: usize) -> Option<usize> {
         let mut state = self.state.lock();
-        let refused = state.refused.take().filter(|_| kept <= WAITER_BYTES_MAX)?;
+        let refused = state.refused.take()?;
+        if kept > WAITER_BYTES_MAX {
+            return None;
+        }
         state.written = kept;
         state.reservation.shrink_to(kept);
         Some(refused.saturating_sub(kept))

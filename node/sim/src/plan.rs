@@ -145,9 +145,8 @@ impl Plan {
         }
         consensus.heartbeat_ms = has(Feature::Heartbeat).then(|| random.between(500, 5_000));
         // The shortest step is below a round trip of many runs, and the longest is above the round timeout.
-        consensus.step_ms = random
-            .choose([100, 500, 1_000, 1_000, 1_000, 2_000, 2_000, 2_000, 2_000, 5_000])
-            .filter(|_| has(Feature::Aura));
+        let step_ms = random.choose([100, 500, 1_000, 1_000, 1_000, 2_000, 2_000, 2_000, 2_000, 5_000]);
+        consensus.step_ms = if has(Feature::Aura) { step_ms } else { None };
         if has(Feature::Trie) {
             self.genesis.state = StateKind::Mpt;
         }

@@ -415,7 +415,11 @@ impl GroupBackend for GroupRpc {
             .filter(|peer| status.sealers.contains(peer))
             .count();
         // FISCO shows no views for Raft.
-        let view = Some(status.view).filter(|_| self.info.consensus != ConsensusKind::Raft);
+        let view = if self.info.consensus == ConsensusKind::Raft {
+            None
+        } else {
+            Some(status.view)
+        };
         ConsensusStatus {
             view,
             leader: status.leader,

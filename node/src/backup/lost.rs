@@ -54,7 +54,10 @@ impl Lost {
     }
 
     pub(crate) fn finish(&mut self) -> io::Result<()> {
-        let Some((draft, path)) = self.draft.as_mut().filter(|_| self.count > 0) else {
+        if self.count == 0 {
+            return Ok(());
+        }
+        let Some((draft, path)) = &mut self.draft else {
             return Ok(());
         };
         draft.flush()?;

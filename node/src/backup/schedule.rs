@@ -214,7 +214,7 @@ impl Worker {
             .err()
             .and_then(anyhow::Error::downcast_ref::<MissingBlock>);
         // `recover` relies on this height, so an outage of the target must not erase it.
-        let known = status.missing_height.filter(|_| outcome.is_err());
+        let known = if outcome.is_err() { status.missing_height } else { None };
         status.missing_height = missing.map(MissingBlock::height).or(known);
         let outcome = outcome.map_err(|error| one_line(&error));
         if let (Err(why), None) = (&outcome, &status.error) {

@@ -250,10 +250,14 @@ impl Backup<'_> {
     }
 
     fn hash_at(&self, height: u64, head: &Head) -> anyhow::Result<Option<B256>> {
-        Ok(match self.ledger.header(height) {
-            Err(LedgerError::Pruned { .. }) => None,
-            header => header?.filter(|_| height <= head.height).map(|it| it.hash),
-        })
+        let header = match self.ledger.header(height) {
+            Err(LedgerError::Pruned { .. }) => return Ok(None),
+            header => header?,
+        };
+        if height > head.height {
+            return Ok(None);
+        }
+        Ok(header.map(|it| it.hash))
     }
 
     fn recoveries(&self, head: &Head) -> anyhow::Result<Vec<B256>> {

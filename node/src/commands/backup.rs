@@ -120,10 +120,12 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
             (json!({"error": one_line(&error)}), vec![one_line(&error)])
         });
         values.insert(group.to_string(), value);
-        for line in lines.iter().filter(|_| !options.json) {
-            let line = format!("group {group}: {line}\n");
-            out.write_all(line.as_bytes())?;
-            report += &line;
+        if !options.json {
+            for line in &lines {
+                let line = format!("group {group}: {line}\n");
+                out.write_all(line.as_bytes())?;
+                report += &line;
+            }
         }
     }
     if options.json {
@@ -219,7 +221,11 @@ impl Node<'_> {
             spec,
             height,
             // Read before the listing, because the running node may add a backup meanwhile.
-            last_written: schedule::last_written(&spec.folder, &self.config.backup).filter(|_| self.from.is_none()),
+            last_written: if self.from.is_none() {
+                schedule::last_written(&spec.folder, &self.config.backup)
+            } else {
+                None
+            },
             progress: &|progress| lines.show(progress),
             stopped: &lines.stopped,
         })

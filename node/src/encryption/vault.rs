@@ -176,7 +176,11 @@ impl Vault {
     fn log_in(&self, path: &str, role: &str, jwt: &str) -> anyhow::Result<HeaderValue> {
         let server = &self.key.server;
         let (status, answer) = self.post(&format!("{path}/login"), None, &json!({"role": role, "jwt": jwt}))?;
-        let token = answer["auth"]["client_token"].as_str().filter(|_| status.is_success());
+        let token = if status.is_success() {
+            answer["auth"]["client_token"].as_str()
+        } else {
+            None
+        };
         token.and_then(token_header).with_context(|| {
             let advice = if status == StatusCode::SERVICE_UNAVAILABLE {
                 "unseal it".to_owned()
@@ -193,7 +197,9 @@ impl Vault {
         let TransitKey { server, mount, name } = &self.key;
         let path = format!("{mount}/{action}/{name}");
         let (status, answer) = self.post(&path, Some(self.token()?), body)?;
-        if let Some(text) = answer["data"][field].as_str().filter(|_| status.is_success()) {
+        if status.is_success()
+            && let Some(text) = answer["data"][field].as_str()
+        {
             return Ok(text.to_owned());
         }
         let advice = match status {

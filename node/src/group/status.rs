@@ -27,10 +27,12 @@ impl Group {
 
     /// Returns an explanation if this node is a sealer that casts no votes at present, which makes it count as down.
     fn why_no_votes(&self, consensus: &ConsensusStatus) -> Option<String> {
-        let fault = self.key_fault().filter(|_| consensus.sealing);
-        fault
-            .map(|fault| format!("it casts no votes, because {fault}"))
-            .or_else(|| abstention(consensus))
+        if consensus.sealing
+            && let Some(fault) = self.key_fault()
+        {
+            return Some(format!("it casts no votes, because {fault}"));
+        }
+        abstention(consensus)
     }
 
     /// Returns this node's role in the group, according to its own ledger.

@@ -36,14 +36,20 @@ fn synthetic_views(
         let (_, announced) = sync.peers.iter().find(|(peer, _)| peer == sealer)?;
         announced.distance.map(|_| announced.unix_ms)
     };
-    let working = |sealer: &NodeId| last_heard_ms(sealer).filter(|_| status.live.contains(sealer));
+    let working = |sealer: &NodeId| {
+        if status.live.contains(sealer) {
+            last_heard_ms(sealer)
+        } else {
+            None
+        }
+    };
     let sealers = consensus.sealers.as_slice();
     // An observer that is not connected to a quorum relies on its uplink, the member through which it follows the
     // chain.
     let has_quorum = sealers.iter().filter_map(working).count() >= consensus.quorum()
         || (!consensus.quorum_connected() && sync.uplink.is_some());
     let group_works = has_quorum && status.halted.is_none() && !status.stalled;
-    let seconds = |ms: Option<u64>| ms.filter(|_| group_works).map_or(0, |ms| ms / 1_000);
+    let seconds = |ms: Option<u64>| if group_works { ms.unwrap_or(0) / 1_000 } else { 0 };
     SyntheticViews {
         own: seconds(status.in_sync.then_some(now_ms)),
         sealers: sealers.iter().map(|it| (*it, seconds(working(it)))).collect(),

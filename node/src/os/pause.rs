@@ -8,7 +8,9 @@ pub(crate) const GLANCE: Duration = Duration::from_millis(200);
 /// Sleeps for `time`, waking early if `is_stopped` becomes true. Returns false if it was stopped.
 pub(crate) fn pause(time: Duration, is_stopped: impl Fn() -> bool) -> bool {
     let began = Instant::now();
-    while let Some(left) = time.checked_sub(began.elapsed()).filter(|_| !is_stopped()) {
+    while let Some(left) = time.checked_sub(began.elapsed())
+        && !is_stopped()
+    {
         std::thread::sleep(left.min(GLANCE));
     }
     !is_stopped()

@@ -32,12 +32,14 @@ impl Stores {
     /// Returns a progress message for a group that is opening its external database, or `None` if it has no monitor.
     pub(crate) fn how_far(&self, id: GroupId) -> Option<String> {
         let status = self.monitors.lock().get(&id)?.status();
-        Some(
-            match status.percent.filter(|_| status.state == StoreState::TakingOver) {
-                Some(percent) => format!("group {id} takes over its database: {percent} % is copied and checked"),
-                None => format!("group {id} opens its database"),
-            },
-        )
+        if status.state == StoreState::TakingOver
+            && let Some(percent) = status.percent
+        {
+            return Some(format!(
+                "group {id} takes over its database: {percent} % is copied and checked"
+            ));
+        }
+        Some(format!("group {id} opens its database"))
     }
 
     pub(crate) fn statuses(&self) -> BTreeMap<GroupId, StoreStatus> {

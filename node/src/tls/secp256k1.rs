@@ -65,8 +65,10 @@ impl SupportedKxGroup for KeyExchange {
 impl ActiveKeyExchange for KeyPair {
     fn complete(self: Box<Self>, share: &[u8]) -> Result<SharedSecret, Error> {
         // The library refuses a point that is not on the curve, but takes compressed forms, which TLS forbids.
-        let point = PublicKey::from_slice(share).ok().filter(|_| share.first() == Some(&4));
-        let point = point.ok_or(PeerMisbehaved::InvalidKeyShare)?;
+        if share.first() != Some(&4) {
+            return Err(PeerMisbehaved::InvalidKeyShare.into());
+        }
+        let point = PublicKey::from_slice(share).map_err(|_| PeerMisbehaved::InvalidKeyShare)?;
         let shared = ecdh::shared_secret_point(&point, &self.secret);
         let (x, _) = shared.split_at(32);
         Ok(SharedSecret::from(x))

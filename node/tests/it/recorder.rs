@@ -153,12 +153,15 @@ fn record(folder: &Path, consensus: &str) {
     // A late round change is answered with the certificate.
     one.until("a certificate", |_| {
         let line = line.lock();
-        for (network, to) in networks.iter().filter(|_| !line.seen.contains_key(&(8, 4))) {
+        if line.seen.contains_key(&(8, 4)) {
+            return true;
+        }
+        for (network, to) in &networks {
             if let Some(late) = line.round_changes.get(to) {
                 let _ = network.send(to, Lane::Consensus, served.group, 8, late.clone());
             }
         }
-        line.seen.contains_key(&(8, 4))
+        false
     });
 
     // Only now, because its envelope hides the kinds of later messages.

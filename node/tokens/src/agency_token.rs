@@ -47,7 +47,7 @@ impl AgencyToken {
     pub fn last_day(id: &str) -> Option<Date> {
         let (day, nonce) = id.rsplit_once('-')?;
         let is_own = nonce.len() == 16 && u64::from_str_radix(nonce, 16).is_ok();
-        day.parse().ok().filter(|_| is_own)
+        if is_own { day.parse().ok() } else { None }
     }
 
     /// Signs the token with ES256, and returns it in compact form.

@@ -206,11 +206,11 @@ impl<'a> Unverified<'a> {
             .grants
             .iter()
             .all(|grant| claim_of(grant, claims).is_none_or(Value::is_null));
-        let absent = self
-            .grants
-            .first()
-            .filter(|_| lacks_all)
-            .map(|grant| grant.claim.clone());
+        let absent = if lacks_all {
+            self.grants.first().map(|grant| grant.claim.clone())
+        } else {
+            None
+        };
         Err(Reason::NoGrant { absent })
     }
 }

@@ -69,8 +69,10 @@ impl Pbft {
         if !self.timers.behind.is_due(self.now, Timer::Behind, &mut self.out) || !self.is_behind() {
             return;
         }
-        let decided = self.round.decided.as_ref().filter(|_| self.round.fetched);
-        let (hash, mut from) = decided.map_or((None, Vec::new()), |c| (Some(c.block), self.holders(c)));
+        let (hash, mut from) = match &self.round.decided {
+            Some(decided) if self.round.fetched => (Some(decided.block), self.holders(decided)),
+            _ => (None, Vec::new()),
+        };
         from.extend(
             self.ahead
                 .keys()
@@ -106,7 +108,10 @@ impl Pbft {
             return;
         };
         let stuck = matches!(message, Message::RoundChange(_)) || message.slot().height < self.head.height;
-        let Some(certificate) = self.head_certificate.clone().filter(|_| stuck) else {
+        if !stuck {
+            return;
+        }
+        let Some(certificate) = self.head_certificate.clone() else {
             return;
         };
         let now = self.now.monotonic_ms;

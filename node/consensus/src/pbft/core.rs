@@ -359,10 +359,10 @@ impl Pbft {
     /// Builds the message for this node's round change. The prepared certificate and its block are attached only if
     /// `for_leader` is set, because only the new view's leader needs them.
     pub(super) fn change_message(&self, own: &SentRoundChange, for_leader: bool) -> Message {
-        let claimed = own.change.claim.filter(|_| for_leader);
+        let claimed = if for_leader { own.change.claim } else { None };
         Message::RoundChange(Box::new(RoundChangeMessage {
             change: own.change,
-            certificate: own.proof.clone().filter(|_| for_leader),
+            certificate: if for_leader { own.proof.clone() } else { None },
             candidate: claimed.and_then(|claim| self.round.candidates.get(&claim.block).cloned()),
         }))
     }

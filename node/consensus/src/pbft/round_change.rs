@@ -30,7 +30,11 @@ impl Pbft {
         }
         // Only the leader of that view needs the block. Without the proof a sealer could fill this node with blocks.
         let leads = self.leader_of(view) == Some(self.me);
-        if let Some(candidate) = candidate.filter(|_| leads && certificate.is_some() && view >= self.round.slot.view) {
+        if let Some(candidate) = candidate
+            && leads
+            && certificate.is_some()
+            && view >= self.round.slot.view
+        {
             self.hold(&candidate, view);
         }
         if let Insertion::Conflict(first) = self.round.round_changes.add(change, certificate) {

@@ -69,7 +69,10 @@ impl Pbft {
     /// Sets a timer so that the state machine runs again when the Aura step (time slot) of the current view begins.
     pub(super) fn update_step_timer(&mut self) {
         let left_ms = self.until_step_ms();
-        if let Some(steps) = self.settings.steps.filter(|_| left_ms > 0 && self.may_vote()) {
+        if let Some(steps) = self.settings.steps
+            && left_ms > 0
+            && self.may_vote()
+        {
             // Timers are monotonic, and the wall clock may be set meanwhile.
             let after_ms = left_ms.min(steps.duration_ms());
             self.timers

@@ -106,7 +106,11 @@ impl Pbft {
         let certificate = Arc::new(self.round.prepares.certificate(slot, Phase::Prepare, block));
         // A block is written once per height: later locks on it refer to the first record.
         let logged = self.round.logged.contains(&block);
-        let candidate = self.round.candidates.get(&block).filter(|_| !logged).cloned();
+        let candidate = if logged {
+            None
+        } else {
+            self.round.candidates.get(&block).cloned()
+        };
         let record = SignedRecord::Commit {
             vote,
             certificate: certificate.clone(),

@@ -237,8 +237,10 @@ proptest! {
         for suite in editions().map(|edition| edition.suite) {
             let honest = signed.iter().map(|(sender, message)| Forwarded::honest(suite, *sender, *message));
             let mut batch: Vec<_> = honest.collect();
-            for (index, bit) in flips.iter().filter(|_| !signed.is_empty()) {
-                flip(index.get_mut(&mut batch), *bit);
+            if !signed.is_empty() {
+                for (index, bit) in &flips {
+                    flip(index.get_mut(&mut batch), *bit);
+                }
             }
             let alone: Option<Vec<Address>> = batch.iter().map(|it| it.signer(suite)).collect();
             prop_assert_eq!(recover(suite, &batch, &seed.into()), alone);

@@ -48,7 +48,9 @@ pub enum GasEstimate {
 pub fn estimate_gas(context: &CallContext<'_>, request: &CallRequest) -> Result<GasEstimate, CallError> {
     // An estimate is for a transaction, so the permission to send applies. It cannot be checked without `from`.
     let denied = SendPermission::of(context.state)?.check_account(request.from, request.to)?;
-    if let Some(denied) = denied.filter(|_| !request.from.is_zero()) {
+    if let Some(denied) = denied
+        && !request.from.is_zero()
+    {
         let output = denied.output(context.rules.evm_hash());
         let status = denied.status();
         return Ok(GasEstimate::Revert { output, status });

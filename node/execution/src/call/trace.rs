@@ -23,6 +23,9 @@ pub fn trace_call(
         let lost = || CallError::Internal("the recorder is gone".to_owned());
         let recorder = machine.inspector.take().ok_or_else(lost)?;
         let trace = recorder.finish(&machine.ctx, outcome.result.tx_gas_used())?;
-        Ok(trace.result.filter(|_| trace.is_complete).ok_or(TraceTooLong))
+        Ok(match trace.result {
+            Some(result) if trace.is_complete => Ok(result),
+            _ => Err(TraceTooLong),
+        })
     })
 }

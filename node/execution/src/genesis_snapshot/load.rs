@@ -85,11 +85,17 @@ impl Gate {
         }
         // A FISCO transaction without value changes no account, so the snapshot's accounts are all that there are.
         let environment = of_envelope(transaction, recovered.sender, 0);
-        match transaction.fisco().filter(|_| environment.value.is_zero()) {
-            Some(_) if is_chunk => Chunk::verify(&environment.data, expected).map(Treatment::Load),
-            Some(_) if system::is_authorised_by_content(&environment) => Ok(Treatment::Execute),
-            Some(_) if system::is_of_a_node(&environment) => Ok(Treatment::Skip),
-            _ => Err(InvalidReason::Loading(progress)),
+        if transaction.fisco().is_none() || !environment.value.is_zero() {
+            return Err(InvalidReason::Loading(progress));
+        }
+        if is_chunk {
+            Chunk::verify(&environment.data, expected).map(Treatment::Load)
+        } else if system::is_authorised_by_content(&environment) {
+            Ok(Treatment::Execute)
+        } else if system::is_of_a_node(&environment) {
+            Ok(Treatment::Skip)
+        } else {
+            Err(InvalidReason::Loading(progress))
         }
     }
 }

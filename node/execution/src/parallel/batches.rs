@@ -31,7 +31,10 @@ pub(super) fn batches(
     for (index, recovered) in window.iter().enumerate() {
         let transaction = &recovered.transaction;
         // Skip creations and delegations, which are rare, and which the transactions after them often depend on.
-        let Some(to) = transaction.to().filter(|_| transaction.authorizations().is_empty()) else {
+        if !transaction.authorizations().is_empty() {
+            continue;
+        }
+        let Some(to) = transaction.to() else {
             continue;
         };
         candidates.push(index);

@@ -59,7 +59,11 @@ impl Steps {
         }
         let memory = interpreter.memory.context_memory();
         let memory = Some(&*memory).filter(|it| options.is_memory_enabled() && !it.is_empty());
-        let stack = Some(interpreter.stack.data()).filter(|_| options.is_stack_enabled());
+        let stack = if options.is_stack_enabled() {
+            Some(interpreter.stack.data())
+        } else {
+            None
+        };
         let returned = Some(interpreter.return_data.buffer());
         let returned = returned.filter(|it| options.is_return_data_enabled() && !it.is_empty());
         let bytes = size_of::<StructLog>()
@@ -74,7 +78,8 @@ impl Steps {
         let word = |below| interpreter.stack.peek(below).ok().map(B256::from);
         self.access = match opcode {
             SLOAD | SSTORE if options.is_storage_enabled() => {
-                word(0).map(|slot| (slot, word(1).filter(|_| opcode == SSTORE)))
+                let stored = if opcode == SSTORE { word(1) } else { None };
+                word(0).map(|slot| (slot, stored))
             }
             _ => None,
         };
@@ -99,7 +104,10 @@ impl Steps {
     }
 
     pub(super) fn after(&mut self, interpreter: &Interpreter, end: Option<InstructionResult>, room: &mut Room) {
-        let Some(log) = self.logs.last_mut().filter(|_| self.is_current) else {
+        if !self.is_current {
+            return;
+        }
+        let Some(log) = self.logs.last_mut() else {
             return;
         };
         log.gas_cost = match end {

@@ -49,7 +49,10 @@ impl Trace {
             return true;
         }
         let shortest = TRACE_BYTES + FRAME_BYTES;
-        let Some(top_call) = self.result.as_mut().filter(|_| self.bytes > shortest) else {
+        if self.bytes <= shortest {
+            return false;
+        }
+        let Some(top_call) = &mut self.result else {
             return false;
         };
         remove_data(top_call);

@@ -201,7 +201,9 @@ pub(super) fn revoke(storage: &mut Storage<'_, '_>, contract: Address, account: 
     let record = Record::load(storage, contract)?;
     let left = managers.len() as u64;
     storage.write(LIFE_CYCLE, manager_slot(contract, left), U256::ZERO)?;
-    if let Some(moved) = managers.get(index).filter(|_| index > 0) {
+    if index > 0
+        && let Some(moved) = managers.get(index)
+    {
         let word = U256::from_be_bytes(moved.into_word().0);
         storage.write(LIFE_CYCLE, manager_slot(contract, index as u64), word)?;
     }

@@ -67,7 +67,9 @@ impl StateAt {
         if height > self.height {
             return Ok(None);
         }
-        if let Some(Unwritten { head, .. }) = self.unwritten.as_ref().filter(|_| height == self.height) {
+        if height == self.height
+            && let Some(Unwritten { head, .. }) = self.unwritten.as_ref()
+        {
             return Ok(Some((head.hash, head.unix_ms())));
         }
         let record = self.inner.header_record(height)?;

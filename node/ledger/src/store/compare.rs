@@ -64,7 +64,9 @@ impl Verdict {
     fn note(&mut self, column: Column, key: &[u8], why: &'static str) {
         // A row whose value names a block that does not exist is first found as added, and then as missing.
         let is_added = |it: &&mut Finding| it.column == column && it.key == key && it.why == ADDED;
-        if let Some(added) = self.findings.iter_mut().find(is_added).filter(|_| why == MISSING) {
+        if why == MISSING
+            && let Some(added) = self.findings.iter_mut().find(is_added)
+        {
             added.why = CHANGED;
         } else if self.findings.len() < FINDINGS_MAX {
             self.findings.push(Finding {

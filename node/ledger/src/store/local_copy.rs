@@ -121,7 +121,11 @@ impl Storage for LocalCopy {
     /// The state history is always read locally, because the part needed for hashing the state is never dropped.
     /// Receipts from the database end with their block, which is verified as a whole.
     fn iterate<'a>(&'a self, column: Column, from: &[u8]) -> Entries<'a> {
-        let height = height_of(column, from, &[]).filter(|_| column != Column::History);
+        let height = if column == Column::History {
+            None
+        } else {
+            height_of(column, from, &[])
+        };
         if !self.is_dropped(height) {
             let entries = self.local().iterate(column, from);
             if !self.is_dropped(height) {

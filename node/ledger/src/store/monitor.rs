@@ -164,7 +164,11 @@ impl Monitor {
     /// reported percentage is at most 99, and never decreases while `state` stays the same.
     pub fn progress(&self, state: StoreState, share: f64) {
         let mut seen = self.seen.lock();
-        let before = seen.status.percent.filter(|_| seen.status.state == state);
+        let before = if seen.status.state == state {
+            seen.status.percent
+        } else {
+            None
+        };
         let percent = ((share * 100.0) as u8).min(99).max(before.unwrap_or(0));
         seen.status.state = state;
         seen.status.percent = Some(percent);
@@ -185,7 +189,9 @@ impl Monitor {
         let message =
             error.map(|error| format!("dropping old rows from the local copy of the database is delayed: {error}"));
         let before = std::mem::replace(&mut self.seen.lock().status.message, message.clone());
-        if let Some(message) = message.filter(|_| before.is_none()) {
+        if before.is_none()
+            && let Some(message) = message
+        {
             warn!("{message}");
         }
     }

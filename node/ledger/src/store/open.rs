@@ -193,7 +193,9 @@ impl Opening<'_> {
 
     fn remove_votes_file(&self) -> Result<(), StorageError> {
         let files = self.engines.files();
-        if let Some(folder) = self.votes_file.parent().filter(|_| files.exists(self.votes_file)) {
+        if let Some(folder) = self.votes_file.parent()
+            && files.exists(self.votes_file)
+        {
             files
                 .remove_file(self.votes_file)
                 .and_then(|()| files.sync_folder(folder))
@@ -268,7 +270,7 @@ impl Opening<'_> {
         };
         Ok(Facts {
             local,
-            stored: stored.filter(|_| !is_unproved),
+            stored: if is_unproved { None } else { stored },
             move_state,
             has_votes: link.reader.seek(Column::Votes, &[], &[])?.is_some(),
             is_leaving: self.is_leaving(),

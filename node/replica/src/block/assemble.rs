@@ -241,7 +241,7 @@ impl Assembler {
         let used = self.used.after(parent.height).map_err(AssembleError::Fatal)?;
         let cpu = self.clock.cpu_timer();
         let workers = self.parallelism.workers(self.clock.monotonic());
-        let workers = workers.filter(|_| retry_until.is_none());
+        let workers = if retry_until.is_none() { workers } else { None };
         let (report, (transactions, mut executed)) = self.budget().run(&*self.clock, |last_start, is_over| {
             let mut builder = BlockBuilder::new(&rules, &state, &used, &context, is_over).with_workers(workers);
             if let Some(first) = first {

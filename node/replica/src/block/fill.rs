@@ -86,12 +86,13 @@ impl FillRecord {
                 continue;
             }
             builder.speculate(offer.upcoming().take_while(|_| clock.monotonic() < deadline));
-            match offer.take().filter(|_| clock.monotonic() < deadline) {
-                Some((origin, recovered)) => {
-                    let micros = self.push(builder, state, clock, origin, recovered)?;
-                    offer.charge(origin, micros + builder.take_time_ahead().as_micros() as u64);
-                }
-                None => self.is_complete = true,
+            if let Some((origin, recovered)) = offer.take()
+                && clock.monotonic() < deadline
+            {
+                let micros = self.push(builder, state, clock, origin, recovered)?;
+                offer.charge(origin, micros + builder.take_time_ahead().as_micros() as u64);
+            } else {
+                self.is_complete = true;
             }
         }
         Ok(())

@@ -38,7 +38,11 @@ impl Parallelism {
 
     /// Returns the worker threads for a block that starts at `now`, or `None` if the block must be executed serially.
     pub(crate) fn workers(&self, now: Duration) -> Option<&'static Workers> {
-        self.workers.filter(|_| *self.rests_until.lock() <= Some(now))
+        let workers = self.workers?;
+        if *self.rests_until.lock() > Some(now) {
+            return None;
+        }
+        Some(workers)
     }
 
     /// Returns the CPU time of a finished block, and pauses parallel execution if the block wasted work. `own` is the

@@ -141,7 +141,7 @@ fn restore_renames(
 ) -> Vec<(PathBuf, PathBuf)> {
     let aside = |name: &str| Some((group.join(name), replaced.join(name))).filter(|(from, _)| files.exists(from));
     let renames = [
-        aside(VOTES_FILE).filter(|_| !keeps_votes),
+        if keeps_votes { None } else { aside(VOTES_FILE) },
         aside(JOINED),
         Some((group.join(RESTORING), group.join(JOINED))),
         aside(LEDGER),

@@ -101,7 +101,7 @@ impl OpenReplica {
             in_database: false,
             in_backups: spec.node.backup.is_set(),
         };
-        if let Some(store) = spec.store.as_ref().filter(|_| !on_disk) {
+        if !on_disk && let Some(store) = spec.store.as_ref() {
             let found = store
                 .connector
                 .connect()

@@ -115,9 +115,8 @@ impl Driver {
         };
         let verified = message.verify(recovery, &metered, context.suite.as_ref(), self.domains);
         // The debt for a forged message stays even if its block is committed.
-        let hash = hash
-            .get()
-            .filter(|_| !verified.as_ref().is_err_and(MessageRefusal::is_malice));
+        let is_forged = verified.as_ref().is_err_and(MessageRefusal::is_malice);
+        let hash = if is_forged { None } else { hash.get() };
         self.block_debts.charge(debtor, hash, micros.get(), now_ms);
         Ok(Some((verified?, signed)))
     }

@@ -37,7 +37,7 @@ impl Heartbeat {
     /// Returns the time at which [`Self::update`] must next be called, or `None` if heartbeats are disabled or one is
     /// already reported as due.
     pub(super) fn wake_ms(&self, period_ms: u64) -> Option<u64> {
-        self.due_ms(period_ms).filter(|_| !self.is_due)
+        if self.is_due { None } else { self.due_ms(period_ms) }
     }
 
     /// Returns whether a heartbeat (an idle group's periodic empty block) is due, or `None` if the answer has not

@@ -68,9 +68,12 @@ impl Verifier<'_> {
         let batches = hinted.chunks(batch_size).map(|items| Job { items, seed: random() });
         let others = singles.chunks(SINGLES_MAX).map(|items| Job { items, seed: None });
         let jobs: Vec<Job<'_>> = batches.chain(others).collect();
-        let mut verdicts: Vec<(usize, Verdict)> = match self.threads.filter(|_| jobs.len() > 1) {
-            Some(threads) => threads.install(|| jobs.par_iter().flat_map_iter(|job| self.run(job)).collect()),
-            None => jobs.iter().flat_map(|job| self.run(job)).collect(),
+        let mut verdicts: Vec<(usize, Verdict)> = if jobs.len() > 1
+            && let Some(threads) = self.threads
+        {
+            threads.install(|| jobs.par_iter().flat_map_iter(|job| self.run(job)).collect())
+        } else {
+            jobs.iter().flat_map(|job| self.run(job)).collect()
         };
         verdicts.sort_unstable_by_key(|(position, _)| *position);
         verdicts.into_iter().map(|(_, verdict)| verdict).collect()

@@ -112,7 +112,10 @@ impl Pool {
     pub fn only_with_prefix(&self, prefix: &[u8; 8]) -> Option<&Transaction> {
         let from = self.by_hash.range(B256::right_padding_from(prefix)..);
         let mut found = from.take_while(|(hash, _)| hash.starts_with(prefix));
-        let (_, place) = found.next().filter(|_| found.next().is_none())?;
+        let (_, place) = found.next()?;
+        if found.next().is_some() {
+            return None;
+        }
         Some(&self.waiting(place)?.recovered.transaction)
     }
 
@@ -597,7 +600,8 @@ impl Pool {
 
     /// Returns why a transaction was recently dropped, or `None` if it was not dropped or is in the pool again.
     pub fn dropped(&self, hash: &B256) -> Option<Dropped> {
-        self.dropped.peek(hash).copied().filter(|_| !self.contains(hash))
+        let dropped = *self.dropped.peek(hash)?;
+        if self.contains(hash) { None } else { Some(dropped) }
     }
 
     /// Drops transactions whose gas limit exceeds `limit`, and their senders' higher nonces.

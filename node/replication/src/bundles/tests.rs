@@ -81,7 +81,9 @@ impl Line {
                 for (to, bytes) in self.nodes[from].tick(self.now_ms) {
                     count += 1;
                     let node = self.nodes.get_mut(usize::from(to.as_bytes()[0]));
-                    if let Some(node) = node.filter(|_| !is_lost(&Message::decode(&bytes).unwrap())) {
+                    if let Some(node) = node
+                        && !is_lost(&Message::decode(&bytes).unwrap())
+                    {
                         node.receive(peer(from), &bytes, &Chain).unwrap();
                     }
                 }

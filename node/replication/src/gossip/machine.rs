@@ -276,8 +276,8 @@ impl Gossip {
         members.sort_unstable();
         // Each node starts the rotation at a different sealer, or all would announce to the same one at once.
         let first = members.partition_point(|member| *member < self.own);
-        let next = members.get(first.wrapping_add(turn) % members.len().max(1));
-        next.copied().filter(|_| host.height() != before)
+        let next = *members.get(first.wrapping_add(turn) % members.len().max(1))?;
+        if host.height() == before { None } else { Some(next) }
     }
 
     fn announce(

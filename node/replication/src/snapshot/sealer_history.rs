@@ -318,9 +318,10 @@ pub fn choose(candidates: &[Candidate], snapshots: Snapshots) -> Result<(Vec<Cho
         let Some(offer) = offer else { continue };
         let commitment_height = offer.header.number;
         let is_above_checkpoint = commitment_height > sealer_history.trust.height();
-        let judged = fullest
-            .filter(|_| is_above_checkpoint)
-            .map_or(Ok(()), |it| it.sealer_history.check(offer));
+        let judged = match fullest {
+            Some(fullest) if is_above_checkpoint => fullest.sealer_history.check(offer),
+            _ => Ok(()),
+        };
         let base = (offer.section.snapshot_schedule.unwrap_or(snapshots))
             .committed_by(commitment_height)
             .ok_or_else(|| lie("the block that it offers has no snapshot commitment (the hash of a snapshot)"));

@@ -171,7 +171,7 @@ impl BlockSync {
     /// Returns when the host must next send [`SyncEvent::Wake`] and call [`Self::serve`], in addition to the periodic
     /// ticks.
     pub fn wake_ms(&self) -> Option<u64> {
-        let fetch_ms = self.fetch_ms.filter(|_| self.awaits_consensus);
+        let fetch_ms = if self.awaits_consensus { self.fetch_ms } else { None };
         self.requests.next_due().into_iter().chain(fetch_ms).min()
     }
 
@@ -234,7 +234,7 @@ impl BlockSync {
             },
             can_sign: local.can_sign,
             available: local.available,
-            distance: distance.filter(|_| !is_behind && !local.halted),
+            distance: if is_behind || local.halted { None } else { distance },
         }
     }
 
@@ -348,11 +348,11 @@ impl BlockSync {
     fn measure_lag(&mut self, local: &Local) {
         let height = local.head.height;
         // Too few sealers may be reachable to confirm a height. An observer then relies on its uplink's status alone.
-        let of_uplink = self
-            .uplink
-            .chosen()
-            .filter(|_| !local.hears_quorum)
-            .map(|(_, status)| status);
+        let of_uplink = if local.hears_quorum {
+            None
+        } else {
+            self.uplink.chosen().map(|(_, status)| status)
+        };
         self.highest = self.peers.highest(&local.sealers).or(of_uplink);
         let lag = self.highest.map(|status| status.height.saturating_sub(height));
         // Any peer can trigger an import, so an import counts as syncing only if the sealers' heights do not contradict it. An observer

@@ -39,9 +39,11 @@ pub struct SyncView {
 impl SyncView {
     /// Returns the latest status of `peer`, if it is at most `age_ms` old.
     pub fn recent_status(&self, peer: &NodeId, now_ms: u64, age_ms: u64) -> Option<Status> {
-        let recent = now_ms.saturating_sub(*self.received_ms.get(peer)?) <= age_ms;
+        if now_ms.saturating_sub(*self.received_ms.get(peer)?) > age_ms {
+            return None;
+        }
         let status = self.peers.iter().find(|(member, _)| member == peer);
-        status.filter(|_| recent).map(|(_, status)| *status)
+        status.map(|(_, status)| *status)
     }
 }
 

@@ -91,7 +91,11 @@ pub(super) fn status(call: &Call<'_>) -> Answer {
         Err(refused) => return call.answer(&AnswerObject::from(refused)),
     };
     let (status, why) = lifecycle.status(group);
-    let why = why.filter(|_| call.session.access.is_administrator());
+    let why = if call.session.access.is_administrator() {
+        why
+    } else {
+        None
+    };
     call.answer(&AnswerObject {
         code: "0x0".to_owned(),
         message: why.unwrap_or_default(),

@@ -64,10 +64,10 @@ impl Cluster {
                 continue;
             }
             let reported = |n: usize| {
-                self.nodes[n]
-                    .replica()
-                    .filter(|_| self.nodes[n].is_honest())?
-                    .latest_checkpoint()
+                if !self.nodes[n].is_honest() {
+                    return None;
+                }
+                self.nodes[n].replica()?.latest_checkpoint()
             };
             let own = reported(n);
             let other = self.random.index(self.nodes.len());

@@ -303,7 +303,10 @@ impl Cluster {
 
     /// Checks that an honest node blames only a liar.
     pub(super) fn check_accusation(&mut self, n: usize, accused: &NodeId, offence: &str) {
-        let Some(accused) = self.plan.identity(accused).filter(|_| self.nodes[n].is_honest()) else {
+        if !self.nodes[n].is_honest() {
+            return;
+        }
+        let Some(accused) = self.plan.identity(accused) else {
             return;
         };
         let is_guilty = !self.nodes[accused].is_honest();

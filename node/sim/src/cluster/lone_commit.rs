@@ -28,7 +28,10 @@ impl Cluster {
         let author = self
             .best_head()
             .and_then(|head| self.plan.identity(&head.block.section.proposer()?));
-        let committer = author.filter(|_| self.random.per_mille(700)).unwrap_or(victim);
+        let committer = match author {
+            Some(author) if self.random.per_mille(700) => author,
+            _ => victim,
+        };
         let uninformed = self.random.index(self.nodes.len());
         self.say(format_args!(
             "only node {committer} receives deciding votes, and node {uninformed} no consensus messages"

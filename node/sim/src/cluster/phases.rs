@@ -69,14 +69,16 @@ impl Cluster {
         founders.iter().for_each(|n| self.start(*n));
         let is_new_group = self.plan.has(Feature::NewGroup);
         let interval_ms = self.plan.genesis.consensus.step_ms.unwrap_or(110);
-        for height in (1..=self.plan.history).filter(|_| !is_new_group) {
-            self.run_until("the founders make no block", interval_ms, |cluster| {
-                let is_reached = cluster.nodes[founders[0]].height() >= height;
-                if !is_reached {
-                    cluster.submit_any();
-                }
-                is_reached
-            });
+        if !is_new_group {
+            for height in 1..=self.plan.history {
+                self.run_until("the founders make no block", interval_ms, |cluster| {
+                    let is_reached = cluster.nodes[founders[0]].height() >= height;
+                    if !is_reached {
+                        cluster.submit_any();
+                    }
+                    is_reached
+                });
+            }
         }
         (0..self.nodes.len()).for_each(|n| self.start(n));
         self.clock.after(0, Event::Administer);

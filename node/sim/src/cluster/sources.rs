@@ -166,14 +166,12 @@ impl Cluster {
 
     /// Deletes a node's ledger, and names any backup in its settings. The node decides at each start whether to restore it.
     pub(super) fn restore_any(&mut self, n: usize) -> bool {
-        let Some((writer, backup)) = self
-            .random
-            .choose(&self.backups)
-            .cloned()
-            .filter(|_| self.may_lose(n, LostFiles::Everything))
-        else {
+        let Some((writer, backup)) = self.random.choose(&self.backups).cloned() else {
             return false;
         };
+        if !self.may_lose(n, LostFiles::Everything) {
+            return false;
+        }
         let files = [LostFiles::Ledger, LostFiles::Everything][self.random.index(2)];
         self.lose_files(n, files);
         self.nodes[n].backup = Some((writer, backup));

@@ -33,7 +33,10 @@ impl Cluster {
     /// Tells node `n` that `other` has connected or disconnected, if that is a change.
     pub(super) fn connect(&mut self, n: usize, other: usize, up: bool) {
         let id = self.id(other);
-        let Some(process) = self.nodes[n].process.as_ref().filter(|_| self.id(n) != id) else {
+        if self.id(n) == id {
+            return;
+        }
+        let Some(process) = &self.nodes[n].process else {
             return;
         };
         let mut host = process.host.state.lock();

@@ -41,9 +41,10 @@ impl GrowthWatcher {
 
     /// Returns the growth rate in bytes per second, or 0 if there are too few samples.
     fn rate(&self) -> f64 {
-        let Some((first, _)) = self.samples.front().filter(|_| self.samples.len() > SAMPLES_MIN) else {
+        if self.samples.len() <= SAMPLES_MIN {
             return 0.0;
-        };
+        }
+        let (first, _) = &self.samples[0];
         let point = |(at, bytes): &(Instant, u64)| (at.duration_since(*first).as_secs_f64(), *bytes as f64);
         slope(&self.samples.iter().map(point).collect::<Vec<_>>())
     }

@@ -150,7 +150,9 @@ fn tls(files: &Files, mode: SslMode) -> Result<ClientConfig, StoreError> {
         found.ok_or_else(|| unusable(path, "certificates"))
     };
     let mut roots = RootCertStore::empty();
-    if let Some(path) = files.roots().filter(|_| mode != SslMode::Disable) {
+    if mode != SslMode::Disable
+        && let Some(path) = files.roots()
+    {
         roots.add_parsable_certificates(certificates(&path)?);
     }
     let Some(path) = files.client() else {

@@ -299,7 +299,10 @@ fn hex_word(text: &str) -> Option<U256> {
 /// string and underscores.
 fn digits(text: &str, radix: u32) -> Option<U256> {
     let is_number = !text.is_empty() && text.chars().all(|digit| digit.is_digit(radix));
-    U256::from_str_radix(text, radix.into()).ok().filter(|_| is_number)
+    if !is_number {
+        return None;
+    }
+    U256::from_str_radix(text, radix.into()).ok()
 }
 
 fn hex_bytes(text: &str) -> Option<Vec<u8>> {

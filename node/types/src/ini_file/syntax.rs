@@ -59,7 +59,7 @@ pub(crate) fn boolean() -> Syntax<bool> {
 }
 
 pub(crate) fn parsed<T: FromStr + Display + 'static>(accepted: &str) -> Syntax<T> {
-    Syntax::new(accepted, |text| text.parse().ok().filter(|_| !text.is_empty()))
+    Syntax::new(accepted, |text| if text.is_empty() { None } else { text.parse().ok() })
 }
 
 pub(crate) fn thousandths(range: RangeInclusive<u64>) -> Syntax<u64> {

@@ -37,7 +37,7 @@ fn consensus() -> impl Strategy<Value = ConsensusConfig> {
             kind,
             max_transactions,
             timeout_ms,
-            heartbeat_ms: heartbeat.filter(|_| kind != ConsensusKind::Aura),
+            heartbeat_ms: if kind == ConsensusKind::Aura { None } else { heartbeat },
             step_ms: (kind == ConsensusKind::Aura).then_some(timeout_ms.min(10_000)),
         })
 }
@@ -106,8 +106,10 @@ fn permissions(are_stated: bool) -> Permissions {
     let factory = format!("everybody,factory/0x{:040}", 7);
     let readers = format!("agency/0x{:040},certificate/0x{:040}/b-sdk", 1, 2);
     let texts = [readers.as_str(), "nobody", &factory];
-    for (permission, text) in Permission::ALL.into_iter().zip(texts).filter(|_| are_stated) {
-        permissions.set(permission, Grantees::parse(permission, text).unwrap());
+    if are_stated {
+        for (permission, text) in Permission::ALL.into_iter().zip(texts) {
+            permissions.set(permission, Grantees::parse(permission, text).unwrap());
+        }
     }
     permissions
 }

@@ -89,7 +89,9 @@ impl Arguments {
         let run = |bytes: &[u8]| run(bytes, self.options());
         let mut report = run(&bytes);
         let mut kinds = report.failures.iter().map(|failure| failure.kind());
-        if let Some(kind) = kinds.find(|kind| kind.contains(&self.kind)).filter(|_| !self.no_shrink) {
+        if !self.no_shrink
+            && let Some(kind) = kinds.find(|kind| kind.contains(&self.kind))
+        {
             // The first run has shown the message of a panic already.
             std::panic::set_hook(Box::new(|_| {}));
             let still_fails = |bytes: &[u8]| run(bytes).failures.iter().any(|failure| failure.kind() == kind);

@@ -120,7 +120,10 @@ struct Model {
 impl Model {
     /// Applies the transfers of a frame and of the frames within it, unless it was reverted.
     fn apply(&mut self, frame: &CallFrame) -> Checked {
-        let Some(to) = frame.to.filter(|_| frame.error.is_none()) else {
+        if frame.error.is_some() {
+            return Ok(());
+        }
+        let Some(to) = frame.to else {
             return Ok(());
         };
         let from = frame.from;

@@ -138,7 +138,7 @@ fn lead(
         is_over: AtomicBool::new(false),
     };
     let mut builder = BlockBuilder::new(&group.rules, &state, &group.used, &context.block, &state.is_over)
-        .with_workers(workers.filter(|_| leader == Leader::Parallel));
+        .with_workers(if leader == Leader::Parallel { workers } else { None });
     let mut has_undone = false;
     for (index, transaction) in offered.iter().enumerate() {
         builder.speculate(offered[index..].iter());

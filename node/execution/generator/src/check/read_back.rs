@@ -29,10 +29,13 @@ pub(crate) fn check(
     }
     check_export(after, &executed.changes)?;
     let receipt = &executed.receipts[0];
+    if receipt.status != status::OK {
+        return Ok(());
+    }
     let code = I256::abi_decode(&receipt.output)
         .ok()
         .and_then(|code| code.try_into().ok());
-    let query = transaction.to().zip(code).filter(|_| receipt.status == status::OK);
+    let query = transaction.to().zip(code);
     match query.and_then(|(to, code)| Query::after(to, transaction.input(), code)) {
         Some(query) => query.check(context, after),
         None => Ok(()),

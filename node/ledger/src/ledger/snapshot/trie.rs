@@ -52,7 +52,10 @@ pub(super) fn build(
 
     let root = insert_all(rows(scratch.iterate(Column::Accounts, &[])), &mut nodes, hash)?;
     nodes.flush()?;
-    Ok(Some(root).filter(|_| !cancelled.load(Ordering::Relaxed)))
+    if cancelled.load(Ordering::Relaxed) {
+        return Ok(None);
+    }
+    Ok(Some(root))
 }
 
 fn until<'a>(

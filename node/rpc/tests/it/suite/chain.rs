@@ -301,7 +301,10 @@ impl GroupBackend for MemoryGroup {
         };
         let signatures = (0..3).map(signature).collect();
         let block = self.read(|chain| chain.blocks.get(height as usize).map(|b| b.hash));
-        Ok(block.filter(|_| height > 0).map(|block| CommitCertificate {
+        if height == 0 {
+            return Ok(None);
+        }
+        Ok(block.map(|block| CommitCertificate {
             height,
             view: 0,
             block,
