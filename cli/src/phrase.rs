@@ -43,11 +43,10 @@ impl FromStr for Phrase {
     fn from_str(text: &str) -> Result<Self, InvalidPhrase> {
         let digits: String = text.chars().filter(|it| !it.is_whitespace() && *it != '-').collect();
         let is_well_formed = digits.len() == DIGITS && digits.bytes().all(|it| it.is_ascii_digit());
-        let number = digits
-            .parse::<u128>()
-            .ok()
-            .filter(|_| is_well_formed)
-            .ok_or(InvalidPhrase::Form)?;
+        if !is_well_formed {
+            return Err(InvalidPhrase::Form);
+        }
+        let number = digits.parse::<u128>().map_err(|_| InvalidPhrase::Form)?;
         let fingerprint = number / GROUP_VALUES;
         if fingerprint % CHECK_MODULUS != number % GROUP_VALUES {
             return Err(InvalidPhrase::CheckDigits);

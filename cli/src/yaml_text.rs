@@ -109,7 +109,11 @@ fn splice(
         let inner: Vec<_> = (at + 1..within.end).filter(is_content).take_while(is_inner).collect();
         let end = inner.last().unwrap_or(&at) + 1;
         let rest = lines[at][head.len()..].trim();
-        let first = inner.first().filter(|_| rest.is_empty() || rest.starts_with('#'));
+        let first = if rest.is_empty() || rest.starts_with('#') {
+            inner.first()
+        } else {
+            None
+        };
         match (first, before.as_array().zip(wanted.as_array())) {
             (Some(_), _) if !is_last => within = at + 1..end,
             (Some(first), Some((old, new))) if new.starts_with(old) => {

@@ -394,7 +394,11 @@ impl Backend for ClusterBackend {
                 // The web console shows a missing permission once, instead of a finding for each node.
                 answers.retain(|_, answer| !matches!(answer.report, Err(Unreachable::Forbidden(_))));
             }
-            let client = Some(&self.client).filter(|_| self.purpose != Purpose::SharedWeb);
+            let client = if self.purpose == Purpose::SharedWeb {
+                None
+            } else {
+                Some(&self.client)
+            };
             Ok(doctor::examine(client, &self.snapshot(), &answers, found).await)
         })
     }

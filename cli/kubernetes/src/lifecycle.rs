@@ -62,7 +62,9 @@ pub(crate) async fn run(
         .conditions()
         .iter()
         .find(|it| it.reason == Reason::InvalidSpec.as_str());
-    if let Some(refusal) = refusal.filter(|_| request == Request::Stop || manifest.spec.suspend) {
+    if let Some(refusal) = refusal
+        && (request == Request::Stop || manifest.spec.suspend)
+    {
         bail!(
             "correct the manifest of {node} first, because the operator ignores changes to it until then: {}",
             refusal.message
@@ -187,7 +189,11 @@ impl Subject {
             object.observed_generation(),
             object.conditions(),
         );
-        let message = state.message.as_deref().filter(|_| !state.is_ready());
+        let message = if state.is_ready() {
+            None
+        } else {
+            state.message.as_deref()
+        };
         Ok(format!("{node}: {}", message.unwrap_or(usual)))
     }
 }

@@ -169,9 +169,11 @@ fn own_node(
     OwnNode {
         agency: AgencyName::new(&*node.spec.agency).ok(),
         state,
-        not_ready: reported
-            .find_map(|group| group.not_ready.clone())
-            .filter(|_| state == NodeHealth::Running),
+        not_ready: if state == NodeHealth::Running {
+            reported.find_map(|group| group.not_ready.clone())
+        } else {
+            None
+        },
         pid: None,
         listeners: Listeners {
             rpc_in_cluster: endpoint.map(|it| {

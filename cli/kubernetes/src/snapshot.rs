@@ -181,9 +181,10 @@ fn pod_snapshot(pod: &Pod) -> PodSnapshot {
     let started = state.and_then(|state| state.running.as_ref()?.started_at.as_ref());
     // After a restart, keep the events since the pod's creation, because the cause precedes the container's latest
     // start.
-    let since = started
-        .filter(|_| restarts == 0)
-        .or(pod.metadata.creation_timestamp.as_ref());
+    let since = match started {
+        Some(started) if restarts == 0 => Some(started),
+        _ => pod.metadata.creation_timestamp.as_ref(),
+    };
     PodSnapshot {
         since: since.map(|time| time.0),
         phase: status.phase.clone().unwrap_or_default(),

@@ -49,12 +49,12 @@ impl TokenUse {
                 .iter()
                 .any(|code| it["error"]["code"] == *code)
         };
-        let outcome = match responses.first().filter(|_| responses.iter().all(is_refusal)) {
-            Some(refusal) => Outcome::Refused {
+        let outcome = match responses.first() {
+            Some(refusal) if responses.iter().all(is_refusal) => Outcome::Refused {
                 at: now,
                 why: format!("the node refuses the console's token: {}", refusal["error"]["message"]),
             },
-            None => Outcome::Accepted,
+            _ => Outcome::Accepted,
         };
         self.0
             .lock()

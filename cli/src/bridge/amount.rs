@@ -16,7 +16,11 @@ pub fn parse(text: &str, decimals: u8) -> anyhow::Result<U256> {
     let width = usize::from(decimals);
     let digits = format!("{whole}{fraction:0<width$}");
     let is_plain = !whole.is_empty() && fraction.len() <= width && digits.bytes().all(|it| it.is_ascii_digit());
-    let amount = U256::from_str_radix(&digits, 10).ok().filter(|_| is_plain);
+    let amount = if is_plain {
+        U256::from_str_radix(&digits, 10).ok()
+    } else {
+        None
+    };
     amount.with_context(|| {
         format!("{text:?} is no amount; expected whole tokens with at most {decimals} decimals, such as 25")
     })

@@ -588,8 +588,11 @@ async fn check_nonce(context: &BridgeContext, deployment: &Deployment, proposed:
 
 /// Returns the reason for which the first call of a transaction would fail now, if it would.
 async fn failure(context: &BridgeContext, deployment: &Deployment, proposed: &Proposed) -> Option<String> {
+    let Call { to, data } = proposed.calls.first()?;
     // The call of a pause has no signatures yet, so it would always fail.
-    let Call { to, data } = proposed.calls.first().filter(|_| !proposed.is_pause(deployment))?;
+    if proposed.is_pause(deployment) {
+        return None;
+    }
     let params = json!([{"from": deployment.sides[proposed.chain].safe, "to": to, "data": data}, Block::Latest]);
     match context.clients[proposed.chain]
         .request::<Bytes>("eth_call", params)

@@ -40,7 +40,11 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
     let status = agency.status.as_ref().ok_or(NotExportable::NoCertificate)?;
     let certificate = status.certificate.clone();
     let external = ExternalAgency {
-        attestation: status.attestation.clone().filter(|_| certificate.is_some()),
+        attestation: if certificate.is_some() {
+            status.attestation.clone()
+        } else {
+            None
+        },
         certificate,
         certificate_signing_request: status.certificate_signing_request.clone(),
         governance_account: status.governance_account.clone(),

@@ -66,7 +66,10 @@ fn outdated_checkpoint(
 
 /// Returns whether `node` belongs to this namespace and the manifests make it an archive node of `member`'s group.
 fn is_declared_archive(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -> bool {
-    let Some(manifests) = status.manifests.as_ref().filter(|_| node.is_own) else {
+    if !node.is_own {
+        return false;
+    }
+    let Some(manifests) = &status.manifests else {
         return false;
     };
     let group = member.name.as_ref().and_then(|name| manifests.groups.get(name));
@@ -77,9 +80,10 @@ fn is_declared_archive(status: &NamespaceStatus, node: &NodeState, member: &Memb
 }
 
 fn incomplete_archive(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
-    let first = member
-        .states_from()
-        .filter(|_| is_declared_archive(status, node, member))?;
+    let first = member.states_from()?;
+    if !is_declared_archive(status, node, member) {
+        return None;
+    }
     Some(Finding::warning(
         Subject::member(&node.name, member.group),
         Symptom::ArchiveIncomplete,

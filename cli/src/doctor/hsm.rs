@@ -31,10 +31,10 @@ pub(crate) async fn test_keys(
     status: &NamespaceStatus,
 ) -> Vec<Finding> {
     let is_reported = |identity: &Identity| {
-        let answer = observation
-            .answers
-            .get(identity.owner())
-            .filter(|_| matches!(identity, Identity::Node(_)));
+        if !matches!(identity, Identity::Node(_)) {
+            return false;
+        }
+        let answer = observation.answers.get(identity.owner());
         answer.is_some_and(|it| it.report.as_ref().is_ok_and(|report| report.signer_problem.is_some()))
     };
     let in_hsm = status

@@ -125,7 +125,10 @@ fn isolated(evidence: &NodeEvidence<'_>) -> Option<Finding> {
 /// Reports the groups that the manifests assign to the node, but that an administrator has stopped or removed there.
 /// The node's report describes such a group as halted, whereas its metrics do not.
 fn stopped_groups(evidence: &NodeEvidence<'_>) -> Vec<Finding> {
-    let Some(report) = evidence.report.filter(|_| !evidence.metrics.is_empty()) else {
+    if evidence.metrics.is_empty() {
+        return vec![];
+    }
+    let Some(report) = evidence.report else {
         return vec![];
     };
     let program = evidence.status.platform.program();

@@ -16,7 +16,10 @@ pub(super) fn examine(status: &NamespaceStatus) -> impl Iterator<Item = Finding>
 
 fn finding(group: &GroupState) -> Option<Finding> {
     let alone = group.unaccepted_powers.clone();
-    let tolerance = group.tolerance.as_ref().filter(|_| !alone.is_empty())?;
+    if alone.is_empty() {
+        return None;
+    }
+    let tolerance = group.tolerance.as_ref()?;
     let has = |power| alone.iter().any(|it| it.powers.contains(&power));
     let mut why = vec![];
     let mut advice = vec![];

@@ -32,12 +32,15 @@ pub(super) fn examine(status: &NamespaceStatus, group: &GroupState) -> Vec<Findi
             },
         )
     });
+    if group.height.is_none() {
+        return runs.into_iter().collect();
+    }
     let lacking = status.members(id).filter(|(_, it)| {
         it.health == MemberHealth::NotRunning
             && !it.is_hosted()
             && matches!(it.role, ChainRole::Sealer | ChainRole::Observer)
     });
-    let lacking = lacking.filter(|_| group.height.is_some()).map(|(node, _)| {
+    let lacking = lacking.map(|(node, _)| {
         Finding::problem(
             Subject::member(&node.name, id),
             Symptom::MemberLacksGroup,

@@ -189,15 +189,15 @@ pub(super) fn add_agency(
 /// Builds a Node's `spec.p2p` from the value of `--advertise`. On a cluster each node gets its own load balancer. On a
 /// machine, `index` is added to the port.
 fn p2p(advertise: &str, node: &NodeName, index: usize, (platform, first_port): Ground) -> anyhow::Result<Value> {
-    let (host, port) = match advertise.rsplit_once(':').filter(|_| !advertise.ends_with(']')) {
-        Some((host, port)) => {
+    let (host, port) = match advertise.rsplit_once(':') {
+        Some((host, port)) if !advertise.ends_with(']') => {
             let port = port.parse::<u16>();
             (
                 host,
                 port.with_context(|| format!("--advertise {advertise}: accepted are HOST and HOST:PORT"))?,
             )
         }
-        None => (advertise, first_port),
+        _ => (advertise, first_port),
     };
     let address = |port: usize| format!("{}:{port}", host.replace("{node}", node.as_str()));
     let port = usize::from(port);

@@ -54,7 +54,11 @@ fn trust(view: &View) -> anyhow::Result<Trust> {
     let status = status.with_context(|| format!("Consortium/{name} has no chain certificate yet"))?;
     Ok(Trust {
         certificates: status.trusted.clone(),
-        issuing: status.fingerprint.clone().filter(|_| status.trusted.len() > 1),
+        issuing: if status.trusted.len() > 1 {
+            status.fingerprint.clone()
+        } else {
+            None
+        },
         waivers: vec![],
     })
 }
@@ -74,12 +78,10 @@ fn invitations(view: &View) -> impl Iterator<Item = Invitation> {
 /// Returns `None` if there is no draft, or if the Group already exists.
 fn draft(view: &View, group: &GroupName) -> anyhow::Result<Option<Value>> {
     let file = format!("{group}.{DRAFT}");
-    let Some(text) = view
-        .folder
-        .files
-        .get(&file)
-        .filter(|_| !view.known.groups.contains_key(group))
-    else {
+    if view.known.groups.contains_key(group) {
+        return Ok(None);
+    }
+    let Some(text) = view.folder.files.get(&file) else {
         return Ok(None);
     };
     let object: Value = serde_yaml::from_str(text).with_context(|| format!("read {file}"))?;
@@ -193,7 +195,9 @@ fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>>
             is_certified || !is_founder,
             "the bundle with the certificate of {name} has not arrived; its nodes pass it on once it has run `accept`"
         );
-        all.extend(objects.into_iter().filter(|_| is_certified));
+        if is_certified {
+            all.extend(objects);
+        }
     }
     Ok(all)
 }
@@ -286,12 +290,10 @@ pub(super) fn verified(view: &View, application: &Application) -> anyhow::Result
     let owner = |node: &str| Some(view.known.nodes.get(node)?.spec.agency.as_str());
     check_requests(name.as_str(), &external.requests, key, owner).map_err(error_of)?;
     for (node, object) in &facts.nodes {
-        let external = object
-            .spec
-            .external
-            .as_ref()
-            .filter(|_| object.spec.agency == name.as_str());
-        let external = external.with_context(|| format!("Node/{node} in the file is not of {name}"))?;
+        let external = match &object.spec.external {
+            Some(external) if object.spec.agency == name.as_str() => external,
+            _ => bail!("Node/{node} in the file is not of {name}"),
+        };
         let statement = Statement::node(node.as_str(), name.as_str(), external);
         check(
             FIELD,

@@ -265,7 +265,10 @@ impl View {
 fn condition<'a>(object: &'a Value, kind: &str) -> Option<&'a Value> {
     let status = &object["status"];
     let is_current = status["observedGeneration"].as_i64() >= object["metadata"]["generation"].as_i64();
-    let mut conditions = status["conditions"].as_array().filter(|_| is_current)?.iter();
+    if !is_current {
+        return None;
+    }
+    let mut conditions = status["conditions"].as_array()?.iter();
     conditions.find(|it| it["type"] == kind)
 }
 

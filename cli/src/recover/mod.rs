@@ -119,7 +119,9 @@ async fn newest_survivor(
         .into_iter()
         .min_by_key(|(_, state, _)| Reverse(state.now.height));
     // A node refuses the request until its ledger has the block that admitted it, but it still reports its height.
-    if let Some((_, state, _)) = newest.as_ref().filter(|_| !silent.is_empty()) {
+    if !silent.is_empty()
+        && let Some((_, state, _)) = newest.as_ref()
+    {
         let status = NamespaceStatus::of(&backend.observe().await?);
         silent.retain(|(name, id, _)| {
             let host = status.hosts(*id).find(|(node, _)| node.name == *name);

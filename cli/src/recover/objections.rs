@@ -87,7 +87,7 @@ fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool,
              left anywhere, add --force",
             evidence.unwrap_or_default()
         ));
-    } else if let Some(known) = known.filter(|_| !has_new_disks) {
+    } else if !has_new_disks && let Some(known) = known {
         // After a restore this is only a warning, because a backup is usually older than the checkpoint.
         objections.push(format!(
             "group {id} has had at least {known} blocks, and this recovery would give up all after block {}. Start or connect a member \

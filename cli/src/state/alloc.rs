@@ -243,10 +243,11 @@ impl File<'_> {
         self.release(&changed)?;
         let accounts = changed.accounts.iter().filter_map(|(address, account)| {
             let account = (*account)?;
-            let code = initial
-                .code
-                .get(&account.code_hash)
-                .filter(|_| account.code_hash != EMPTY_CODE_HASH);
+            let code = if account.code_hash == EMPTY_CODE_HASH {
+                None
+            } else {
+                initial.code.get(&account.code_hash)
+            };
             Some(Entry::Account {
                 address: *address,
                 nonce: account.nonce,

@@ -165,7 +165,8 @@ fn row_key(table: Option<&str>, key: &[u8]) -> Vec<u8> {
 fn parts_of(sort_key: &[u8]) -> Option<(Option<&str>, &[u8])> {
     let (length, rest) = sort_key.split_first()?;
     let (table, rest) = rest.split_at_checked(usize::from(length.saturating_sub(1)))?;
-    Some((str::from_utf8(table).ok().filter(|_| *length > 0), rest.get(1..)?))
+    let table = if *length > 0 { str::from_utf8(table).ok() } else { None };
+    Some((table, rest.get(1..)?))
 }
 
 impl File<'_> {

@@ -87,10 +87,12 @@ pub(super) fn of_group(
 ) -> Vec<Approval> {
     let Some(name) = &group.name else { return vec![] };
     let Some(view) = &group.chain else {
+        // On a machine, the recorded status dates from the last `up` and may be outdated, so it is not used.
+        if observation.platform != super::Platform::Cluster {
+            return vec![];
+        }
         let status = observation.status(&ObjectRef::Group(name.clone()));
         let changes = status.iter().flat_map(|status| &status.facts.changes);
-        // On a machine, the recorded status dates from the last `up` and may be outdated, so it is not used.
-        let changes = changes.filter(|_| observation.platform == super::Platform::Cluster);
         return changes
             .filter_map(|change| recorded(observation, owners, name, group, change))
             .collect();

@@ -235,7 +235,11 @@ fn bridge(observation: &Observation, name: &BridgeName) -> BridgeState {
         verdict: BridgeVerdict::NotDeployed,
         threshold: (in_force.or_else(|| spec?.threshold.try_into().ok())).unwrap_or_default(),
         signers: agencies.into_iter().map(|it| signer(observation, name, it)).collect(),
-        obstacle: ready.filter(|_| !is_ready).map(|it| sentence(&it.message)),
+        obstacle: if is_ready {
+            None
+        } else {
+            ready.map(|it| sentence(&it.message))
+        },
         token: seen.token.map(|token| Token {
             name: elide_middle(&plain(&token.name), NAME_CHARS_MAX),
             symbol: elide_middle(&plain(&token.symbol), SYMBOL_CHARS_MAX),
@@ -289,7 +293,11 @@ fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) ->
         message: sentence(&it.message),
         remedy: sentence(&it.remedy),
     };
-    let message = recorded.filter(|_| is_hidden).and_then(|it| it.message.as_deref());
+    let message = if is_hidden {
+        recorded.and_then(|it| it.message.as_deref())
+    } else {
+        None
+    };
     SignerState {
         account: (recorded.and_then(|it| it.account.parse().ok())).or_else(|| Some(answered?.account)),
         agency,

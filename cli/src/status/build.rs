@@ -189,9 +189,11 @@ impl Observation {
     /// Fills in what single agencies can do to `group`, and which of those powers its manifest does not accept.
     fn add_tolerance(&self, group: &mut GroupState, owners: &Owners) {
         // On a machine, the recorded status dates from the last `up` and may be outdated.
-        let recorded = self
-            .group_status(group.id)
-            .filter(|_| self.platform == Platform::Cluster);
+        let recorded = if self.platform == Platform::Cluster {
+            self.group_status(group.id)
+        } else {
+            None
+        };
         let current = group
             .chain
             .as_ref()

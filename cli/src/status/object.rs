@@ -140,7 +140,8 @@ const PROBLEMS: [(&str, &str, Phase); 10] = [
 /// `observed` is the one that the operator last reconciled. If `observed` is older, the phase is `NotSeen`.
 pub fn object_state(generation: Option<i64>, observed: Option<i64>, conditions: &[Condition]) -> ObjectState {
     let of_kind = |kind: &str| conditions.iter().find(|found| found.type_ == kind);
-    let Some(ready) = of_kind("Ready").filter(|_| observed >= generation) else {
+    let ready = if observed >= generation { of_kind("Ready") } else { None };
+    let Some(ready) = ready else {
         let what = match observed {
             None => "no operator has reconciled it yet".to_owned(),
             Some(snapshot) => format!(

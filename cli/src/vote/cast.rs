@@ -59,11 +59,11 @@ pub struct Voter {
 impl Voter {
     /// Returns the voter for `agency`. Fails if the agency's governance key is not in the namespace.
     pub fn agency(status: &NamespaceStatus, agency: &AgencyName) -> anyhow::Result<Self> {
-        let account = status
-            .index
-            .accounts
-            .get(agency)
-            .filter(|_| status.index.own.contains(agency));
+        let account = if status.index.own.contains(agency) {
+            status.index.accounts.get(agency)
+        } else {
+            None
+        };
         Ok(Self {
             name: agency.clone(),
             account: *account.with_context(|| format!("no governance key of {agency} is in {}", status.namespace))?,

@@ -110,17 +110,18 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
             .with_context(|| format!("read the account's key in {}", file.display()))?,
         None => Voter::agency(&status, &select_voter(&status, approval, args)?)?,
     };
-    let effect = approval
-        .effect_text
-        .iter()
-        .filter(|_| !args.withdraw)
-        .map(|effect| format!("; {effect}"));
+    let effect = match &approval.effect_text {
+        Some(effect) if !args.withdraw => format!("; {effect}"),
+        _ => String::new(),
+    };
     let act = act(&status, approval, &voter, args.withdraw)?;
-    output::line_to_stderr(&format!("{act}{}", effect.collect::<String>()));
+    output::line_to_stderr(&format!("{act}{effect}"));
     if let Some(owner) = &approval.owner {
         output::line_to_stderr(&format!("{} belongs to {owner}", approval.subject));
     }
-    if let Some(tolerance) = approval.tolerance.as_ref().filter(|_| !args.withdraw) {
+    if !args.withdraw
+        && let Some(tolerance) = approval.tolerance.as_ref()
+    {
         output::line_to_stderr(&format!("if it passes: {tolerance}"));
     }
     let outcome = cast(client, &status, approval, &voter, args.withdraw).await?;

@@ -167,8 +167,10 @@ pub(crate) const fn is_of_node(certificate: &Certificate) -> bool {
 }
 
 fn holder(cx: &Context, certificate: &Certificate) -> Markup {
-    let node = cx.status.node(&certificate.holder).filter(|_| is_of_node(certificate));
-    node.map_or_else(|| ui::name(&certificate.holder), states::node_link)
+    match cx.status.node(&certificate.holder) {
+        Some(node) if is_of_node(certificate) => states::node_link(node),
+        _ => ui::name(&certificate.holder),
+    }
 }
 
 /// Renders a progress bar of the elapsed part of a certificate's validity period, with a tick where renewal becomes

@@ -86,7 +86,9 @@ async fn wait(api: &Api<Pod>, name: &str, container: Option<String>) -> anyhow::
             PodOutcome::Failed(message) => bail!("{}", message.trim()),
             PodOutcome::Running { obstacle } => obstacle,
         };
-        if let Some(text) = obstacle.as_ref().filter(|_| obstacle != shown) {
+        if obstacle != shown
+            && let Some(text) = obstacle.as_ref()
+        {
             output::line_to_stderr(&format!("pod {name} is waiting: {}", printable_lines(text)));
         }
         shown = obstacle;

@@ -163,14 +163,16 @@ impl Declaration {
             let is_waiting = waiting
                 .iter()
                 .any(|(object, _)| *object == ObjectRef::Group(group.clone()));
-            let founders = manifest.spec.genesis.committee.iter().flat_map(|it| &it.seats);
-            for (index, seat) in founders.enumerate().filter(|_| is_waiting) {
-                check(
-                    format!("spec.genesis.committee.seats[{index}].agency"),
-                    "Agency",
-                    &seat.agency,
-                    &agencies,
-                );
+            if is_waiting {
+                let founders = manifest.spec.genesis.committee.iter().flat_map(|it| &it.seats);
+                for (index, seat) in founders.enumerate() {
+                    check(
+                        format!("spec.genesis.committee.seats[{index}].agency"),
+                        "Agency",
+                        &seat.agency,
+                        &agencies,
+                    );
+                }
             }
             let Some(agreed) = &manifest.spec.agreed else { continue };
             for (index, member) in agreed

@@ -139,13 +139,10 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
 /// Returns false if a manifest must be corrected.
 fn report(declaration: &manifests::Declaration, remaining: &converge::Remaining, shows_waits: bool) -> bool {
     let describe = |(object, message): &(_, String)| declaration.describe(object, message);
-    for it in remaining
-        .waiting
-        .iter()
-        .chain(&remaining.undecided)
-        .filter(|_| shows_waits)
-    {
-        output::line_to_stderr(&format!("waiting: {}", describe(it)));
+    if shows_waits {
+        for it in remaining.waiting.iter().chain(&remaining.undecided) {
+            output::line_to_stderr(&format!("waiting: {}", describe(it)));
+        }
     }
     remaining.notes.iter().map(describe).for_each(output::note);
     remaining.warnings.iter().map(describe).for_each(output::warning);

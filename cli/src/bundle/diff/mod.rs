@@ -183,9 +183,13 @@ pub(super) fn text(changes: &[Change]) -> String {
         };
         all += &format!("{}: {outcome}\n", change.object);
         // A refused object shows only its refusals.
-        let fields = change.fields.iter().filter(|_| change.outcome != Outcome::Refused);
+        let shown: &[FieldChange] = if change.outcome == Outcome::Refused {
+            &[]
+        } else {
+            &change.fields
+        };
         let (of_accounts, mut fields): (Vec<&FieldChange>, Vec<&FieldChange>) =
-            fields.partition(|one| one.field.starts_with(ACCOUNTS));
+            shown.iter().partition(|one| one.field.starts_with(ACCOUNTS));
         fields.extend(of_accounts.iter().take(ACCOUNT_FIELDS_MAX));
         let width = fields.iter().map(|one| label(&one.field).chars().count());
         let width = width.max().unwrap_or(0);

@@ -190,9 +190,10 @@ impl Interface {
     /// Decodes the constructor's arguments from the input of a deployment. Returns `None` unless the input is this
     /// contract's bytecode followed by valid arguments.
     pub fn creation(&self, input: &[u8]) -> Option<Decoded> {
-        let arguments = input
-            .strip_prefix(&*self.creation)
-            .filter(|_| !self.creation.is_empty())?;
+        if self.creation.is_empty() {
+            return None;
+        }
+        let arguments = input.strip_prefix(&*self.creation)?;
         let inputs = self
             .abi
             .constructor()

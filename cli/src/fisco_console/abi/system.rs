@@ -35,7 +35,8 @@ fn at(number: u64) -> Address {
 pub fn system_contract(address: Address) -> Option<&'static Interface> {
     match handle_number(&address) {
         Some(_) => CONTRACTS.get(&at(HANDLES)),
-        None => CONTRACTS.get(&address).filter(|_| address != at(HANDLES)),
+        None if address == at(HANDLES) => None,
+        None => CONTRACTS.get(&address),
     }
 }
 

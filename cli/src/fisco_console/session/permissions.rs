@@ -98,17 +98,19 @@ impl Session {
     ) -> Vec<String> {
         let mut lists = BTreeMap::new();
         let mut unread = None;
-        for entry in grantees.entries().iter().filter(|_| !accounts.is_empty()) {
-            let Grantee::Administrator(administrator) = entry else {
-                continue;
-            };
-            match self.read_list(permission, *administrator).await {
-                Ok(list) => drop(lists.insert(*administrator, list)),
-                Err(why) => {
-                    unread = Some(format!(
-                        "the list of {} was not read: {why}",
-                        self.names().agency(administrator)
-                    ))
+        if !accounts.is_empty() {
+            for entry in grantees.entries() {
+                let Grantee::Administrator(administrator) = entry else {
+                    continue;
+                };
+                match self.read_list(permission, *administrator).await {
+                    Ok(list) => drop(lists.insert(*administrator, list)),
+                    Err(why) => {
+                        unread = Some(format!(
+                            "the list of {} was not read: {why}",
+                            self.names().agency(administrator)
+                        ))
+                    }
                 }
             }
         }

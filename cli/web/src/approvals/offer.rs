@@ -107,9 +107,12 @@ impl<'a> Open<'a> {
         if self.group.verdict == Verdict::Stalled {
             return Some(VoteBlocker::NoQuorum);
         }
+        if offer.is_withdrawal {
+            return None;
+        }
         let chain = self.group.chain.as_ref()?;
         let account = cx.status.index.accounts.get(offer.agency)?;
-        let ballot = self.approval.ballot.as_ref().filter(|_| !offer.is_withdrawal)?;
+        let ballot = self.approval.ballot.as_ref()?;
         let trial = chain
             .governance
             .clone()

@@ -17,11 +17,10 @@ pub(super) fn card(view: View<'_>) -> Markup {
     let field = |name| cx.address.query.get(name).unwrap_or_default();
     let order = plan::order(view);
     // Show no validation error until an amount has been entered.
-    let mistake = order
-        .as_ref()
-        .err()
-        .filter(|_| !field("amount").is_empty())
-        .map(|it| it.sentence(view));
+    let mistake = match &order {
+        Err(mistake) if !field("amount").is_empty() => Some(mistake.sentence(view)),
+        _ => None,
+    };
     let body = html! {
         form #transfer .stack.roomy action={ "/bridges/" (view.bridge.name) } data-preview
             data-balance=[account.map(|it| plan::balance(view, it).to_string())] {

@@ -98,11 +98,11 @@ async fn rights(chain: Chain<'_>, address: Address, is_contract: bool) -> anyhow
         may_send: is_true(&send),
         may_deploy: is_true(&deploy),
         is_operator: granted(&operators).contains(&address),
-        weight: seat
-            .get(1)
-            .and_then(Value::as_str)
-            .filter(|_| is_true(&seat))
-            .map(str::to_owned),
+        weight: if is_true(&seat) {
+            seat.get(1).and_then(Value::as_str).map(str::to_owned)
+        } else {
+            None
+        },
     })
 }
 

@@ -47,9 +47,9 @@ pub(super) async fn card(
     let (mut holdings, counted) = holdings(&found.entries);
     let left_out = holdings.len().saturating_sub(TOKENS_MAX);
     holdings.truncate(TOKENS_MAX);
-    let next = match counted.checked_sub(1).filter(|_| counted < found.entries.len()) {
-        Some(last) => Some(found.entries[last].position()),
-        None => found.remaining,
+    let next = match counted.checked_sub(1) {
+        Some(last) if counted < found.entries.len() => Some(found.entries[last].position()),
+        _ => found.remaining,
     };
     let contracts: Vec<_> = holdings.iter().map(|(contract, _)| *contract).collect();
     let known = memory.identify_with_tokens(chain, contracts.clone(), contracts).await?;
@@ -107,10 +107,12 @@ pub(super) async fn card(
         } @else {
             (ui::empty(t!(cx, "No token transfers in these blocks", "这些区块中没有代币转账"), html! {}))
         }
-        @if let Some(transfer) = found.entries.first().filter(|_| left_out > 0) {
-            p {
-                (t!(cx, "Tokens of the same transfer that are not shown: {left_out}.", "同一笔转账中未显示的代币：{left_out} 种。"))
-                " " (view.transaction(transfer.transaction_hash))
+        @if left_out > 0 {
+            @if let Some(transfer) = found.entries.first() {
+                p {
+                    (t!(cx, "Tokens of the same transfer that are not shown: {left_out}.", "同一笔转账中未显示的代币：{left_out} 种。"))
+                    " " (view.transaction(transfer.transaction_hash))
+                }
             }
         }
         @if let Some(next) = next {

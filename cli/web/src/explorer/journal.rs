@@ -73,7 +73,10 @@ impl Journal {
             .transactions
             .first()
             .map(|it| it.hash);
-        let Some(interface) = system_contract(contract).filter(|_| newest != self.newest) else {
+        if newest == self.newest {
+            return Ok(None);
+        }
+        let Some(interface) = system_contract(contract) else {
             return Ok(None);
         };
         let mut listed = Vec::new();
@@ -113,7 +116,7 @@ impl Journal {
                 let receipt: Receipt = answers.take()?;
                 // A rejected write is still a successful transaction; it returns a negative code.
                 let is_done = receipt.output.first() == Some(&0);
-                let call = interface.call(&receipt.input).filter(|_| is_done);
+                let call = if is_done { interface.call(&receipt.input) } else { None };
                 let arguments = call.and_then(|call| {
                     let texts = call
                         .fields

@@ -147,8 +147,12 @@ impl Known {
             .chain(TokenStandard::ALL)
             .map(|it| -> &Interface { it.interface() });
         let is_registered = address.and_then(|address| self.registrar(address)).is_some();
-        let preferred = standards.clone().filter(move |_| is_registered);
-        preferred.chain(own).chain(files).chain(standards)
+        let preferred = if is_registered {
+            standards.clone().collect()
+        } else {
+            Vec::new()
+        };
+        preferred.into_iter().chain(own).chain(files).chain(standards)
     }
 
     /// Decodes an event with the first ABI that has it.
@@ -233,10 +237,10 @@ impl Memory {
         let mut count = 0;
         for address in addresses {
             let is_exact = |it: &Contract| matches!(it.source, Source::File(_, Fit::Code | Fit::Address));
-            let registration = registrations
-                .get(&address)
-                .filter(|_| !contracts.get(&address).is_some_and(is_exact));
-            let Some(&(transaction, name, version)) = registration else {
+            if contracts.get(&address).is_some_and(is_exact) {
+                continue;
+            }
+            let Some(&(transaction, name, version)) = registrations.get(&address) else {
                 continue;
             };
             bytes += transaction.input_bytes as usize;
@@ -323,14 +327,12 @@ impl Memory {
         let mut unknown = Vec::new();
         for &address in addresses {
             let kept = self.kept();
-            match kept
-                .fits
-                .get(&(chain.id(), address))
-                .filter(|_| kept.files.digest == files.digest)
+            if kept.files.digest == files.digest
+                && let Some(fit) = kept.fits.get(&(chain.id(), address))
             {
-                Some(fit) => fits.push((address, *fit)),
-                None if unknown.len() < FETCHED_MAX && !files.read.is_empty() => unknown.push(address),
-                None => {}
+                fits.push((address, *fit));
+            } else if unknown.len() < FETCHED_MAX && !files.read.is_empty() {
+                unknown.push(address);
             }
         }
         let requests = unknown

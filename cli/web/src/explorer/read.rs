@@ -79,13 +79,8 @@ pub(super) async fn card(
     }
     let from = query.parsed("from").unwrap_or(0).min(functions.len());
     let item = |(index, function): (usize, &ReadFunction)| {
-        form(
-            view,
-            index,
-            from,
-            function,
-            answered.as_ref().filter(|_| called == Some(index)),
-        )
+        let answer = if called == Some(index) { answered.as_ref() } else { None };
+        form(view, index, from, function, answer)
     };
     let forms = fitting(functions.iter().enumerate().skip(from).map(item), FORMS_BYTES);
     let end = from + forms.len();
@@ -107,7 +102,12 @@ pub(super) async fn card(
 }
 
 fn form(view: View<'_>, index: usize, from: usize, function: &ReadFunction, answer: Option<&Markup>) -> Markup {
-    let mut given = view.cx.address.query.all("argument").filter(|_| answer.is_some());
+    let arguments = if answer.is_some() {
+        view.cx.address.query.all("argument").collect()
+    } else {
+        Vec::new()
+    };
+    let mut given = arguments.into_iter();
     html! {
         li.reader id={ "function-" (index) } {
             code.function { (name(&function.name)) }

@@ -129,7 +129,11 @@ fn token([is_721, is_1155, balance, name, symbol, decimals]: &[Value; 6]) -> Opt
         _ => TokenStandard::Erc20,
     };
     let text = |value: &Value| shortened(value.as_str().unwrap_or_default(), NAME_CHARS_MAX);
-    let decimals = decimals.as_str().filter(|_| standard == TokenStandard::Erc20);
+    let decimals = if standard == TokenStandard::Erc20 {
+        decimals.as_str()
+    } else {
+        None
+    };
     Some(Token {
         standard,
         name: text(name),

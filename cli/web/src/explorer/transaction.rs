@@ -291,7 +291,7 @@ pub(super) fn failure(view: View<'_>, to: Option<Address>, receipt: &Receipt) ->
 
 fn call(view: View<'_>, to: Option<Address>, input: &[u8]) -> Markup {
     let decoded = view.call(to, input);
-    let text = as_text(input).filter(|_| to.is_some());
+    let text = if to.is_some() { as_text(input) } else { None };
     let shows_hex = decoded.is_none() && text.is_none() && input.len() <= 512;
     html! {
         @if let Some(decoded) = &decoded {
@@ -333,7 +333,11 @@ fn returned(view: View<'_>, to: Option<Address>, input: &[u8], output: &[u8]) ->
 }
 
 pub(super) fn result(view: View<'_>, to: Option<Address>, receipt: &Receipt) -> Markup {
-    let fields = returned(view, to, &receipt.input, &receipt.output).filter(|_| receipt.status == 0);
+    let fields = if receipt.status == 0 {
+        returned(view, to, &receipt.input, &receipt.output)
+    } else {
+        None
+    };
     html! {
         @if let Some(fields) = fields { h3 { (t!(view, "Result", "返回值")) } div #result { (view.fields(to, &fields)) } }
         (view.data("output", &t!(view, "Raw output", "原始输出"), &receipt.output, false))
@@ -403,15 +407,25 @@ fn call_tree(view: View<'_>, frames: &Result<Vec<(usize, &Frame)>, &anyhow::Erro
 }
 
 fn branch(view: View<'_>, depth: usize, frame: &Frame) -> Markup {
-    let called = frame.to.filter(|_| !frame.kind.starts_with("CREATE"));
+    let called = if frame.kind.starts_with("CREATE") {
+        None
+    } else {
+        frame.to
+    };
     let decoded = view.call(called, &frame.input);
-    let fields = decoded
-        .iter()
-        .flat_map(|call| &call.fields)
-        .filter(|_| called.and_then(system_contract).is_some());
-    let table = fields
-        .filter(|field| field.name == "table")
-        .find_map(|field| field.value.as_str());
+    let table = match &decoded {
+        Some(call) if called.and_then(system_contract).is_some() => call
+            .fields
+            .iter()
+            .filter(|field| field.name == "table")
+            .find_map(|field| field.value.as_str()),
+        _ => None,
+    };
+    let result = if frame.error.is_none() {
+        returned(view, called, &frame.input, &frame.output)
+    } else {
+        None
+    };
     html! {
         li class={ "depth-" (depth.min(INDENT_MAX)) } {
             div.spread {
@@ -423,7 +437,7 @@ fn branch(view: View<'_>, depth: usize, frame: &Frame) -> Markup {
                         Some(decoded) => (view.line(decoded)),
                         None => (view.function(called, &frame.input)),
                     }
-                    @if let Some(fields) = returned(view, called, &frame.input, &frame.output).filter(|_| frame.error.is_none()) {
+                    @if let Some(fields) = result {
                         code.call.muted { "→ " (view.inline(&fields)) }
                     }
                     @if let Some(table) = table { span.small { (t!(view, "table ", "数据表 ")) (view.table(table)) } }

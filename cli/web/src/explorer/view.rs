@@ -226,9 +226,9 @@ impl View<'_> {
             trusted,
             Some(&self.href(format_args!("accounts/{whole}"))),
         );
-        match self.known.contracts.get(&address).filter(|_| trusted.is_none()) {
-            Some(contract) => html! { span.named { span.tag { (name(&contract.name)) } (link) } },
-            None => link,
+        match self.known.contracts.get(&address) {
+            Some(contract) if trusted.is_none() => html! { span.named { span.tag { (name(&contract.name)) } (link) } },
+            _ => link,
         }
     }
 
@@ -492,7 +492,10 @@ pub(super) fn group_name(cx: &Context, group: &GroupState) -> String {
 }
 
 fn address_in(field: &Field) -> Option<Address> {
-    field.value.as_str().filter(|_| field.kind == "address")?.parse().ok()
+    if field.kind != "address" {
+        return None;
+    }
+    field.value.as_str()?.parse().ok()
 }
 
 /// Returns the addresses of the contracts that the given transactions call or create.

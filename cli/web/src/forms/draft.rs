@@ -176,8 +176,10 @@ impl<'a> Sources<'a> {
         let nodes = read.nodes.iter().map(|(name, it)| node::validate(name, it).map(drop));
         let groups = read.groups.iter().map(|(name, it)| {
             let valid = group::validate(&ctx, name, it)?;
-            let consortium = manifests.consortiums.get(&valid.consortium);
-            let Some(consortium) = consortium.filter(|_| !recorded.contains(name)) else {
+            if recorded.contains(name) {
+                return Ok(());
+            }
+            let Some(consortium) = manifests.consortiums.get(&valid.consortium) else {
                 return Ok(());
             };
             let inputs = GenesisInputs {

@@ -135,10 +135,11 @@ pub(super) fn role(cx: &Context, sources: &Sources<'_>) -> Filled {
             );
             return Err(absent.into());
         }
-        let role = ROLES
-            .iter()
-            .find(|(name, ..)| *name == role)
-            .filter(|_| !node.is_empty());
+        let role = if node.is_empty() {
+            None
+        } else {
+            ROLES.iter().find(|(name, ..)| *name == role)
+        };
         let (_, role, declared) = *role.ok_or_else(|| t!(cx, "Choose a node and a role.", "请选择节点和角色。"))?;
         let (change, consequences) = target.weigh(cx, ChangeRequest::Role(id_of(node), role))?;
         let entry = AgreedMember {
@@ -225,7 +226,11 @@ pub(super) fn seat(cx: &Context, sources: &Sources<'_>) -> Filled {
     };
     let propose = || -> Result<Proposal, Refusal> {
         let target = target.as_ref().map_err(Refusal::clone)?;
-        let account = account_of(agency).filter(|_| names().any(|it| it == agency));
+        let account = if names().any(|it| it == agency) {
+            account_of(agency)
+        } else {
+            None
+        };
         let account = account.ok_or_else(|| {
             t!(
                 cx,

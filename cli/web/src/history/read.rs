@@ -55,7 +55,7 @@ pub(super) async fn excerpt(
         } else {
             remaining
         },
-        unread: oversized.or(pruned).filter(|_| !has_more),
+        unread: if has_more { None } else { oversized.or(pruned) },
     })
 }
 

@@ -252,10 +252,11 @@ impl Chain<'_> {
         let mut results = [const { Vec::new() }; N];
         for (result, (interface, input)) in results.iter_mut().zip(asked) {
             let receipt: Receipt = answers.take()?;
-            let fields = interface
-                .result(&input, &receipt.output)
-                .filter(|_| receipt.status == 0);
-            result.extend(fields.into_iter().flatten().map(|field| field.value));
+            if receipt.status == 0
+                && let Some(fields) = interface.result(&input, &receipt.output)
+            {
+                result.extend(fields.into_iter().map(|field| field.value));
+            }
         }
         Ok(results)
     }

@@ -65,8 +65,10 @@ impl Links {
 
 /// Groups the nodes by agency name. If `only` is given, the result has only that group's members and their agencies.
 fn by_agency<'a>(status: &'a NamespaceStatus, only: Option<&GroupState>) -> BTreeMap<&'a str, Vec<&'a NodeState>> {
-    let idle = status.agencies.iter().filter(|_| only.is_none());
-    let mut agencies: BTreeMap<_, Vec<_>> = idle.map(|it| (it.name.as_str(), vec![])).collect();
+    let mut agencies: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    if only.is_none() {
+        agencies.extend(status.agencies.iter().map(|it| (it.name.as_str(), vec![])));
+    }
     for node in status
         .nodes
         .iter()

@@ -63,7 +63,9 @@ fn page(cx: &Context) -> Page {
                 (ui::card("agencies", t!(cx, "Agencies", "机构"), agencies))
             }
         }
-        @for it in status.groups.iter().filter(|_| is_small) { (signers::card(cx, it, &states::group_link(cx, it))) }
+        @if is_small {
+            @for it in &status.groups { (signers::card(cx, it, &states::group_link(cx, it))) }
+        }
         (ui::card("nodes", t!(cx, "Nodes", "节点"), nodes(cx)))
     };
     let counts = [

@@ -166,7 +166,7 @@ async fn refresh(backend: &Backend, old: &LatestStatus, heard: &mut Option<Times
     LatestStatus {
         status: Arc::new(status),
         recent: Arc::new(recent),
-        last_heard: heard.filter(|_| !is_heard),
+        last_heard: if is_heard { None } else { *heard },
         failure: None,
         is_current: true,
     }
