@@ -68,7 +68,11 @@ pub fn next_change(
     }
 
     // The list binds deposits only, so that nobody's funds are trapped on the group.
-    let list = desired.allow_list.as_ref().filter(|_| side == Side::Foreign);
+    let list = if side == Side::Foreign {
+        desired.allow_list.as_ref()
+    } else {
+        None
+    };
     let nobody = BTreeSet::new();
     let listed = &on_chain.listed;
     let wanted = list.unwrap_or(&nobody);

@@ -308,10 +308,10 @@ fn other_token(view: View<'_>) -> Option<Problem> {
 fn not_opened(view: View<'_>, config: &Config) -> Option<Problem> {
     let settings = |side: Side| &view.snapshots[side].settings;
     let is_new = |side: &Side| settings(*side).paused && settings(*side).safe.nonce == 0;
-    let side = Side::BOTH
-        .into_iter()
-        .find(is_new)
-        .filter(|_| !config.settings.paused)?;
+    if config.settings.paused {
+        return None;
+    }
+    let side = Side::BOTH.into_iter().find(is_new)?;
     Some(Problem {
         cause: Cause::CatchingUp,
         message: format!(

@@ -406,7 +406,11 @@ impl Plan<'_> {
         let unpaid: BTreeSet<_> = queue.iter().filter_map(unpaid).collect();
         let retried: Vec<_> = unpaid.into_iter().take(RETRIES_IN_PLACE).map(|(_, id)| id).collect();
         queue.sort_by_cached_key(|sent| {
-            let failed_ms = failure(sent).filter(|_| !retried.contains(&sent.id)).map(|it| it.at_ms);
+            let failed_ms = if retried.contains(&sent.id) {
+                None
+            } else {
+                failure(sent).map(|it| it.at_ms)
+            };
             let is_pending = self.carried.contains(&Purpose::Deliver(sent.id));
             (!is_pending, failed_ms, Reverse(sent.message.amount))
         });

@@ -220,8 +220,10 @@ impl Endpoints {
                 .request::<B256>("eth_sendRawTransaction", json!([raw]))
         };
         let results = self.replies(self.usable().into_iter().map(send)).await;
-        let is_taken = results.iter().any(Result::is_ok);
-        results.into_iter().find_map(Result::err).filter(|_| !is_taken)
+        if results.iter().any(Result::is_ok) {
+            return None;
+        }
+        results.into_iter().find_map(Result::err)
     }
 }
 

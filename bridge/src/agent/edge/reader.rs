@@ -110,7 +110,8 @@ impl Request<'_> {
             Some(old) => has(client, old, self.head).await?,
             None => false,
         };
-        if let Some(anchor) = self.anchor.filter(|_| !is_extended)
+        if !is_extended
+            && let Some(anchor) = self.anchor
             && !has(client, anchor, self.head).await?
         {
             return Ok(Outcome::Rewound);
@@ -157,7 +158,10 @@ impl Request<'_> {
     /// Safe multi-signature wallet is the same. Only the Safe can change settings, and each change increments its
     /// nonce.
     async fn unchanged(&self, client: &Client, is_extended: bool) -> Option<&OnChain> {
-        let settings = self.settings.filter(|_| is_extended)?;
+        if !is_extended {
+            return None;
+        }
+        let settings = self.settings?;
         let safe = self.deployment.sides[self.side].safe;
         let nonce = client
             .call(safe, &Safe::nonceCall, Block::Number(self.head))

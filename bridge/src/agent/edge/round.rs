@@ -302,7 +302,10 @@ impl Agent {
                 final_end: history.final_end(),
                 tip: history.tip,
                 anchor: history.anchor,
-                settings: history.snapshot.as_ref().filter(|_| is_checked).map(|it| &it.settings),
+                settings: match &history.snapshot {
+                    Some(snapshot) if is_checked => Some(&snapshot.settings),
+                    _ => None,
+                },
                 head,
                 final_height,
             };

@@ -39,7 +39,9 @@ fn nothing_is_signed_once_a_paid_transfer_is_taken_back() {
         world.chains[side].truncate(kept);
         world.final_height = world.final_height.min(world.chains.foreign.len() - 1);
         world.has_lost_blocks = true;
-        (0..3).filter(|_| is_restarted).for_each(|agent| world.restart(agent));
+        if is_restarted {
+            (0..3).for_each(|agent| world.restart(agent));
+        }
         // Another message with the same nonce.
         world.transfer(side, 77);
         let before = world.signatures.clone();

@@ -223,7 +223,8 @@ impl World {
         let agent = &self.agents[agent];
         let other = match side {
             Side::Foreign => agent.lie.as_ref(),
-            Side::Home => self.fork.as_ref().filter(|_| agent.is_on_fork),
+            Side::Home if agent.is_on_fork => self.fork.as_ref(),
+            Side::Home => None,
         };
         other.unwrap_or(&self.chains[side])
     }
