@@ -277,7 +277,9 @@ impl Manifests {
                     "    accounts: [{{address: \"{address}\", balance: \"1000000000000000000\"}}]"
                 );
             }
-            if let Some(document) = self.recovery.as_ref().filter(|_| id == 1) {
+            if id == 1
+                && let Some(document) = self.recovery.as_ref()
+            {
                 let _ = writeln!(text, "  recovery: {}", serde_json::json!(document));
             }
         }

@@ -73,9 +73,12 @@ impl LyingSealer {
                         (CONSENSUS, _) if index == 0 => (false_proposal(&frame.payload), Some(&lies.proposals)),
                         _ => (None, None),
                     };
-                    let count = count.filter(|_| lie.is_some());
+                    let is_lie = lie.is_some();
                     let sent = outer.send(&to, lane, group, module, lie.map_or(frame.payload, |lie| lie.0));
-                    if let Some(count) = count.filter(|_| sent.is_queued()) {
+                    if is_lie
+                        && sent.is_queued()
+                        && let Some(count) = count
+                    {
                         count.fetch_add(1, Ordering::Relaxed);
                     }
                 }));

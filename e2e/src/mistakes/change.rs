@@ -70,10 +70,12 @@ impl Edit {
         }
         let spec = manifests.get_mut(&self.place());
         let spec = spec.with_context(|| format!("there is no {} {}", self.kind, self.name))?;
-        for (path, value) in self.around.iter().filter(|_| !self.value.is_null()) {
-            let held = at(spec, path)?;
-            if held.is_null() {
-                *held = value.clone();
+        if !self.value.is_null() {
+            for (path, value) in &self.around {
+                let held = at(spec, path)?;
+                if held.is_null() {
+                    *held = value.clone();
+                }
             }
         }
         match self.path.rsplit_once('.') {

@@ -99,7 +99,7 @@ impl Inventory {
     pub fn without_specs(mut self) -> Self {
         for (name, object) in &mut self.0 {
             let is_manifest = name.split_once('/').is_some_and(|(kind, _)| MANIFESTS.contains(&kind));
-            if let Some(fields) = object.as_object_mut().filter(|_| is_manifest) {
+            if is_manifest && let Some(fields) = object.as_object_mut() {
                 fields.remove("spec");
             }
         }

@@ -59,8 +59,10 @@ impl Scene {
         let keys: Vec<Key> = seeds.iter().map(|it| testing::key(it).unwrap()).collect();
         let settings = testing::settings(&keys, signers / 2 + 1);
         let user = testing::key("user").unwrap();
-        for key in keys.iter().chain([&user]).filter(|_| anvil.is_some()) {
-            testing::fund(&clients.foreign, key.address()).await.unwrap();
+        if anvil.is_some() {
+            for key in keys.iter().chain([&user]) {
+                testing::fund(&clients.foreign, key.address()).await.unwrap();
+            }
         }
         let token = testing::deploy_token(&clients.foreign, &user).await.unwrap();
         let parties = Sides::from_fn(|side| Party {

@@ -79,10 +79,8 @@ async fn verify(consortium: &Consortium) -> Value {
 fn names(report: &Value, column: &str, key: &[u8]) -> bool {
     // A store with another format, identity or genesis may be intact, and just not this node's.
     let is_of_owner = matches!(key, b"format" | b"identity" | b"genesis");
-    if let Some(text) = report["refusal"]
-        .as_str()
-        .or_else(|| report["error"].as_str().filter(|_| is_of_owner))
-    {
+    let error = if is_of_owner { report["error"].as_str() } else { None };
+    if let Some(text) = report["refusal"].as_str().or(error) {
         return match (column, key) {
             ("headers" | "bodies" | "receipts" | "certificates", _) => {
                 text.contains(&format!("block {}", u64::from_be_bytes(*key.first_chunk().unwrap())))

@@ -132,7 +132,11 @@ fn order(role: Role, name: &str, dns_names: Vec<String>) -> anyhow::Result<Certi
         profile: Profile {
             role,
             organization: CONSORTIUM.to_owned(),
-            governance_account: governance_key()?.public().account().filter(|_| role == Role::Agency),
+            governance_account: if role == Role::Agency {
+                governance_key()?.public().account()
+            } else {
+                None
+            },
         },
         common_name: name.to_owned(),
         not_before: now.checked_sub(SignedDuration::from_mins(5))?,

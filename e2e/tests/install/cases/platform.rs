@@ -15,7 +15,11 @@ const BLOCK_2: &str = r#"{"jsonrpc":"2.0","id":1,"method":"eth_getBlockByNumber"
 
 pub(crate) async fn sample_is_used_when_a_platform_enforces_rules(site: &Site) -> anyhow::Result<()> {
     let case = site.case();
-    let cluster = case.target().cluster().filter(|_| case.target().is_own());
+    let cluster = if case.target().is_own() {
+        case.target().cluster()
+    } else {
+        None
+    };
     let cluster = cluster.context("this case leaves rules on its cluster; unset ALTHING_E2E_KUBECONFIG")?;
     site.install_by_kubectl().await?;
     let image = format!("ALTHING_NODE_IMAGE={}", cluster.name_by_digest(NODE_IMAGE).await?);

@@ -177,7 +177,9 @@ impl Tester {
             let refused = self.world.turn_into(&usual).await?;
             ensure!(refused.is_empty() || is_kept, "it cannot be taken back: {refused:?}");
             let left = self.is_as_before(&before, &under).await.context("taken back")?;
-            broken.extend(left.into_iter().filter(|_| !is_kept));
+            if !is_kept {
+                broken.extend(left);
+            }
         }
         Ok(broken)
     }
