@@ -192,14 +192,22 @@ impl SecretCache {
         }
         let state = key_state(identity, location, &secret);
         let is_usable = matches!(state, KeyState::Present(_));
-        let provided = state.public().filter(|_| location.is_provided);
-        let key = secrets::private_key(identity, &secret).ok().filter(|_| is_usable);
+        let provided = if location.is_provided { state.public() } else { None };
+        let key = if is_usable {
+            secrets::private_key(identity, &secret).ok()
+        } else {
+            None
+        };
         let found = ObservedKey {
             reference: key.and_then(|key| key.reference().map(Into::into)),
             provided_certificate: provided.and_then(|key| secrets::provided_certificate(key, &secret)),
             state,
             is_tls_pair: location.is_provided || secrets::entry(&secret, names::key_file(identity)).is_none(),
-            sdk_files: sdk_digests(identity, &secret).filter(|_| is_usable),
+            sdk_files: if is_usable {
+                sdk_digests(identity, &secret)
+            } else {
+                None
+            },
         };
         let is_adopted = location.is_provided || watched.is_some() || is_labelled(&secret, identity);
         if is_usable && !is_adopted {

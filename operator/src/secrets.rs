@@ -95,7 +95,10 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
         let keys = consortium::known_chain_keys(name, registrar).into_iter().map(own);
         keys.map(move |(identity, managed)| {
             let is_provided = matches!(&identity, Identity::ChainCa(key) if key.is_provided());
-            (identity, provided.clone().filter(|_| is_provided).unwrap_or(managed))
+            match &provided {
+                Some(provided) if is_provided => (identity, provided.clone()),
+                _ => (identity, managed),
+            }
         })
     });
     let agencies = manifests

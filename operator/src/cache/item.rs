@@ -361,12 +361,10 @@ impl ObservedPod {
             address: status.pod_ip.as_deref().and_then(|ip| ip.parse().ok()),
             machine: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
             is_terminating: pod.metadata.deletion_timestamp.is_some(),
-            deletion_due: pod
-                .metadata
-                .deletion_timestamp
-                .as_ref()
-                .filter(|_| pod.metadata.deletion_grace_period_seconds != Some(0))
-                .map(|due| due.0),
+            deletion_due: match &pod.metadata.deletion_timestamp {
+                Some(due) if pod.metadata.deletion_grace_period_seconds != Some(0) => Some(due.0),
+                _ => None,
+            },
             has_disposable_disk: volumes.any(|volume| volume.name == DATA_VOLUME && volume.empty_dir.is_some()),
             is_running: state.is_some_and(|state| state.running.is_some()),
             running_since: state.and_then(|state| Some(state.running.as_ref()?.started_at.as_ref()?.0)),
@@ -422,7 +420,11 @@ fn last_termination(container: &ContainerStatus) -> Option<String> {
         .flatten()
         .find_map(|state| state.terminated.as_ref())?;
     let reason = last_termination.reason.as_deref().unwrap_or("ended");
-    let message = last_termination.message.as_deref().filter(|_| reason != "OOMKilled");
+    let message = if reason == "OOMKilled" {
+        None
+    } else {
+        last_termination.message.as_deref()
+    };
     let line = message.and_then(last_log_line);
     let line = line.map(|line| format!(": {line}")).unwrap_or_default();
     Some(format!("{reason}, exit code {}{line}", last_termination.exit_code))

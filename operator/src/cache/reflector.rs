@@ -165,7 +165,7 @@ impl<K: WatchedResource> Reflector<K> {
             if self.scope.is_none() {
                 info!(%namespace, kind = ?self.kind, "the namespace gets a watch of its own, so that its objects do not delay other namespaces");
                 self.set_unlisted(&namespace);
-                let version = object.resource_version().filter(|_| is_change);
+                let version = if is_change { object.resource_version() } else { None };
                 list_watch.exclude(&namespace, version);
                 state.isolated.insert(namespace.clone());
                 let isolated = Self {

@@ -101,7 +101,10 @@ fn submitted(pod: &Pod, assigned_ids: bool) -> Box<Pod> {
 /// Returns the state of `live` if it was created from `wanted`. A pod that is being deleted has no result: it was either
 /// killed, as by a drain, or its result was used already.
 fn believed(live: &ObservedPod, wanted: &Pod) -> Option<PodOutcome> {
-    let found = live.backup.as_ref().filter(|_| !live.is_terminating)?;
+    if live.is_terminating {
+        return None;
+    }
+    let found = live.backup.as_ref()?;
     let wanted = ObservedBackupPod::of(wanted)?;
     (found.digest == wanted.digest && found.owner_uid == wanted.owner_uid).then(|| found.outcome.clone())
 }

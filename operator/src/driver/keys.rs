@@ -46,9 +46,11 @@ pub(super) async fn patch_metadata(
     let mut changed = 0;
     for (identity, location) in &snapshot.state.locations {
         let object = names::owner_of(identity);
+        if location.is_provided || snapshot.cached.terminating.contains(&object) {
+            continue;
+        }
         let name = &location.secret;
         let entry = snapshot.objects.get(&(Kind::Secret, name.clone()));
-        let entry = entry.filter(|_| !location.is_provided && !snapshot.cached.terminating.contains(&object));
         let data = outdated_sdk_files(lowering, identity, snapshot.state.contents.sdk_files.get(identity));
         let files = Vec::from_iter(data.keys().copied());
         let Some(patch) = entry.and_then(|entry| patch(lowering, &object, entry, data)) else {

@@ -242,7 +242,10 @@ pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &Namespace
         let Item::Pod(pod) = &objects.get(&(Kind::Pod, names::pod(node)))?.item else {
             return None;
         };
-        let ip = pod.address.filter(|_| pod.is_running)?;
+        if !pod.is_running {
+            return None;
+        }
+        let ip = pod.address?;
         let running = pod.process.as_deref().and_then(|text| PodProcess::read(text).ok());
         let agency = manifests.agencies.get_key_value(object.spec.agency.as_str())?.0;
         let address = RpcAddress {

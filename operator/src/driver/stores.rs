@@ -32,7 +32,10 @@ fn leaving(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = (NodeName, &Ent
     pods(&snapshot.objects).filter_map(|(node, entry, pod)| {
         let is_fenced_by_store = pod.has_disposable_disk || snapshot.plan.desired.is_stored(&node);
         let is_declared = snapshot.cached.manifests.nodes.contains_key(&node);
-        let due = pod.deletion_due.filter(|_| is_fenced_by_store && is_declared)?;
+        if !is_fenced_by_store || !is_declared {
+            return None;
+        }
+        let due = pod.deletion_due?;
         Some((node, entry, due))
     })
 }

@@ -167,11 +167,10 @@ impl Item {
     pub fn unused_certificate(&self, live: &[Self]) -> Option<String> {
         let accepted = names::accepted(&self.authority()?);
         let is_used = is_in_use(live) || live.iter().any(|it| it.metadata.name == accepted);
-        self.metadata
-            .annotations
-            .get(CERTIFICATE_NAME)
-            .filter(|_| !is_used)
-            .cloned()
+        if is_used {
+            return None;
+        }
+        self.metadata.annotations.get(CERTIFICATE_NAME).cloned()
     }
 
     /// Returns the object's kind and name, formatted as `Kind/name`.
@@ -214,7 +213,10 @@ impl Item {
 
     /// Returns a short hash of the key for ledger backups, if this is a user's Secret that has one.
     pub(super) fn ledger_key_fingerprint(&self) -> Option<String> {
-        let key = self.data.get(backup::KEY_FILE).filter(|_| self.is_given())?;
+        if !self.is_given() {
+            return None;
+        }
+        let key = self.data.get(backup::KEY_FILE)?;
         Some(format!("{:.16}", hex::encode(keccak256(key))))
     }
 

@@ -169,8 +169,11 @@ impl LoweringContext<'_> {
             Identity::Node(_) => true,
             _ => false,
         };
-        let issuer = self.identities.get(&Identity::AgencyCa(agency.clone()));
-        Some(leaf(issuer.filter(|_| is_under_agency)?.certificate.as_deref()?))
+        if !is_under_agency {
+            return None;
+        }
+        let issuer = self.identities.get(&Identity::AgencyCa(agency.clone()))?;
+        Some(leaf(issuer.certificate.as_deref()?))
     }
 
     /// Returns the agency of an Agency's or a Node's identity, or `None` for other identities and for missing

@@ -86,9 +86,8 @@ impl LiveFacts {
                     // A ConfigMap without the annotation means that no image has run yet. If the ConfigMap is missing,
                     // that is unknown.
                     let is_unknown = !live.contains_key(&(ChildKind::ConfigMap, names::config(&node)));
-                    if let Some(image) =
-                        annotated_image(child).or_else(|| requested_image(child).filter(|_| is_unknown))
-                    {
+                    let requested = || if is_unknown { requested_image(child) } else { None };
+                    if let Some(image) = annotated_image(child).or_else(requested) {
                         facts.images.entry(node).or_insert(image);
                     }
                 }

@@ -168,7 +168,8 @@ fn anti_affinity(consortium: &str, sealer_labels: &BTreeMap<String, String>, apa
         .iter()
         .flat_map(|group| [term(100, HOSTNAME, &[group]), term(50, ZONE, &[group])]);
     let terms = groups.chain([term(10, HOSTNAME, &[]), term(5, ZONE, &[])]);
-    let demanded = match apart.filter(|_| !sealer_labels.is_empty()) {
+    let demanded = match apart {
+        _ if sealer_labels.is_empty() => None,
         None | Some(Apart::Preferred) => None,
         Some(Apart::Machines) => Some(HOSTNAME),
         Some(Apart::Zones) => Some(ZONE),

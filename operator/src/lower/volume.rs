@@ -46,8 +46,10 @@ pub(super) fn claim(node: &NodeContext<'_>) -> Option<Child> {
     // A volume keeps its class, whatever the manifest says by now.
     let class = live.map_or(requested, |live| live.class.clone());
     // With an external database, the manifest's size applies to the `emptyDir`, so the old claim keeps its size.
-    let kept = live.filter(|_| is_stored).map(|live| live.request.clone());
-    let size = kept.unwrap_or_else(|| size(node.disk_size(), node.grown_size(), live));
+    let size = match live {
+        Some(live) if is_stored => live.request.clone(),
+        _ => size(node.disk_size(), node.grown_size(), live),
+    };
     let claim = PersistentVolumeClaimSpec {
         access_modes: Some(vec!["ReadWriteOncePod".to_owned()]),
         storage_class_name: class,

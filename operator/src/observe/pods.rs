@@ -57,8 +57,10 @@ impl PodObserver<'_> {
             let pod = self.pod(node)?;
             // A pod that has lost its labels must be replaced, because its StatefulSet and Services no longer select
             // it.
-            let process = pod.process.as_deref().filter(|_| pod.is_selected_as(node));
-            let found = process.and_then(|text| PodProcess::read(text).ok());
+            let found = match &pod.process {
+                Some(text) if pod.is_selected_as(node) => PodProcess::read(text).ok(),
+                _ => None,
+            };
             let found = found.or_else(|| self.placeholder_process(node))?;
             let process = found.with_groups(self.running_groups(node));
             Some((
@@ -349,7 +351,10 @@ impl PodObserver<'_> {
     /// Returns an explanation if the pod's machine, to which its volume may be bound, would not accept a replacement
     /// pod: it is cordoned, too small or tainted.
     fn machine_closed(&self, node: &NodeName, pod: &ObservedPod) -> Option<String> {
-        let machine = pod.machine.as_ref().filter(|_| !self.is_stored(node))?;
+        let machine = pod.machine.as_ref()?;
+        if self.is_stored(node) {
+            return None;
+        }
         let closed = self.input.machines.get(machine)?;
         if closed.is_drained {
             return Some(format!(
@@ -383,11 +388,13 @@ impl PodObserver<'_> {
 
     /// Returns the sandbox or mount failure that the kubelet has reported for a pod that is scheduled but not running.
     fn kubelet_failure(&self, node: &NodeName, pod: &ObservedPod) -> Option<PodProblem> {
+        if pod.is_running || pod.is_terminating {
+            return None;
+        }
         let uid = &self.input.objects.get(&(Kind::Pod, names::pod(node)))?.uid;
         let kinds = [WarningKind::SandboxCreation, WarningKind::Mount];
         let warning = kinds
             .into_iter()
-            .filter(|_| !pod.is_running && !pod.is_terminating)
             .find_map(|kind| self.warning(kind, &names::pod(node), uid));
         Some(PodProblem {
             kind: PodProblemKind::PodCannotStart,
@@ -420,7 +427,11 @@ impl PodObserver<'_> {
         let claim = child(self.input.objects, ChildKind::PersistentVolumeClaim, &name);
         let is_bound = claim.is_some_and(|claim| claim.pointer("/status/phase").is_some_and(|phase| phase == "Bound"));
         let warning = self.warning_of_child(WarningKind::Provisioning, ChildKind::PersistentVolumeClaim, &name);
-        let warning = warning.filter(|_| !is_bound).map(|warning| warning.message.as_str());
+        let warning = if is_bound {
+            None
+        } else {
+            warning.map(|warning| warning.message.as_str())
+        };
         let is_young = pod
             .created
             .is_some_and(|created| self.input.now.duration_since(created) < PROVISIONING_GRACE);

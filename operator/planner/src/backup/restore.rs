@@ -28,7 +28,8 @@ pub fn format_id(random: [u8; 4]) -> String {
 
 /// Returns the id of the namespace's restore while it is open.
 pub(crate) fn open<'a>(ctx: &Context<'a>) -> Option<&'a str> {
-    ctx.observed.restore.as_deref().filter(|_| completed(ctx).is_none())
+    let id = ctx.observed.restore.as_deref()?;
+    if completed(ctx).is_some() { None } else { Some(id) }
 }
 
 /// Returns the id of the namespace's restore once it is complete.

@@ -65,7 +65,10 @@ pub fn account_of(manifests: &NamespaceManifests, node: &NodeName) -> Option<Giv
             .backup
             .as_ref()
             .is_none_or(|it| !it.disabled && it.target.is_none());
-    let (_, backup) = declared(manifests).filter(|_| inherits)?;
+    if !inherits {
+        return None;
+    }
+    let (_, backup) = declared(manifests)?;
     Some(GivenAccount {
         name: backup.service_account_name.clone()?,
         label: SecretLabel::Consortium,
@@ -96,8 +99,10 @@ pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &
         Hold::stalled(Reason::InvalidSpec, text)
     };
     let Some(backup) = &spec.backup else {
-        let declaring = declared(ctx.manifests).filter(|_| accepted.is_none());
-        return declaring.map_or(Ok(()), |(other, _)| Err(shared(other)));
+        return match declared(ctx.manifests) {
+            Some((other, _)) if accepted.is_none() => Err(shared(other)),
+            _ => Ok(()),
+        };
     };
     let access = consortium_access(backup)?;
     apply_schedule(

@@ -28,13 +28,15 @@ pub fn follow_target(facts: &mut StatusFacts, config: Option<&BackupConfig>, now
     if facts.verification.as_ref().map(|it| &it.target_digest) == digest.as_ref() {
         return;
     }
-    let digest = digest.filter(|_| facts.last_backup_time.is_some());
     facts.last_verified_time = None;
-    facts.verification = digest.map(|target_digest| VerificationStatus {
-        target_digest,
-        since: Time(whole_seconds(now)),
-        failure: None,
-    });
+    facts.verification = match digest {
+        Some(target_digest) if facts.last_backup_time.is_some() => Some(VerificationStatus {
+            target_digest,
+            since: Time(whole_seconds(now)),
+            failure: None,
+        }),
+        _ => None,
+    };
 }
 
 /// Records the result of a verification that has ended at `now`.

@@ -124,7 +124,7 @@ impl AttestationOrder {
         let mut all = self.before.clone();
         for wanted in &self.unsigned {
             let signature = signature::sign(key, &wanted.message)?;
-            let governance = governance.filter(|_| wanted.is_about_agency());
+            let governance = if wanted.is_about_agency() { governance } else { None };
             let attested = AttestationRecord {
                 sequence: wanted.sequence,
                 facts: wanted.facts,

@@ -45,13 +45,13 @@ impl Place {
         // Nodes come after their agency's CA, so that none can be given its key.
         let is_early = matches!((identity, &object), (Identity::Node(_), ObjectRef::Agency(agency))
             if public_key(ctx, &Identity::AgencyCa(agency.clone())).is_none());
-        let consortium = ctx.manifests.consortium_of(&object);
-        let consortium = consortium
-            .filter(|_| self.can_be_asked(ctx) && !is_early)
-            .ok_or_else(|| {
+        let consortium = match ctx.manifests.consortium_of(&object) {
+            Some(consortium) if self.can_be_asked(ctx) && !is_early => consortium,
+            _ => {
                 let text = format!("the key of {identity} waits for the signer of {object}");
-                Hold::pending(Reason::SignerUnavailable, text)
-            })?;
+                return Err(Hold::pending(Reason::SignerUnavailable, text));
+            }
+        };
         if let Some(uri) = self.listed {
             return Ok(lookup(ctx, self.signer, identity, uri, expected));
         }

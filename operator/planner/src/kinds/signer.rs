@@ -43,7 +43,11 @@ impl NamespaceManifests {
 
     pub(crate) fn agency_hsm(&self, agency: &str) -> Option<&Hsm> {
         let spec = &self.agencies.get(agency)?.spec;
-        spec.hsm.as_ref().filter(|_| spec.external.is_none())
+        if spec.external.is_none() {
+            spec.hsm.as_ref()
+        } else {
+            None
+        }
     }
 
     /// Lists the signers that the manifests declare, each with its `spec.hsm`.

@@ -70,7 +70,13 @@ pub fn read(files: &[SourceFile], default_namespace: &Namespace) -> Result<Manif
         let mut position = 0;
         for value in values.into_iter().filter(|value| !value.is_null()) {
             let is_indexed = value.is_object() || value.is_array();
-            let line = |field: &str| lines.get(position).filter(|_| is_indexed)?.line(field);
+            let line = |field: &str| {
+                if is_indexed {
+                    lines.get(position)?.line(field)
+                } else {
+                    None
+                }
+            };
             reader.document(&file.name, value, line);
             position += usize::from(is_indexed);
         }

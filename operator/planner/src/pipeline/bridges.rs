@@ -33,13 +33,15 @@ impl Outcomes {
                     .chain_view(ctx, group)
                     .map(|it| Shares::of_chain(&it.governance, &owners).tolerance());
                 let recorded = || ctx.facts(&ObjectRef::Group(group.clone()))?.tolerance.clone();
-                // A group that has a bridge's contracts may have changed since its genesis. The agents check its sealers too.
-                let genesis = ctx
-                    .manifests
-                    .groups
-                    .get(group)
-                    .filter(|_| object.spec.contracts.is_none());
-                let initial = || Some(Shares::of_genesis(&genesis?.spec.genesis, ctx.manifests).tolerance());
+                let initial = || {
+                    // A group that has a bridge's contracts may have changed since its genesis. The agents check its
+                    // sealers too.
+                    if object.spec.contracts.is_some() {
+                        return None;
+                    }
+                    let genesis = &ctx.manifests.groups.get(group)?.spec.genesis;
+                    Some(Shares::of_genesis(genesis, ctx.manifests).tolerance())
+                };
                 current.or_else(recorded).or_else(initial)
             };
             let known = BridgeDependencies {

@@ -36,8 +36,10 @@ impl Outcomes {
             let genesis = ChainSettings::from(&facts.genesis.genesis);
             let voted = self.voted_settings(ctx, facts);
             let config = &facts.group.config;
-            let since_vote = voted.as_ref().and_then(|voted| voted.check_group(config).err());
-            let since_vote = since_vote.filter(|_| has_edited_group_settings(ctx, name));
+            let since_vote = match voted.as_ref().map(|voted| voted.check_group(config)) {
+                Some(Err(conflict)) if has_edited_group_settings(ctx, name) => Some(conflict),
+                _ => None,
+            };
             let at_genesis = genesis.check_group(config).err().map(with_genesis);
             if let Some(conflict) = at_genesis.or_else(|| Some(since_vote?.to_string())) {
                 groups.insert(name.clone(), format!("spec.local.settings: {conflict}"));

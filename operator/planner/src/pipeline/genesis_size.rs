@@ -95,12 +95,13 @@ impl Outcomes {
             let document = &facts.genesis.document;
             let members = members(name);
             let lack = taken.lack(document, &members, ctx.observed.genesis_budget);
-            match lack.filter(|_| can_be_refused(facts)) {
-                Some(lack) => {
-                    let text = format!("spec.genesis.accounts: {lack}");
-                    refused.push((name.clone(), Err(Hold::stalled(Reason::InvalidSpec, text))));
-                }
-                None => taken.add(document, members),
+            if let Some(lack) = lack
+                && can_be_refused(facts)
+            {
+                let text = format!("spec.genesis.accounts: {lack}");
+                refused.push((name.clone(), Err(Hold::stalled(Reason::InvalidSpec, text))));
+            } else {
+                taken.add(document, members);
             }
         }
         self.groups.extend(refused);

@@ -172,9 +172,10 @@ impl PrivateKey {
         };
         if let Some(key) = KeyReference::read(file).map(Self::in_hsm) {
             let found = key.kind();
-            return Some(key)
-                .filter(|_| found == standard)
-                .ok_or_else(|| other(format!("{found} in an HSM")));
+            if found != standard {
+                return Err(other(format!("{found} in an HSM")));
+            }
+            return Ok(key);
         }
         let key = Key::read(file, passphrase).map_err(|error| match error {
             FileError::OtherKind(found) => other(found),

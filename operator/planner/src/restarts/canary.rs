@@ -29,9 +29,11 @@ pub fn images(observed: &Observed, node: &NodeName) -> (Option<String>, Option<S
         .or(last);
     let previous = if current == last {
         previous
-    } else {
+    } else if current == previous {
         // After a rollback, the abandoned image needs a canary period again, like a new one.
-        last.filter(|_| current != previous)
+        None
+    } else {
+        last
     };
     (current.cloned(), previous.cloned())
 }
@@ -50,10 +52,10 @@ impl<'a> Upgrade<'a> {
     /// Returns the pending image change of `node` if the canary rules apply to it. Returns `None` if the image is
     /// unchanged, the change is a rollback, or the canary period is zero.
     fn of(snapshot: &'a NamespaceSnapshot, node: &NodeName) -> Option<Self> {
-        let found = snapshot
-            .nodes
-            .get(node)
-            .filter(|_| snapshot.canary_period.is_positive())?;
+        if !snapshot.canary_period.is_positive() {
+            return None;
+        }
+        let found = snapshot.nodes.get(node)?;
         let from = image(found.container.as_ref())?;
         let to = image(found.wanted.as_ref()?.container.as_ref())?;
         (to != from && Some(to) != found.previous_image.as_deref()).then_some(Self { from, to })

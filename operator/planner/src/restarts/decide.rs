@@ -97,7 +97,7 @@ impl Turn {
                 .is_some_and(|it| it.state != ProcessState::Stopped)
         };
         let evictable = snapshot.evictable.iter().find(|other| *other != node && runs(other));
-        if let Some(other) = evictable.filter(|_| is_drain) {
+        if is_drain && let Some(other) = evictable {
             return blocked(Rule::OneAtATime, may_be_evicted(other));
         }
         match (leases.request(node, *reason, now), evictable) {

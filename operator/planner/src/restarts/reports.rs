@@ -142,7 +142,8 @@ impl<'a> ReportIndex<'a> {
                 .get(node)
                 .is_some_and(|found| found.state != ProcessState::Stopped)
         };
-        self.observed.reports.get(node).filter(|_| runs(node))
+        let report = self.observed.reports.get(node)?;
+        if runs(node) { Some(report) } else { None }
     }
 
     fn reports_of(&self, id: GroupId) -> impl Iterator<Item = MemberReport<'a>> {
@@ -175,7 +176,11 @@ impl<'a> ReportIndex<'a> {
     }
 
     fn is_opening(&self, id: GroupId, node: &NodeName) -> bool {
-        let report = self.report(node).filter(|_| !self.observed.unconfirmed.contains(node));
+        let report = if self.observed.unconfirmed.contains(node) {
+            None
+        } else {
+            self.report(node)
+        };
         report
             .and_then(|it| it.groups.get(&id))
             .is_some_and(GroupStatus::is_opening)
@@ -247,20 +252,21 @@ impl<'a> ReportIndex<'a> {
             .reports_of(group.id)
             .filter(|member| !Self::is_same_chain(group, member.report));
         let is_reported = listing().any(|member| member.report.takes_part());
+        let non_participants = match reports_of().next() {
+            Some(first) if !is_reported => Some(NonParticipants {
+                live: reports_of()
+                    .flat_map(|member| member.report.live.iter().copied())
+                    .collect(),
+                why: format!(
+                    "{} {}",
+                    first.node,
+                    first.report.not_ready.as_deref().unwrap_or("is not in sync")
+                ),
+            }),
+            _ => None,
+        };
         GroupSnapshot {
-            non_participants: reports_of()
-                .next()
-                .filter(|_| !is_reported)
-                .map(|first| NonParticipants {
-                    live: reports_of()
-                        .flat_map(|member| member.report.live.iter().copied())
-                        .collect(),
-                    why: format!(
-                        "{} {}",
-                        first.node,
-                        first.report.not_ready.as_deref().unwrap_or("is not in sync")
-                    ),
-                }),
+            non_participants,
             id: group.id,
             fault_model: group.fault_model,
             is_reported,

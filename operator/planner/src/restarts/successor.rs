@@ -42,8 +42,10 @@ pub(crate) fn add_reported_obstruction(node: &mut NodeSnapshot, observed: &Obser
 /// waiting for its key reports halted groups instead, and loses nothing by a restart.
 pub(crate) fn data_key_warning(observed: &Observed, node: &NodeName) -> Option<String> {
     let status = encryption_status(observed, node)?;
-    let why = status.problem.as_ref().filter(|_| status.cipher.is_some())?;
-    Some(format!("{KEY_WARNING}: {why}"))
+    match &status.problem {
+        Some(why) if status.cipher.is_some() => Some(format!("{KEY_WARNING}: {why}")),
+        _ => None,
+    }
 }
 
 fn encryption_status<'a>(observed: &'a Observed, node: &NodeName) -> Option<&'a EncryptionStatus> {
@@ -59,7 +61,11 @@ fn may_unwrap(provider: &KeyProvider, status: &EncryptionStatus) -> bool {
 /// Returns whether `wanted` still names the provider that wraps the data key. While that provider works, it must stay
 /// exactly as it is, because new credentials are untested. While it fails, other credentials may be the repair.
 fn keeps_provider(status: &EncryptionStatus, running: &Process, wanted: &Process) -> bool {
-    let working = running.key_providers.first().filter(|_| status.problem.is_none());
+    let working = if status.problem.is_none() {
+        running.key_providers.first()
+    } else {
+        None
+    };
     wanted.key_providers.iter().any(|it| may_unwrap(it, status))
         && working.is_none_or(|it| wanted.key_providers.contains(it))
 }
@@ -82,7 +88,11 @@ fn key_fault(observed: &Observed, found: &ObservedProcess, wanted: &Process) -> 
         // machine, however, the move itself causes a failure, because it replaces the files of the running process.
         let mut candidates = wanted.key_providers.iter().filter(|it| may_unwrap(it, status));
         let is_repair = next != running && (!observed.queries_nodes || candidates.any(|it| it != running));
-        return data_key_warning(observed, node).filter(|_| !is_repair);
+        return if is_repair {
+            None
+        } else {
+            data_key_warning(observed, node)
+        };
     }
     // A missed answer of a working node must not release its restart, if its key was failing before.
     let object = ObjectRef::Node(node.clone());

@@ -114,7 +114,11 @@ impl Fixture {
             let above = above.and_then(|found| found.certificate.clone());
             let issuer = IssuerMaterial {
                 key: &self.keys[&order.issuer],
-                certificate: above.as_deref().filter(|_| order.issuer != order.subject),
+                certificate: if order.issuer == order.subject {
+                    None
+                } else {
+                    above.as_deref()
+                },
             };
             let subject = self.keys[&order.subject].public();
             let made = issue(order, &subject, &issuer, &mut |bytes| bytes.fill(0x55)).unwrap();

@@ -84,8 +84,16 @@ impl Survey {
             suspect,
             target: crate::json::digest(&json!(spec.target)),
             supersedes: spec.supersedes.clone(),
-            open_restore: state.observed.restore.clone().filter(|_| !is_completed),
-            completed_restore: state.observed.restore.clone().filter(|_| is_completed),
+            open_restore: if is_completed {
+                None
+            } else {
+                state.observed.restore.clone()
+            },
+            completed_restore: if is_completed {
+                state.observed.restore.clone()
+            } else {
+                None
+            },
             now: snapshot.now,
         };
         Ok(Self {

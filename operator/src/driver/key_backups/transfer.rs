@@ -75,7 +75,9 @@ impl Transfer<'_> {
             PodOutcome::Succeeded(result) => parse(&result)?,
         };
         let listing = self.listing(situation, &found);
-        if let Some(other) = found.newest.first().filter(|_| listing.newest == 0) {
+        if listing.newest == 0
+            && let Some(other) = found.newest.first()
+        {
             ensure!(
                 situation.uid.is_none(),
                 "spec.backup.target holds {}, a backup of another namespace; give each namespace its own prefix",

@@ -33,10 +33,11 @@ pub(super) fn auditors_of(groups: &[&str]) -> Value {
 /// Returns the message of the Consortium's condition `Stalled`, if that is true.
 fn stall(fixture: &Fixture) -> Option<String> {
     let status = &fixture.plan.as_ref().unwrap().statuses[0];
+    if !status.is(ConditionType::Stalled) {
+        return None;
+    }
     let stalled = status.conditions.iter().find(|it| it.kind == ConditionType::Stalled);
-    stalled
-        .filter(|_| status.is(ConditionType::Stalled))
-        .map(|it| it.message.clone())
+    stalled.map(|it| it.message.clone())
 }
 
 #[test]

@@ -88,7 +88,8 @@ fn advertised_address(ctx: &Context<'_>, node: &NodeName, spec: &OwnNodeSpec) ->
     );
     match &spec.advertise {
         Some(address) => Some(address.to_string()),
-        None => internal_address(ctx, node).filter(|_| is_inside),
+        None if is_inside => internal_address(ctx, node),
+        None => None,
     }
 }
 
@@ -124,7 +125,9 @@ impl Outcomes {
             let can_sign = agency
                 .certificate
                 .has_key(ctx, &Identity::AgencyCa(agency.name.clone()));
-            orders.attestations.extend(signing.order().filter(|_| can_sign));
+            if can_sign {
+                orders.attestations.extend(signing.order());
+            }
         }
         self.sign_applicants(ctx, orders, &mut signed);
         for chain in self.chains.values().flatten() {
@@ -188,8 +191,11 @@ impl Outcomes {
 
 fn signing_of(ctx: &Context<'_>, signer: Identity) -> AttestationPlanner {
     let record = ctx.identity(&signer).and_then(|found| found.attestations.as_deref());
-    let key = ctx.identity(&signer).filter(|_| ctx.is_rekeyed_elsewhere(&signer));
-    AttestationPlanner::new(signer, record).by_key(key.and_then(|found| found.key.public().copied()))
+    let key = match ctx.identity(&signer) {
+        Some(found) if ctx.is_rekeyed_elsewhere(&signer) => found.key.public().copied(),
+        _ => None,
+    };
+    AttestationPlanner::new(signer, record).by_key(key)
 }
 
 fn sign_revocations(ctx: &Context<'_>, chain: &ChainFacts, signing: &mut AttestationPlanner, signed: &mut Signatures) {

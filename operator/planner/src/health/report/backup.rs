@@ -82,7 +82,9 @@ impl StatusContext<'_> {
             return update(ConditionStatus::False, Reason::BackupFailed, &text);
         }
         // A restart or a missed answer does not end a failure.
-        if let Some(failed) = previous(Reason::BackupFailed).filter(|_| backups.is_empty()) {
+        if backups.is_empty()
+            && let Some(failed) = previous(Reason::BackupFailed)
+        {
             return update(ConditionStatus::False, Reason::BackupFailed, &failed.message);
         }
 

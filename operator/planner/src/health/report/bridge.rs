@@ -94,11 +94,11 @@ impl StatusContext<'_> {
 
     fn observed_agent(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&ObservedAgent> {
         let name = AgentName::new(facts.bridge.name.clone(), agency.clone());
-        self.ctx
-            .observed
-            .agents
-            .get(&name)
-            .filter(|_| facts.bridge.contracts.is_some())
+        if facts.bridge.contracts.is_some() {
+            self.ctx.observed.agents.get(&name)
+        } else {
+            None
+        }
     }
 
     fn agent_report(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&AgentReport> {

@@ -39,10 +39,10 @@ pub(crate) fn describe(
                 .agencies
                 .get(name)
                 .and_then(|it| it.spec.external.as_ref());
-            status.facts.asks = known
-                .filter(|_| is_from_peers)
-                .map(|it| it.requests.clone())
-                .unwrap_or_default();
+            status.facts.asks = match known {
+                Some(known) if is_from_peers => known.requests.clone(),
+                _ => Vec::new(),
+            };
             refusal = refusal.or_else(|| arrivals.refusals.get(name));
             if let Some(why) = arrivals.refused_renewals.get(name) {
                 status.add_note(&format!(

@@ -29,9 +29,10 @@ impl StatusContext<'_> {
         let mut facts = self.last_facts(&object);
         let snapshot = self.snapshot.groups.get(name);
         let vote_plan = self.vote_plans.get(name);
-        let fork = snapshot
-            .filter(|_| group.is_ok())
-            .and_then(|snapshot| self.fork(snapshot));
+        let fork = match snapshot {
+            Some(snapshot) if group.is_ok() => self.fork(snapshot),
+            _ => None,
+        };
         // A fork takes precedence. The sealers of the other branch appear to be down, and the advice for that case
         // would do harm.
         let progress = match self.group_progress(group, snapshot) {
@@ -66,7 +67,7 @@ impl StatusContext<'_> {
             // A vote plan exists only if the reported chain has this Group's genesis.
             let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
             let is_current = !self.checkpoints.get(name).is_some_and(|it| it.is_ledger_outdated());
-            if let Some(chain) = chain.filter(|_| is_current) {
+            if is_current && let Some(chain) = chain {
                 // The chain state is the newest source: it is fetched after the reports.
                 facts.sealers = chain.governance.sealers().as_slice().to_vec();
                 facts.observers = chain.governance.observers();
@@ -220,7 +221,9 @@ impl StatusContext<'_> {
                 "; counted as down only because they do not answer: {unresponsive}"
             ));
         }
-        if let Some(until) = snapshot.pause_until.filter(|_| snapshot.is_paused(self.ctx.now)) {
+        if let Some(until) = snapshot.pause_until
+            && snapshot.is_paused(self.ctx.now)
+        {
             text.push_str(&format!("; a pause is announced until {until}"));
         }
         ConditionUpdate::new(ConditionType::QuorumAtRisk, truth, reason, text)
@@ -231,12 +234,14 @@ impl StatusContext<'_> {
     fn names_with_agencies<'a>(&self, sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
         let names = sealers.into_iter().map(|sealer| {
             let node = sealer.node.as_ref().and_then(|node| self.ctx.manifests.nodes.get(node));
-            match node.filter(|_| !sealer.is_own) {
-                Some(node) => format!("{} of {}", name_of(sealer), node.spec.agency),
-                None if sealer.node.as_ref().is_some_and(|node| self.suspended.contains(node)) => {
-                    format!("{} (suspended)", name_of(sealer))
-                }
-                None => name_of(sealer),
+            if !sealer.is_own
+                && let Some(node) = node
+            {
+                format!("{} of {}", name_of(sealer), node.spec.agency)
+            } else if sealer.node.as_ref().is_some_and(|node| self.suspended.contains(node)) {
+                format!("{} (suspended)", name_of(sealer))
+            } else {
+                name_of(sealer)
             }
         });
         join_sorted(names.collect())

@@ -90,7 +90,9 @@ impl StatusContext<'_> {
     fn node_sequences(&self, agency: &ObjectRef, nodes: &[ObjectStatus]) -> BTreeMap<String, i64> {
         let accepted = nodes.iter().filter_map(|status| {
             let spec = &self.ctx.manifests.nodes.get(status.object.name())?.spec;
-            spec.external.as_ref().filter(|_| spec.agency == agency.name())?;
+            if spec.external.is_none() || spec.agency != agency.name() {
+                return None;
+            }
             Some((
                 status.object.name().to_owned(),
                 status.facts.attestation.as_ref()?.sequence,
@@ -197,7 +199,7 @@ impl StatusContext<'_> {
         }
         // The ledgers do not depend on the console's pod, so it leaves the Consortium ready.
         let has_console = console::declared(self.ctx.manifests).is_some_and(|(owner, _)| owner == name);
-        if let Some(problem) = self.ctx.observed.console_problem.as_ref().filter(|_| has_console) {
+        if has_console && let Some(problem) = self.ctx.observed.console_problem.as_ref() {
             status.add_note(&format!("the web console does not run: {}", problem.message));
         }
         status

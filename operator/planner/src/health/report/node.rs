@@ -37,7 +37,7 @@ impl StatusContext<'_> {
                 facts.certificate_not_after = end;
                 facts.store = own.store;
                 let last = self.last_backup_time(name, facts.last_backup_time);
-                facts.last_backup_time = last.filter(|_| own.spec.config.backup.is_set());
+                facts.last_backup_time = if own.spec.config.backup.is_set() { last } else { None };
             }
             _ => found.push(Self::no_certificate()),
         }
@@ -135,15 +135,16 @@ impl StatusContext<'_> {
             return found.map_or(Progress::Ready, |_| Progress::Reconciling(stopping));
         }
         let state = found.map(|node| node.state);
-        match obstruction.filter(|_| state == Some(ProcessState::Stopped)) {
-            Some(it) if it.kind == ObstructionKind::PodRefused => {
+        if state == Some(ProcessState::Stopped)
+            && let Some(it) = obstruction
+        {
+            if it.kind == ObstructionKind::PodRefused {
                 return Progress::Reconciling(Obstacle::new(Reason::PodRefused, it.message.clone()));
             }
             // The problem of its present pod may have been corrected in the manifest.
-            Some(it) if it.kind == ObstructionKind::MachineClosed && found.is_some_and(NodeSnapshot::is_outdated) => {
+            if it.kind == ObstructionKind::MachineClosed && found.is_some_and(NodeSnapshot::is_outdated) {
                 return Progress::Reconciling(Obstacle::new(Reason::Unschedulable, it.message.clone()));
             }
-            _ => {}
         }
         if let Some(problem) = self.ctx.observed.problems.get(name) {
             return problem_progress(problem);
@@ -210,7 +211,11 @@ impl StatusContext<'_> {
     pub(super) fn current_report(&self, name: &NodeName) -> Option<&NodeStatus> {
         let state = self.snapshot.nodes.get(name).map(|node| node.state);
         let runs = matches!(state, Some(ProcessState::Running | ProcessState::Ready));
-        self.ctx.observed.reports.get(name).filter(|_| runs)
+        if runs {
+            self.ctx.observed.reports.get(name)
+        } else {
+            None
+        }
     }
 
     /// Returns a running node's reports on its groups. Groups that are marked as ended are left out, because they lose
@@ -229,7 +234,10 @@ impl StatusContext<'_> {
             .nodes
             .get(name)
             .is_some_and(|it| it.state != ProcessState::Stopped);
-        let problem = self.ctx.observed.signer_problems.get(name).filter(|_| runs)?;
+        if !runs {
+            return None;
+        }
+        let problem = self.ctx.observed.signer_problems.get(name)?;
         Some(Obstacle::new(Reason::SignerUnavailable, problem.clone()))
     }
 

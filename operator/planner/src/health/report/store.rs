@@ -20,13 +20,8 @@ impl StatusContext<'_> {
     fn stores_of(&self, name: &NodeName) -> impl Iterator<Item = (&GroupId, &StoreStatus)> {
         let found = self.snapshot.nodes.get(name);
         let runs = found.is_some_and(|node| node.state != ProcessState::Stopped);
-        self.ctx
-            .observed
-            .stores
-            .get(name)
-            .filter(|_| runs)
-            .into_iter()
-            .flatten()
+        let stores = if runs { self.ctx.observed.stores.get(name) } else { None };
+        stores.into_iter().flatten()
     }
 
     /// Describes the first external database that keeps a group from running on the node. A failure takes precedence

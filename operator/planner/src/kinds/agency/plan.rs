@@ -187,7 +187,10 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     };
     let certified = KeyEvidence {
         found: node_evidence(ctx, agency),
-        recorded: recorded_key.filter(|_| !ctx.is_rekeyed_elsewhere(&Identity::AgencyCa(name()))),
+        recorded: match recorded_key {
+            Some(key) if !ctx.is_rekeyed_elsewhere(&Identity::AgencyCa(name())) => Some(key),
+            _ => None,
+        },
     };
     let ca = identity(Identity::AgencyCa(name()), certified, orders);
     let is_there = |identity: Identity| {

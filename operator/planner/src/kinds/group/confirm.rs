@@ -75,7 +75,10 @@ pub(super) fn unconfirmed(
         let node = ctx.manifests.nodes.get(*name);
         node.is_some_and(|node| node.spec.external.is_some())
     };
-    let external = group.sealers.iter().find(is_external).filter(|_| group.pin.is_none())?;
+    if group.pin.is_some() {
+        return None;
+    }
+    let external = group.sealers.iter().find(is_external)?;
     let others = others(ctx, group);
     let unsigned = others.iter().filter(|agency| signed(agencies, group, agency).is_none());
     let unsigned: Vec<_> = unsigned.map(|agency| agency.as_str()).collect();

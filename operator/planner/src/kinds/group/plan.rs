@@ -270,7 +270,10 @@ fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDoc
 /// Returns whether the node has a different genesis file with the same group number, for example from the RPC method
 /// `generateGroup`. That file may be the only copy.
 pub(crate) fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: &GenesisDocument) -> bool {
-    let Some(endpoint) = ctx.placement.get(node).filter(|_| ctx.observed.keeps_group_files) else {
+    if !ctx.observed.keeps_group_files {
+        return false;
+    }
+    let Some(endpoint) = ctx.placement.get(node) else {
         return false;
     };
     let at = FileRef {

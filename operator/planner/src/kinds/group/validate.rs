@@ -187,12 +187,17 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
             "a number that no group has had: nodes still keep the former group's ledger under this number",
         ));
     }
-    let id = evm_chain_id(ctx, object).filter(|_| !recorded(name));
-    match preceding.find(|(_, group)| id.is_some() && evm_chain_id(ctx, group) == id) {
+    let Some(id) = evm_chain_id(ctx, object) else {
+        return Ok(());
+    };
+    if recorded(name) {
+        return Ok(());
+    }
+    match preceding.find(|(_, group)| evm_chain_id(ctx, group) == Some(id)) {
         None => Ok(()),
         Some((other, _)) => Err(Hold::field(
             "spec.genesis.evmChainId",
-            format!("{}, which Group {other} has", id.unwrap_or_default()),
+            format!("{id}, which Group {other} has"),
             "an id that no other group has: a transaction would be valid on both",
         )),
     }

@@ -116,7 +116,11 @@ impl<'a> Member<'a> {
     /// stored one is excluded if the node has left the group, because a user can then no longer correct that file
     /// through the manifest.
     pub(super) fn confirmed(&self) -> impl Iterator<Item = &'a Checkpoint> + use<'a> {
-        let recorded = self.kept.filter(|_| !self.is_provisional && !self.has_left);
+        let recorded = if self.is_provisional || self.has_left {
+            None
+        } else {
+            self.kept
+        };
         recorded
             .and_then(|it| it.checkpoint.as_ref())
             .into_iter()
@@ -202,7 +206,10 @@ impl<'a> Member<'a> {
         files.extend(origin.map(|origin| self.origin_file(origin, file)));
         if origin == Some(Origin::Person) {
             let empty = CheckpointFile::new(file.genesis);
-            let former = self.kept.filter(|_| !self.is_provisional).unwrap_or(&empty);
+            let former = match self.kept {
+                Some(kept) if !self.is_provisional => kept,
+                _ => &empty,
+            };
             files.push(File {
                 at: self.beside(FORMER),
                 content: FileContent::Text(former.render()),

@@ -243,10 +243,8 @@ impl<'a> GroupCheckpoints<'a> {
         let common = self.common_checkpoint(agency).cloned();
         let current = common.into_iter().chain(last).find(is_current);
         file.checkpoint = Some(match &self.group.pinned_checkpoint {
-            Some(pinned) => pinned
-                .checkpoint
-                .clone()
-                .filter(|_| self.pin_confirmed_by.contains(agency))?,
+            Some(pinned) if self.pin_confirmed_by.contains(agency) => pinned.checkpoint.clone()?,
+            Some(_) => return None,
             None => current.or_else(|| newest.cloned())?,
         });
         serde_json::to_string(&file).ok()
@@ -289,11 +287,10 @@ impl<'a> GroupCheckpoints<'a> {
             return self.histories.values().find_map(|it| it.note(ctx));
         }
         // A group that waits because of the disagreement reports it as its obstacle.
-        self.of_partners
-            .as_ref()
-            .err()
-            .filter(|_| self.group.unconfirmed.is_none())
-            .map(ToString::to_string)
+        if self.group.unconfirmed.is_some() {
+            return None;
+        }
+        self.of_partners.as_ref().err().map(ToString::to_string)
     }
 }
 

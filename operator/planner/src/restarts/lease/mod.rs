@@ -240,7 +240,7 @@ impl<'a> ChainLeases<'a> {
         let must_wait = view.governance.is_turn_of_another(&requester.account);
         let in_line = must_wait.then(|| messages::in_line(self.context, shared, node));
         let has_place = view.governance.line().any(|account| account == requester.account);
-        if let Some(why) = in_line.clone().filter(|_| has_place) {
+        if has_place && let Some(why) = in_line.clone() {
             return Err(LeaseWait::blocked(why));
         }
         // A group has one lease, and an earlier candidate of this plan has requested it.

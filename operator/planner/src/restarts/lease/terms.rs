@@ -41,7 +41,7 @@ impl LeaseTerms {
         let end = |steps: u64| (now / STEP_MS + steps) * STEP_MS;
         let enough_ms = now + LEFT_MS_MIN;
         let tolerates_no_fault = view.governance.faults_tolerated() == 0;
-        let pause = paused_until.filter(|_| tolerates_no_fault);
+        let pause = if tolerates_no_fault { paused_until } else { None };
         let pause_ms = pause.map(|until| u64::try_from(until.as_millisecond()).unwrap_or_default());
         match pause_ms {
             None => Self {

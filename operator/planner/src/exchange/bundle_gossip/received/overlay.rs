@@ -95,7 +95,10 @@ impl Overlay<'_, '_> {
 
     fn node(&mut self, agency: &AgencyName, name: NodeName, stored: ExternalNode) -> Option<()> {
         let spec = &self.manifests.nodes.get(&name)?.spec;
-        let written = spec.external.as_ref().filter(|_| spec.agency == agency.as_str())?;
+        if spec.agency != agency.as_str() {
+            return None;
+        }
+        let written = spec.external.as_ref()?;
         if sequence(stored.attestation.as_ref()) <= sequence(written.attestation.as_ref()) || !is_node(&stored) {
             return None;
         }

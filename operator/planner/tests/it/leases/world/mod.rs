@@ -312,25 +312,27 @@ impl World {
             MemberState::InSync | MemberState::Disturbed(_) => MemberState::Disturbed(away_for),
             MemberState::Crashed | MemberState::Healing(_) => MemberState::Healing(away_for),
         };
-        let sealed = self
-            .groups
-            .iter()
-            .enumerate()
-            .filter(|(_, group)| group.sealers.contains(&i));
-        for (g, group) in sealed.filter(|_| was_live) {
-            let away = |i: &&usize| matches!(self.members[**i].is, MemberState::Disturbed(_));
-            let away: Vec<_> = group.sealers.iter().filter(away).collect();
-            let is_paused = group.pause_until.is_some();
-            assert!(
-                is_paused || group.sealers.len() - away.len() >= FaultModel::Byzantine.quorum(group.sealers.len()),
-                "nodes {away:?} of group {g} are away on purpose together; lease: {:?}",
-                group.chain().lease()
-            );
-            let is_shared = group.sealers.iter().any(|i| self.members[*i].operator != operator);
-            if is_shared {
-                let until_ms = group.chain().lease().map_or(u64::MAX, |lease| lease.until_ms);
-                self.check_lease(i, g, until_ms);
-                self.under.insert((i, g), until_ms);
+        if was_live {
+            let sealed = self
+                .groups
+                .iter()
+                .enumerate()
+                .filter(|(_, group)| group.sealers.contains(&i));
+            for (g, group) in sealed {
+                let away = |i: &&usize| matches!(self.members[**i].is, MemberState::Disturbed(_));
+                let away: Vec<_> = group.sealers.iter().filter(away).collect();
+                let is_paused = group.pause_until.is_some();
+                assert!(
+                    is_paused || group.sealers.len() - away.len() >= FaultModel::Byzantine.quorum(group.sealers.len()),
+                    "nodes {away:?} of group {g} are away on purpose together; lease: {:?}",
+                    group.chain().lease()
+                );
+                let is_shared = group.sealers.iter().any(|i| self.members[*i].operator != operator);
+                if is_shared {
+                    let until_ms = group.chain().lease().map_or(u64::MAX, |lease| lease.until_ms);
+                    self.check_lease(i, g, until_ms);
+                    self.under.insert((i, g), until_ms);
+                }
             }
         }
     }

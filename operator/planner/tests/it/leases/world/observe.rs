@@ -110,11 +110,14 @@ impl World {
             let view = &group.blocks[sees.seen[g]].view;
             (group_name(g), GroupChain { chain, view })
         });
-        let has_chain_view = !sees.lacks_chain_view;
         let accounts = (0..self.operators.len()).map(|it| (agency(it), account(it))).collect();
         let context = LeaseContext {
             snapshot: &snapshot,
-            chains: chains.filter(|_| has_chain_view).collect(),
+            chains: if sees.lacks_chain_view {
+                BTreeMap::new()
+            } else {
+                chains.collect()
+            },
             nodes: own()
                 .map(|(i, _)| {
                     let own = LeaseNode {
