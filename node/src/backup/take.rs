@@ -137,7 +137,9 @@ impl Backup<'_> {
             }
             newest => newest?,
         };
-        let _hold = newest.as_ref().map(|newest| self.ledger.hold(newest.height + 1));
+        let _guard = newest
+            .as_ref()
+            .map(|newest| self.ledger.protect_from_pruning(newest.height + 1));
         let head = self.ledger.head();
         let chosen = newest.map(|newest| anyhow::Ok((self.choose(&newest, &head)?, newest)));
         let is_full_due = match chosen.transpose()? {
@@ -279,7 +281,7 @@ impl Backup<'_> {
 
     fn full(&self, series: u64) -> anyhow::Result<u64> {
         // Keep pruning from deleting any block during the backup.
-        let _hold = self.ledger.hold(0);
+        let _guard = self.ledger.protect_from_pruning(0);
         let head = self.ledger.head();
         let base = self.ledger.genesis().snapshots_at(&head.section).newest(head.height);
         ensure!(

@@ -37,7 +37,7 @@ use crate::storage::Storage;
 use recent::RecentBlocks;
 
 pub use commit::BlockCommit;
-pub use oldest::{Hold, put_oldest, read_oldest};
+pub use oldest::{PruningGuard, put_oldest, read_oldest};
 pub use open::{OpenOptions, OpenedLedger};
 pub use prune::Sweep;
 pub use read::StoredBlock;
@@ -106,8 +106,8 @@ pub(crate) struct Inner {
     head: RwLock<Arc<Head>>,
     recent: RwLock<RecentBlocks>,
     oldest: RwLock<althing_types::Oldest>,
-    /// The heights that `Hold` guards protect from pruning. This lock is also held while `oldest` is updated.
-    holds: Mutex<Vec<std::sync::Weak<u64>>>,
+    /// The heights that a `PruningGuard` protects from pruning. This lock is also held while `oldest` is updated.
+    guards: Mutex<Vec<std::sync::Weak<u64>>>,
     indexes_accounts: AtomicBool,
     /// The error of a failed block write, which prevents further commits. The lock also serialises commits.
     write_failure: Mutex<Option<String>>,

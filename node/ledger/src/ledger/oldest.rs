@@ -17,9 +17,9 @@ use crate::{LedgerError, keys, records};
 /// A guard against pruning. Until all its clones are dropped, the ledger keeps the blocks from its height on, and the
 /// state before them.
 #[derive(Clone, Debug)]
-pub struct Hold(Arc<u64>);
+pub struct PruningGuard(Arc<u64>);
 
-impl Hold {
+impl PruningGuard {
     /// Returns the height of the first block that is protected from pruning.
     pub fn height(&self) -> u64 {
         *self.0
@@ -49,12 +49,12 @@ impl Ledger {
 
     /// Protects the blocks from `height` on from pruning until the returned guard is dropped. They may already be
     /// pruned, so check [`Ledger::oldest`] afterwards.
-    pub fn hold(&self, height: u64) -> Hold {
-        let hold = Arc::new(height);
-        let mut holds = self.inner.holds.lock();
-        holds.retain(|other| other.strong_count() > 0);
-        holds.push(Arc::downgrade(&hold));
-        Hold(hold)
+    pub fn protect_from_pruning(&self, height: u64) -> PruningGuard {
+        let guard = Arc::new(height);
+        let mut guards = self.inner.guards.lock();
+        guards.retain(|other| other.strong_count() > 0);
+        guards.push(Arc::downgrade(&guard));
+        PruningGuard(guard)
     }
 }
 
@@ -69,16 +69,16 @@ impl Inner {
     }
 
     /// Updates the oldest available heights with `change`, writes them atomically with `batch`, and returns them.
-    /// `change` also receives the lowest height that a `Hold` protects, or `u64::MAX` if there is none.
+    /// `change` also receives the lowest height that a `PruningGuard` protects, or `u64::MAX` if there is none.
     pub(crate) fn write_oldest(
         &self,
         mut batch: Batch,
         change: impl FnOnce(&mut Oldest, u64),
     ) -> Result<Oldest, LedgerError> {
-        let holds = self.holds.lock();
-        let held = holds.iter().filter_map(Weak::upgrade).map(|height| *height).min();
+        let guards = self.guards.lock();
+        let protected = guards.iter().filter_map(Weak::upgrade).map(|height| *height).min();
         let mut oldest = self.oldest();
-        change(&mut oldest, held.unwrap_or(u64::MAX));
+        change(&mut oldest, protected.unwrap_or(u64::MAX));
         if oldest != self.oldest() || !batch.is_empty() {
             put_oldest(&mut batch, oldest);
             self.storage.write(batch).during("write the oldest heights")?;

@@ -379,7 +379,7 @@ impl Inner {
             head: RwLock::new(Arc::new(head)),
             recent: RwLock::new(RecentBlocks::default()),
             oldest: RwLock::default(),
-            holds: Mutex::default(),
+            guards: Mutex::default(),
             indexes_accounts: false.into(),
             write_failure: Mutex::new(None),
             storage,

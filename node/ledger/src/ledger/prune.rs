@@ -74,7 +74,7 @@ impl Ledger {
         Ok(low)
     }
 
-    /// Records the blocks below `height` as pruned, except those that the newest snapshot or a reader's `Hold` guard
+    /// Records the blocks below `height` as pruned, except those that the newest snapshot or a reader's `PruningGuard`
     /// needs, and returns the new oldest heights. A [`Sweep`] then deletes their rows.
     ///
     /// Must not be used on a ledger in an external database.

@@ -73,9 +73,9 @@ fn pruning_spares_the_newest_snapshot_and_held_blocks() {
     assert_eq!(ledger.prune_below(u64::MAX), Ok(Oldest::default()));
     advance(&ledger, HEAD);
     assert_eq!(ledger.prune_below(30).unwrap().body, 30);
-    let hold = ledger.hold(40);
+    let guard = ledger.protect_from_pruning(40);
     assert_eq!(ledger.prune_below(u64::MAX).unwrap().body, 40);
-    drop(hold);
+    drop(guard);
     assert_eq!(ledger.prune_below(u64::MAX), Ok(PRUNED));
     assert_eq!(ledger.prune_below(5), Ok(PRUNED));
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use althing_ledger::{Hold, Ledger, SnapshotIndex};
+use althing_ledger::{Ledger, PruningGuard, SnapshotIndex};
 use althing_replication::snapshot::{Ask, Item, Page};
 use althing_replication::sync::Requests;
 use althing_types::{Bytes, NodeId, Snapshots};
@@ -33,7 +33,7 @@ const REVIEW_MS: u64 = 1_000;
 struct Visit {
     /// The height of the snapshot that the member is downloading.
     base: u64,
-    _hold: Hold,
+    _guard: PruningGuard,
     seen_ms: u64,
 }
 
@@ -189,7 +189,7 @@ impl Server {
     fn visit(&mut self, peer: NodeId, base: u64, now_ms: u64) {
         let visit = Visit {
             base,
-            _hold: self.context.ledger.hold(Snapshots::first_block(base)),
+            _guard: self.context.ledger.protect_from_pruning(Snapshots::first_block(base)),
             seen_ms: now_ms,
         };
         self.visits.insert(peer, visit);
