@@ -11,7 +11,7 @@ use althing_bridge_types::{Finality, Settings, Side, Sides, Signer};
 use althing_crds::v1alpha1;
 use althing_planner::governance::tolerance::Shares;
 use althing_planner::health::status::ObjectRef;
-use althing_planner::kinds::Hold;
+use althing_planner::kinds::PlanError;
 use althing_planner::kinds::bridge::{Foreign, ValidatedBridge, group_hazard, validate};
 use althing_planner::name::{BridgeName, GroupName, NodeName};
 use althing_planner::plan::agent::URLS_FILE;
@@ -70,7 +70,7 @@ fn validate_leniently(
 ) -> anyhow::Result<(ValidatedBridge, Option<String>)> {
     let mistake = match validate(name, object) {
         Ok(declared) => return Ok((declared, None)),
-        Err(Hold::Pending(it) | Hold::Stalled(it)) => format!("Bridge {name}: {}", it.message),
+        Err(PlanError::Pending(it) | PlanError::Stalled(it)) => format!("Bridge {name}: {}", it.message),
     };
     let mut plain = object.clone();
     plain.spec.limits = v1alpha1::BridgeLimits {

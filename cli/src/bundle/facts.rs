@@ -3,7 +3,7 @@
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
 use althing_planner::exchange::attestation::{self, Baseline, Statement};
-use althing_planner::kinds::Hold;
+use althing_planner::kinds::PlanError;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
 use althing_planner::pki::inspect;
@@ -30,7 +30,9 @@ fn verify_attestation(
     let key = certificate.and_then(|pem| inspect::first(pem).ok()?.key());
     let before = Baseline { key, newest: None };
     let checked = attestation::check("status.attestation", attestation, statement, before);
-    checked.map_err(|(Hold::Pending(obstacle) | Hold::Stalled(obstacle))| NotExportable::Attestation(obstacle.message))
+    checked.map_err(|(PlanError::Pending(obstacle) | PlanError::Stalled(obstacle))| {
+        NotExportable::Attestation(obstacle.message)
+    })
 }
 
 /// Returns an agency's signed public data for export, such as its certificate and governance account. An agency without

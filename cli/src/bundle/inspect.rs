@@ -4,7 +4,7 @@ use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedRequests};
 use althing_planner::accounts;
 use althing_planner::exchange::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
 use althing_planner::exchange::claims::effective_account;
-use althing_planner::kinds::Hold;
+use althing_planner::kinds::PlanError;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
 use althing_planner::name::Namespace;
 use althing_planner::pki::inspect::{first, verify_issued_by};
@@ -128,8 +128,8 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
             );
         }
     }
-    if let Err(hold) = check_genesis(&external.genesis, key) {
-        report.add_obstacle(hold);
+    if let Err(error) = check_genesis(&external.genesis, key) {
+        report.add_obstacle(error);
     }
     if let Some(trust) = external.trust.as_ref().filter(|it| it.undecoded.is_none()) {
         report.add_fact(
@@ -139,8 +139,8 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     }
     external.requests.iter().for_each(|requests| report.requests(requests));
     let owner = |node: &str| Some(manifests.nodes.get(node)?.spec.agency.as_str());
-    if let Err(hold) = check_requests(name, &external.requests, key, owner) {
-        report.add_obstacle(hold);
+    if let Err(error) = check_requests(name, &external.requests, key, owner) {
+        report.add_obstacle(error);
     }
     report
 }
@@ -220,7 +220,7 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
                 .facts
                 .extend(accounts::key_warning(&found).map(|text| ("warning", text)));
         }
-        Err(hold) => report.add_obstacle(hold),
+        Err(error) => report.add_obstacle(error),
     }
     match &spec.genesis.hash {
         Some(hash) => report.add_fact("genesis", hash),
@@ -274,7 +274,7 @@ impl ObjectReport {
                 let sequence = found.map(|attestation| attestation.sequence).unwrap_or_default();
                 self.add_fact("attestation", &format!("holds, sequence {sequence}"));
             }
-            Err(hold) => self.add_obstacle(hold),
+            Err(error) => self.add_obstacle(error),
         }
     }
 
@@ -293,8 +293,8 @@ impl ObjectReport {
         lines.iter().for_each(|line| self.add_fact("asks for", line));
     }
 
-    fn add_obstacle(&mut self, hold: Hold) {
-        let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
+    fn add_obstacle(&mut self, error: PlanError) {
+        let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = error;
         self.problems.push(obstacle.message);
     }
 }

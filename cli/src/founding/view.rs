@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 
 use althing_crds::v1alpha1::{Agency, Attestation, Consortium};
 use althing_planner::exchange::claims::effective_account;
-use althing_planner::kinds::Hold;
+use althing_planner::kinds::PlanError;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
 use althing_planner::name::{AgencyName, ConsortiumName, NodeName};
 use althing_types::{Address, NodeId};
@@ -31,8 +31,8 @@ pub(super) struct View {
     pub(super) now: Timestamp,
 }
 
-pub(super) fn error_of(hold: Hold) -> anyhow::Error {
-    let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
+pub(super) fn error_of(error: PlanError) -> anyhow::Error {
+    let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = error;
     anyhow!("{}", obstacle.message)
 }
 

@@ -10,7 +10,7 @@ use super::supervise::Supervisor;
 use super::{LOOPBACK, LocalError, certificates, durable, record};
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::health::status::{ObjectRef, ObjectStatus};
-use althing_planner::kinds::Hold;
+use althing_planner::kinds::PlanError;
 use althing_planner::name::{AgencyName, GroupName, Namespace};
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::{Identity, IdentityKind, Process};
@@ -107,10 +107,10 @@ impl LocalView {
     pub fn genesis(&self, namespace: &Namespace, group: &GroupName) -> Result<Option<GenesisDocument>, LocalError> {
         let path = self.layout().genesis(namespace, group);
         let read = |document: String| {
-            GenesisDocument::recorded(&document).map_err(|hold| LocalError::Malformed {
+            GenesisDocument::recorded(&document).map_err(|error| LocalError::Malformed {
                 path: path.clone(),
-                why: match hold {
-                    Hold::Pending(obstacle) | Hold::Stalled(obstacle) => obstacle.message,
+                why: match error {
+                    PlanError::Pending(obstacle) | PlanError::Stalled(obstacle) => obstacle.message,
                 },
             })
         };

@@ -10,13 +10,14 @@ use althing_types::genesis::{AccountText, Accounts, Cryptography};
 use althing_types::{Address, U256};
 
 use crate::health::status::{Reason, abridge_list};
-use crate::kinds::{Hold, Outcome};
+use crate::kinds::{Outcome, PlanError};
 use crate::suite;
 
 /// Private keys whose numeric value is between 1 and this number are easy to guess, and count as well known.
 const TINY_KEY_MAX: u32 = 256;
 
-/// Parses and validates the entries of a Group's `spec.genesis.accounts`. An invalid entry gives a `Hold::Stalled`.
+/// Parses and validates the entries of a Group's `spec.genesis.accounts`. An invalid entry gives a
+/// `PlanError::Stalled`.
 pub fn of_spec(spec: &[GenesisAccount]) -> Outcome<Accounts> {
     let text = |account: &GenesisAccount| AccountText {
         address: account.address.clone(),
@@ -27,7 +28,7 @@ pub fn of_spec(spec: &[GenesisAccount]) -> Outcome<Accounts> {
         storage: account.storage.clone(),
     };
     Accounts::try_from(spec.iter().map(text).collect::<Vec<_>>())
-        .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("spec.genesis.accounts: {error}")))
+        .map_err(|error| PlanError::stalled(Reason::InvalidSpec, format!("spec.genesis.accounts: {error}")))
 }
 
 /// Returns a warning that lists the genesis accounts whose private key is publicly known, or `None` if there are none.

@@ -19,7 +19,7 @@ use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
 use jiff::SignedDuration;
 
 use crate::health::status::Reason;
-use crate::kinds::{Hold, Outcome, duration};
+use crate::kinds::{Outcome, PlanError, duration};
 use crate::name::{AgencyName, NodeName};
 use crate::permissions::{self, EntryError};
 use crate::suite;
@@ -53,8 +53,8 @@ impl GenesisDocument {
         let bytes = canonical_document(&genesis);
         // Check the document with the node's parser before it is signed or recorded.
         parse_canonical(&bytes)
-            .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("spec.genesis: {error}")))?;
-        let document = String::from_utf8(bytes).map_err(|error| Hold::field("spec.genesis", error, "text"))?;
+            .map_err(|error| PlanError::stalled(Reason::InvalidSpec, format!("spec.genesis: {error}")))?;
+        let document = String::from_utf8(bytes).map_err(|error| PlanError::field("spec.genesis", error, "text"))?;
         Ok(Self {
             hash: hash_of(genesis.cryptography, &document),
             genesis,
@@ -65,7 +65,7 @@ impl GenesisDocument {
     /// Parses and hashes a stored genesis document. Fails if the document is damaged.
     pub fn recorded(document: &str) -> Outcome<Self> {
         let genesis = parse_canonical(document.as_bytes()).map_err(|error| {
-            Hold::stalled(
+            PlanError::stalled(
                 Reason::GenesisRecordDiffers,
                 format!("the recorded genesis is damaged: {error}; put it back from a backup"),
             )
@@ -117,15 +117,15 @@ pub struct GenesisInputs<'a> {
 ///
 /// # Errors
 ///
-/// Returns `Hold::Pending` while a nodeID or an account is unknown, and `Hold::Stalled` for an invalid field.
+/// Returns `PlanError::Pending` while a nodeID or an account is unknown, and `PlanError::Stalled` for an invalid field.
 pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis> {
     let number = |field: &str, value: i64| {
-        u64::try_from(value).map_err(|_| Hold::field(field, value, "a positive whole number"))
+        u64::try_from(value).map_err(|_| PlanError::field(field, value, "a positive whole number"))
     };
     let default_id = default_evm_chain_id(inputs.chain_id, inputs.group_id);
     let evm_chain_id = match spec.evm_chain_id {
         Some(id) => number("spec.genesis.evmChainId", id)?,
-        None => default_id.ok_or_else(|| Hold::field("spec.chainId", inputs.chain_id, "1 to 274877906942"))?,
+        None => default_id.ok_or_else(|| PlanError::field("spec.chainId", inputs.chain_id, "1 to 274877906942"))?,
     };
     let timestamp_ms = spec.timestamp.0.as_millisecond();
     let evm_hash = match (spec.evm_hash, inputs.cryptography) {
@@ -133,11 +133,11 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
         (SpecEvmHash::SM3, Cryptography::Sm) => EvmHash::Sm3,
         (SpecEvmHash::SM3, Cryptography::Standard) => {
             let accepted = "Keccak256 in the standard edition";
-            return Err(Hold::field("spec.genesis.evmHash", "SM3", accepted));
+            return Err(PlanError::field("spec.genesis.evmHash", "SM3", accepted));
         }
     };
     let protocol_version = spec.protocol_version.map_or(Ok(PROTOCOL_VERSION_DEFAULT), |version| {
-        u32::try_from(version).map_err(|_| Hold::field("spec.genesis.protocolVersion", version, "1 to 65535"))
+        u32::try_from(version).map_err(|_| PlanError::field("spec.genesis.protocolVersion", version, "1 to 65535"))
     })?;
     Ok(Genesis {
         accounts: crate::accounts::of_spec(&spec.accounts)?,
@@ -176,14 +176,19 @@ fn snapshot(spec: &GroupGenesis) -> Outcome<Option<GenesisSnapshot>> {
     };
     if !spec.accounts.is_empty() {
         let accepted = "either accounts or a snapshot; put the accounts into the snapshot";
-        return Err(Hold::field("spec.genesis.accounts", "given with a snapshot", accepted));
+        return Err(PlanError::field(
+            "spec.genesis.accounts",
+            "given with a snapshot",
+            accepted,
+        ));
     }
     let hash = |field: &str, text: &String| {
         text.parse()
-            .map_err(|_| Hold::field(field, text, "0x and 64 hex digits"))
+            .map_err(|_| PlanError::field(field, text, "0x and 64 hex digits"))
     };
     let block = |number| {
-        u64::try_from(number).map_err(|_| Hold::field("spec.genesis.snapshot.sourceBlock", number, "a block number"))
+        u64::try_from(number)
+            .map_err(|_| PlanError::field("spec.genesis.snapshot.sourceBlock", number, "a block number"))
     };
     let block_hash = |text| hash("spec.genesis.snapshot.sourceBlockHash", text);
     Ok(Some(GenesisSnapshot {
@@ -205,7 +210,7 @@ pub const fn consensus_kind(kind: ConsensusType) -> ConsensusKind {
 fn consensus(spec: &GroupGenesis) -> Outcome<ConsensusConfig> {
     let milliseconds = |field: &str, text: &str, range: (SignedDuration, SignedDuration)| {
         let parsed = duration::parse(field, text, range.0, range.1)?;
-        u64::try_from(parsed.as_millis()).map_err(|_| Hold::field(field, text, "a duration"))
+        u64::try_from(parsed.as_millis()).map_err(|_| PlanError::field(field, text, "a duration"))
     };
     let heartbeat = spec.consensus.heartbeat.as_deref();
     let step = spec.consensus.step_duration.as_deref();
@@ -213,7 +218,7 @@ fn consensus(spec: &GroupGenesis) -> Outcome<ConsensusConfig> {
     Ok(ConsensusConfig {
         kind: consensus_kind(spec.consensus.kind),
         max_transactions: u32::try_from(max)
-            .map_err(|_| Hold::field("spec.genesis.consensus.maxTransactions", max, "1 to 100000"))?,
+            .map_err(|_| PlanError::field("spec.genesis.consensus.maxTransactions", max, "1 to 100000"))?,
         timeout_ms: milliseconds("spec.genesis.consensus.timeout", &spec.consensus.timeout, TIMEOUT)?,
         heartbeat_ms: heartbeat
             .map(|text| milliseconds("spec.genesis.consensus.heartbeat", text, HEARTBEAT))
@@ -228,7 +233,7 @@ fn sealers(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<SealerSet
     let ids = spec.sealers.iter().map(|name| {
         let id = inputs.sealers.get(name.as_str());
         id.copied().ok_or_else(|| {
-            Hold::pending(
+            PlanError::pending(
                 Reason::DependencyNotReady,
                 format!("spec.genesis.sealers: the nodeID of Node {name} is not known yet"),
             )
@@ -239,7 +244,7 @@ fn sealers(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<SealerSet
     if set.len() == ids.len() {
         Ok(set)
     } else {
-        Err(Hold::field(
+        Err(PlanError::field(
             "spec.genesis.sealers",
             "two nodes with one nodeID",
             "every identity once",
@@ -257,10 +262,10 @@ fn committee(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Committ
                 "spec.genesis.committee: the governance account of Agency {} is not known yet",
                 seat.agency
             );
-            Hold::pending(Reason::DependencyNotReady, text)
+            PlanError::pending(Reason::DependencyNotReady, text)
         })?;
         let weight = u32::try_from(seat.weight)
-            .map_err(|_| Hold::field("spec.genesis.committee.seats.weight", seat.weight, "1 to 1000000"))?;
+            .map_err(|_| PlanError::field("spec.genesis.committee.seats.weight", seat.weight, "1 to 1000000"))?;
         Ok(Seat {
             account: *account,
             weight,
@@ -270,14 +275,14 @@ fn committee(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Committ
     seats.sort();
     let accounts: BTreeSet<_> = seats.iter().map(|seat| seat.account).collect();
     if accounts.len() != seats.len() {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "spec.genesis.committee.seats",
             "two agencies with one account",
             "every account once",
         ));
     }
     let threshold = u32::try_from(committee.threshold)
-        .map_err(|_| Hold::field("spec.genesis.committee.threshold", committee.threshold, "50 to 99"))?;
+        .map_err(|_| PlanError::field("spec.genesis.committee.threshold", committee.threshold, "50 to 99"))?;
     Ok(Committee { seats, threshold })
 }
 
@@ -287,8 +292,8 @@ fn initial_permissions(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outco
         let grantees = permissions::resolve(permission, entries, inputs.accounts).map_err(|error| {
             let text = format!("spec.genesis.permissions.{permission}: {error}");
             match error {
-                EntryError::UnknownAgency { .. } => Hold::pending(Reason::DependencyNotReady, text),
-                EntryError::Invalid(_) => Hold::stalled(Reason::InvalidSpec, text),
+                EntryError::UnknownAgency { .. } => PlanError::pending(Reason::DependencyNotReady, text),
+                EntryError::Invalid(_) => PlanError::stalled(Reason::InvalidSpec, text),
             }
         })?;
         all.set(permission, grantees);

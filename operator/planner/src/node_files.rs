@@ -25,7 +25,7 @@ use crate::kinds::certificate::Certificate;
 use crate::kinds::consortium::ChainFacts;
 use crate::kinds::group::GroupFacts;
 use crate::kinds::node::{NodeFacts, OwnNode, group_config};
-use crate::kinds::{Hold, Outcome};
+use crate::kinds::{Outcome, PlanError};
 use crate::name::NodeName;
 use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Peer, RpcSecurity};
 
@@ -205,7 +205,7 @@ fn non_default_lines(text: &str, defaults: &str) -> String {
 /// Fails unless `read`, the result of parsing a rendered file, equals the value `written`. A difference means a bug, or
 /// an injection attempt in a manifest.
 fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl std::fmt::Display>) -> Outcome<()> {
-    let fault = |why: String| Hold::stalled(Reason::InvalidSpec, format!("{file} cannot be written: {why}"));
+    let fault = |why: String| PlanError::stalled(Reason::InvalidSpec, format!("{file} cannot be written: {why}"));
     match read {
         Ok(read) if read == *written => Ok(()),
         Ok(_) => Err(fault("it would be read as something else".to_owned())),
@@ -218,7 +218,7 @@ fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl
 fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &Blacklist) -> Outcome<NodeConfig> {
     let address = |what: &str, text: &str| {
         text.parse::<IpAddr>()
-            .map_err(|_| Hold::field(what, format!("{text:?}"), "an IP address to listen on"))
+            .map_err(|_| PlanError::field(what, format!("{text:?}"), "an IP address to listen on"))
     };
     let client = address("the client address", &own.endpoint.client_listen)?;
     let ports = own.endpoint.ports;
@@ -287,7 +287,7 @@ fn channel_tls(endpoint: &Endpoint, names: ListenerFiles) -> ChannelTls {
 
 fn config_text(config: &NodeConfig) -> Outcome<String> {
     let text = render_node_config(config)
-        .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("config.ini cannot be written: {error}")))?;
+        .map_err(|error| PlanError::stalled(Reason::InvalidSpec, format!("config.ini cannot be written: {error}")))?;
     verify_round_trip("config.ini", config, parse_node_config("config.ini", &text))?;
     Ok(text)
 }
@@ -296,7 +296,7 @@ fn peers_text(peers: &[Peer]) -> Outcome<String> {
     let addresses = peers.iter().map(|peer| {
         let read = peer.address.parse::<PeerAddress>();
         read.map_err(|error| {
-            Hold::stalled(
+            PlanError::stalled(
                 Reason::InvalidSpec,
                 format!("the address of Node {}: {error}", peer.node),
             )

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use althing_cli::status::{NamespaceStatus, Platform};
 use althing_crds::v1alpha1::Agreed;
 use althing_planner::genesis::{self, GenesisDocument, GenesisInputs};
-use althing_planner::kinds::{self, Hold, edition, group, node};
+use althing_planner::kinds::{self, PlanError, edition, group, node};
 use althing_planner::manifest::{self, NamespaceManifests, SourceFile};
 use althing_planner::name::{GroupName, Namespace};
 use althing_planner::plan::{Observed, Placement};
@@ -194,7 +194,7 @@ impl<'a> Sources<'a> {
         // Pending is not an error: the object merely waits, for example for the key of a Node that has not been applied
         // yet.
         let stalled = nodes.chain(groups).filter_map(|outcome| match outcome {
-            Err(Hold::Stalled(obstacle)) => Some(obstacle.message),
+            Err(PlanError::Stalled(obstacle)) => Some(obstacle.message),
             _ => None,
         });
         Ok(stalled.collect())

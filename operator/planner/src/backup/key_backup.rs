@@ -9,7 +9,7 @@ use crate::genesis::GenesisDocument;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::Certificate;
 use crate::kinds::group::inventory;
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{GroupName, NodeName};
 use crate::plan::{GivenSecret, Identity, PublicKey, SavedKeys};
 
@@ -19,7 +19,7 @@ pub(crate) fn check_new_key(ctx: &Context<'_>, identity: &Identity) -> Outcome<(
     if ctx.observed.saved_keys.as_ref().is_none_or(is_allowed) {
         return Ok(());
     }
-    Err(hold(&format!(
+    Err(awaiting_backup(&format!(
         "the key of {identity} is not generated yet, because a backup may hold an earlier key that must be restored instead"
     )))
 }
@@ -30,7 +30,7 @@ pub(crate) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey,
         return Ok(());
     };
     if awaits_restore(ctx) {
-        return Err(hold(&format!(
+        return Err(awaiting_backup(&format!(
             "the key of {identity} is not used yet, because the namespace may first have to be restored from a backup"
         )));
     }
@@ -44,7 +44,7 @@ pub(crate) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey,
     if !identity.kind().needs_backup() || saved.keys.contains(identity) || is_published || is_certified() {
         return Ok(());
     }
-    Err(hold(&format!(
+    Err(awaiting_backup(&format!(
         "the new key of {identity} is not used before it is backed up"
     )))
 }
@@ -63,7 +63,7 @@ pub(crate) fn check_secret(ctx: &Context<'_>, node: &NodeName, secret: &GivenSec
     if saved.secrets.contains(&secret.name) || found.is_some_and(|it| it.process.secrets.contains(&secret.mount())) {
         return Ok(());
     }
-    Err(hold(&format!(
+    Err(awaiting_backup(&format!(
         "Secret {} is not used before its entry {file} exists and is backed up",
         secret.name
     )))
@@ -84,7 +84,7 @@ pub(crate) fn check_genesis(ctx: &Context<'_>, name: &GroupName, document: &Gene
     if saved.genesis.contains(name) || is_published || is_run() {
         return Ok(());
     }
-    Err(hold("the genesis is not used before it is backed up"))
+    Err(awaiting_backup("the genesis is not used before it is backed up"))
 }
 
 /// Returns whether the namespace has run a node or published a key of its own. A restore brings back neither processes
@@ -117,7 +117,7 @@ pub(crate) fn awaits_restore(ctx: &Context<'_>) -> bool {
     ctx.observed.saved_keys.as_ref().is_some_and(|it| !it.admits_new) && !is_in_use(ctx)
 }
 
-fn hold(what: &str) -> Hold {
+fn awaiting_backup(what: &str) -> PlanError {
     let text = format!("{what}; see the Consortium's conditions Ready and KeysBackedUp");
-    Hold::pending(Reason::AwaitingKeyBackup, text)
+    PlanError::pending(Reason::AwaitingKeyBackup, text)
 }

@@ -11,7 +11,7 @@ use jiff::SignedDuration;
 
 use crate::backup::access::{BACKUP_SECRET, BackupAccess};
 use crate::health::status::{ObjectRef, Reason};
-use crate::kinds::{Context, Hold, Outcome, duration};
+use crate::kinds::{Context, Outcome, PlanError, duration};
 use crate::manifest::{NamespaceManifests, read_spec};
 use crate::name::{ConsortiumName, NodeName};
 use crate::plan::{GivenAccount, GivenSecret, SecretLabel};
@@ -96,7 +96,7 @@ pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &
     let shared = |other: &ConsortiumName| {
         let text =
             format!("a Consortium with spec.backup needs a namespace of its own, but Consortium {other} is here too");
-        Hold::stalled(Reason::InvalidSpec, text)
+        PlanError::stalled(Reason::InvalidSpec, text)
     };
     let Some(backup) = &spec.backup else {
         return match declared(ctx.manifests) {
@@ -121,9 +121,9 @@ pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &
     let account = backup.service_account_name.as_deref();
     if account.is_some_and(|it| ctx.manifests.nodes.contains_key(it)) {
         let found = "the name of a Node, which the operator uses for that Node's own ServiceAccount";
-        return Err(Hold::field(field, found, "another name"));
+        return Err(PlanError::field(field, found, "another name"));
     }
-    let missing = |field: &str, fault: &str| Hold::pending(Reason::ReferenceMissing, format!("{field}: {fault}"));
+    let missing = |field: &str, fault: &str| PlanError::pending(Reason::ReferenceMissing, format!("{field}: {fault}"));
     for secret in &access.secrets {
         if let Some(fault) = ctx.observed.secret_faults.get(&(object.clone(), secret.clone())) {
             return Err(missing(secret.field, fault));
@@ -158,7 +158,7 @@ pub(crate) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
     if logs_in && account_of(manifests, node).is_some_and(|it| it.label == SecretLabel::Consortium) {
         let found = "nothing, so the node would log in to Vault with the account of the Consortium's spec.backup";
         let accepted = "an account that may use both Vault and the backup target";
-        return Err(Hold::field("spec.serviceAccountName", found, accepted));
+        return Err(PlanError::field("spec.serviceAccountName", found, accepted));
     }
     let backup = spec.backup.as_ref().filter(|it| !it.disabled);
     let Some(target) = backup.and_then(|it| it.target.as_ref()) else {
@@ -166,7 +166,7 @@ pub(crate) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
     };
     if let Some(folder) = &target.folder {
         let found = format!("the folder {folder}, which a pod cannot use");
-        return Err(Hold::field("spec.backup.target", found, "s3, azure or gcs"));
+        return Err(PlanError::field("spec.backup.target", found, "s3, azure or gcs"));
     }
     let config = target_config(target)?;
     let has_role = token_audience(&config).is_some();
@@ -175,7 +175,7 @@ pub(crate) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
     if sends_token && (!config.endpoint.is_empty() || target.ca_secret_name.is_some()) {
         let found = "an endpoint or caSecretName, through which another server could obtain the pod's cloud identity";
         let accepted = "endpoint and caSecretName only together with credentialsSecretName or azure.clientId, or in the Consortium's target";
-        return Err(Hold::field("spec.backup.target", found, accepted));
+        return Err(PlanError::field("spec.backup.target", found, accepted));
     }
     // Without a role, the pod could get its machine's identity. Its default account may be meant for the Consortium's target.
     let is_shared = declared(manifests)
@@ -183,7 +183,7 @@ pub(crate) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
     let names_identity = target.credentials_secret_name.is_some() || spec.service_account_name.is_some();
     if !names_identity && (!has_role || is_shared) {
         let accepted = "a Secret's name, unless spec.serviceAccountName names an account with a workload identity";
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "spec.backup.target.credentialsSecretName",
             "nothing",
             accepted,
@@ -193,7 +193,7 @@ pub(crate) fn check_in_pod(manifests: &NamespaceManifests, node: &NodeName) -> O
     if declared(manifests).is_none() {
         let text = "spec.backup: ledger backups also need spec.backup in the Consortium, which backs up the keys. Without it, \
                     a lost namespace would come back as a new, empty chain (docs/guides/backup.md)";
-        return Err(Hold::pending(Reason::ReferenceMissing, text));
+        return Err(PlanError::pending(Reason::ReferenceMissing, text));
     }
     Ok(())
 }
@@ -207,7 +207,7 @@ pub(crate) fn node_access(manifests: &NamespaceManifests, node: &NodeName) -> Ou
     // By default, a pod runs under the account that has its Node's name.
     if shared.is_some_and(|it| it.service_account_name.as_deref() == Some(node.as_str())) {
         let found = "the name in the Consortium's spec.backup.serviceAccountName";
-        return Err(Hold::field("metadata.name", found, "another name"));
+        return Err(PlanError::field("metadata.name", found, "another name"));
     }
     let own = object.spec.backup.clone().unwrap_or_default();
     if own.disabled {
@@ -220,7 +220,7 @@ pub(crate) fn node_access(manifests: &NamespaceManifests, node: &NodeName) -> Ou
         (None, None) => {
             let text =
                 "spec.backup: it has no target, and no Consortium has spec.backup; add either, or remove this field";
-            return Err(Hold::pending(Reason::ReferenceMissing, text));
+            return Err(PlanError::pending(Reason::ReferenceMissing, text));
         }
     };
     apply_schedule(&schedule_of(manifests, node), &mut access.config)?;
@@ -231,7 +231,7 @@ pub(crate) fn node_access(manifests: &NamespaceManifests, node: &NodeName) -> Ou
 
 fn consortium_access(backup: &ConsortiumBackup) -> Outcome<BackupAccess> {
     if backup.target.folder.is_some() {
-        return Err(Hold::field("spec.backup.target", "a folder", "s3, azure or gcs"));
+        return Err(PlanError::field("spec.backup.target", "a folder", "s3, azure or gcs"));
     }
     let mut access = target_access(&backup.target, CONSORTIUM_FOLDER, SecretLabel::Consortium)?;
     access.service_account.clone_from(&backup.service_account_name);
@@ -266,7 +266,7 @@ fn own_access(backup: &NodeBackup) -> Outcome<Option<BackupAccess>> {
         (None, None) => return Ok(None),
         _ => {
             let found = "only one of target and encryptionKeySecretName";
-            return Err(Hold::field("spec.backup", found, "both, or neither"));
+            return Err(PlanError::field("spec.backup", found, "both, or neither"));
         }
     };
     let mut access = target_access(target, SECRET_FOLDER, SecretLabel::UserOrAgency)?;
@@ -289,7 +289,7 @@ fn target_access(target: &BackupTarget, folder: &'static str, label: SecretLabel
     let token_audience = token_audience(&config);
     if token_audience.is_some() && !config.workload_identity {
         let found = "credentialsSecretName together with s3.roleArn or azure.clientId";
-        return Err(Hold::field("spec.backup.target", found, "only one of them"));
+        return Err(PlanError::field("spec.backup.target", found, "only one of them"));
     }
     let credentials = target.credentials_secret_name.iter().map(|name| GivenSecret {
         field: "spec.backup.target.credentialsSecretName",
@@ -369,7 +369,7 @@ fn target_config(target: &BackupTarget) -> Outcome<BackupConfig> {
             target: folder.clone(),
             ..BackupConfig::default()
         }),
-        _ => Err(Hold::field(
+        _ => Err(PlanError::field(
             "spec.backup.target",
             "no provider, or several",
             "exactly one of s3, azure, gcs and folder",
@@ -413,8 +413,8 @@ fn interval(name: &str, text: Option<&str>) -> Outcome<Option<SignedDuration>> {
     text.map(|text| duration::parse(&field, text, from, to)).transpose()
 }
 
-fn message(hold: Hold) -> String {
-    match hold {
-        Hold::Pending(obstacle) | Hold::Stalled(obstacle) => obstacle.message,
+fn message(error: PlanError) -> String {
+    match error {
+        PlanError::Pending(obstacle) | PlanError::Stalled(obstacle) => obstacle.message,
     }
 }

@@ -20,7 +20,7 @@ use crate::exchange::attestation_record::{AttestationOrder, AttestationRecord, A
 use crate::genesis::hash_of;
 use crate::health::status::Reason;
 use crate::kinds::checkpoint::parse_checkpoint;
-use crate::kinds::{Hold, Outcome};
+use crate::kinds::{Outcome, PlanError};
 use crate::pki::{governance_proof, signature};
 use crate::plan::{Identity, PublicKey};
 
@@ -195,18 +195,18 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
         let text = format!(
             "{object}: the last accepted attestation cannot be decoded. Upgrade to the version of Althing that accepted it, or delete the object and import a new bundle"
         );
-        return Err(Hold::stalled(Reason::AttestationInvalid, text));
+        return Err(PlanError::stalled(Reason::AttestationInvalid, text));
     }
     let Some(attestation) = found else {
         let text = format!(
             "{object}: {field}: found none; accepted: the agency key's signature over the data in spec.external. Take a new bundle from the \
              agency"
         );
-        return Err(Hold::stalled(Reason::AttestationMissing, text));
+        return Err(PlanError::stalled(Reason::AttestationMissing, text));
     };
     let wrong = |part: &str, found: &str, accepted: &str| {
         let text = format!("{object}: {field}{part}: found {found}; accepted: {accepted}");
-        Hold::stalled(Reason::AttestationInvalid, text)
+        PlanError::stalled(Reason::AttestationInvalid, text)
     };
     let part = ".signature";
     let over = "the agency key's signature over the data in spec.external";
@@ -245,11 +245,11 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
 }
 
 /// Returns the error for an opaque string at `field` that could not be decoded.
-fn undecodable(field: &str) -> Hold {
+fn undecodable(field: &str) -> PlanError {
     let text = format!(
         "{field}: found a value that cannot be decoded; accepted: an unchanged value from bundle export. Take a new bundle from the agency; if a newer Althing has exported it, upgrade first"
     );
-    Hold::stalled(Reason::AttestationInvalid, text)
+    PlanError::stalled(Reason::AttestationInvalid, text)
 }
 
 /// Fails if the list entry at `field` could not be decoded, or if its `group` is among those `seen` before. The schema
@@ -264,7 +264,7 @@ fn check_entry<'a>(
         return Err(undecodable(field));
     }
     if !seen.insert(group) {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             field,
             format!("{group} a second time"),
             "one entry for each group",
@@ -295,7 +295,7 @@ pub fn check_account(external: &ExternalAgency, certified: Option<Address>, key:
         "spec.external.governanceProof: found {found}; accepted: the governance account's signature over the agency's key. The account may \
          belong to another agency; import a new bundle from the agency that this manifest describes"
     );
-    Err(Hold::stalled(reason, text))
+    Err(PlanError::stalled(reason, text))
 }
 
 /// Verifies the genesis hashes that an agency has signed with `key`. Fails if a signature is invalid, or if an attached
@@ -326,7 +326,7 @@ pub fn check_genesis(signed: &[SignedGenesis], key: Option<PublicKey>) -> Outcom
                 statement.object(),
                 one.hash
             );
-            return Err(Hold::stalled(Reason::AttestationInvalid, text));
+            return Err(PlanError::stalled(Reason::AttestationInvalid, text));
         }
     }
     Ok(())
@@ -360,7 +360,7 @@ pub fn check_requests<'o>(
                     statement.object(),
                     member.node
                 );
-                return Err(Hold::stalled(Reason::AttestationInvalid, text));
+                return Err(PlanError::stalled(Reason::AttestationInvalid, text));
             }
         }
     }
@@ -524,7 +524,7 @@ mod tests {
 
     fn reason(outcome: Outcome<()>) -> Option<Reason> {
         match outcome.err()? {
-            Hold::Stalled(obstacle) | Hold::Pending(obstacle) => Some(obstacle.reason),
+            PlanError::Stalled(obstacle) | PlanError::Pending(obstacle) => Some(obstacle.reason),
         }
     }
 
@@ -598,7 +598,7 @@ mod tests {
             key: Some(id),
             newest: Some(newest),
         };
-        let Err(Hold::Stalled(obstacle)) = check(FIELD, Some(&second), &other, before(&first)) else {
+        let Err(PlanError::Stalled(obstacle)) = check(FIELD, Some(&second), &other, before(&first)) else {
             panic!("it was accepted");
         };
         assert_eq!(obstacle.reason, Reason::AttestationInvalid);

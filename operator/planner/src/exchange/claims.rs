@@ -8,7 +8,7 @@ use althing_types::Address;
 
 use super::attestation::check_account;
 use crate::health::status::ObjectRef;
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::manifest::NamespaceManifests;
 use crate::name::AgencyName;
 use crate::pki::{inspect, request};
@@ -74,7 +74,7 @@ impl<'a> Claims<'a> {
             if let Some(other) = known.nodes.get(*node).filter(|it| it.spec.agency != self.agency) {
                 let found = format!("{} for Node/{node}", self.agency);
                 let accepted = format!("{}, which already has a Node of that name here", other.spec.agency);
-                return Err(Hold::field("spec.agency", found, &accepted));
+                return Err(PlanError::field("spec.agency", found, &accepted));
             }
         }
         // An established agency keeps its account. If two new agencies claim one account, both are refused, because
@@ -99,7 +99,7 @@ impl<'a> Claims<'a> {
                     "an account that only {} uses, because committee seats are identified by their accounts",
                     self.agency
                 );
-                return Err(Hold::field("spec.external.governanceAccount", found, &accepted));
+                return Err(PlanError::field("spec.external.governanceAccount", found, &accepted));
             }
         }
         Ok(())
@@ -124,7 +124,7 @@ pub fn check_account_unchanged(known: Option<Address>, external: &ExternalAgency
         return Ok(());
     };
     let accepted = format!("{known:#x}, because an agency's account never changes");
-    Err(Hold::field(
+    Err(PlanError::field(
         "spec.external.governanceAccount",
         format!("{other:#x}"),
         &accepted,

@@ -3,7 +3,7 @@
 use althing_types::NodeId;
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Context, Hold, Outcome};
+use super::{Context, Outcome, PlanError};
 use crate::health::status::Reason;
 use crate::pki::{CertificateFacts, Profile, inspect, issuers, renewal};
 use crate::plan::{CertificateOrder, Identity, IssueReason};
@@ -93,8 +93,8 @@ impl Certificate {
 ///
 /// # Errors
 ///
-/// Returns `Hold::Pending` until a valid certificate exists, and `Hold::Stalled` if the stored one does not match a key
-/// that must never change.
+/// Returns `PlanError::Pending` until a valid certificate exists, and `PlanError::Stalled` if the stored one does not
+/// match a key that must never change.
 pub fn ensure(
     ctx: &Context<'_>,
     desired: &DesiredCertificate<'_>,
@@ -115,7 +115,7 @@ pub fn ensure(
             "the certificate of {} does not match its stored private key",
             desired.subject
         );
-        return Err(Hold::stalled(Reason::KeyMismatch, text));
+        return Err(PlanError::stalled(Reason::KeyMismatch, text));
     }
     if desired
         .issuer_certificate
@@ -126,7 +126,7 @@ pub fn ensure(
             desired.subject, desired.issuer
         );
         let valid = found.filter(|certificate| certificate.facts.is_valid_at(ctx.now));
-        return valid.ok_or_else(|| Hold::pending(Reason::DependencyNotReady, text));
+        return valid.ok_or_else(|| PlanError::pending(Reason::DependencyNotReady, text));
     }
     let (not_before, not_after) = dates(ctx.now, desired)?;
     let reason = match &found {
@@ -153,11 +153,11 @@ pub fn ensure(
         }
         (Some(_), None) => {
             let text = format!("the certificate of {} is outside its validity period", desired.subject);
-            Err(Hold::pending(Reason::CertificateExpired, text))
+            Err(PlanError::pending(Reason::CertificateExpired, text))
         }
         _ => {
             let text = format!("the certificate of {} is being issued", desired.subject);
-            Err(Hold::pending(Reason::Progressing, text))
+            Err(PlanError::pending(Reason::Progressing, text))
         }
     }
 }
@@ -177,7 +177,7 @@ fn dates(now: Timestamp, desired: &DesiredCertificate<'_>) -> Outcome<(Timestamp
             "the certificate of {}, which issues that of {}, is outside its validity period",
             desired.issuer, desired.subject
         );
-        return Err(Hold::pending(Reason::CertificateExpired, text));
+        return Err(PlanError::pending(Reason::CertificateExpired, text));
     }
     Ok((
         not_before.max(issuer.facts.not_before),

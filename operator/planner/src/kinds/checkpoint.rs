@@ -2,7 +2,7 @@
 
 use althing_types::{B256, CheckpointFile};
 
-use super::{Hold, Outcome};
+use super::{Outcome, PlanError};
 
 /// Parses the text of a `group.N.checkpoint` file, which must belong to the group with this genesis hash.
 pub(crate) fn parse_checkpoint(field: &str, text: &str, genesis: B256) -> Outcome<CheckpointFile> {
@@ -13,5 +13,5 @@ pub(crate) fn parse_checkpoint(field: &str, text: &str, genesis: B256) -> Outcom
         Err(_) => "a malformed checkpoint".to_owned(),
     };
     let accepted = format!("the contents of a group.N.checkpoint file with the genesis {genesis}");
-    Err(Hold::field(field, found, &accepted))
+    Err(PlanError::field(field, found, &accepted))
 }

@@ -7,7 +7,7 @@ use althing_crds::v1alpha1;
 use althing_types::tokens::{Grant, Issuer, Rights, Role};
 
 use super::issuer::{check_authorities, check_url, group_named};
-use super::{Context, Hold, Outcome, template};
+use super::{Context, Outcome, PlanError, template};
 use crate::health::status::{ObjectRef, Reason};
 use crate::manifest::NamespaceManifests;
 use crate::name::ConsortiumName;
@@ -29,13 +29,13 @@ pub(crate) fn desired(ctx: &Context<'_>) -> Option<Console> {
 }
 
 /// Returns the first mistake in `spec.console` of `consortium`, for its status.
-pub(crate) fn fault(ctx: &Context<'_>, consortium: &ConsortiumName) -> Option<Hold> {
+pub(crate) fn fault(ctx: &Context<'_>, consortium: &ConsortiumName) -> Option<PlanError> {
     ctx.observed.cluster_issuer.as_ref()?;
     let spec = ctx.manifests.consortiums.get(consortium)?.spec.console.as_ref()?;
     let (first, _) = declared(ctx.manifests)?;
     if first != consortium {
         let found = format!("a second console beside that of Consortium {first}");
-        return Some(Hold::field("spec.console", found, "one for each namespace"));
+        return Some(PlanError::field("spec.console", found, "one for each namespace"));
     }
     let mut groups = spec.grants.iter().flat_map(|grant| grant.groups.iter().flatten());
     let unknown_group = groups.find_map(|name| group_named(ctx, "spec.console.grants", name).err());
@@ -58,7 +58,7 @@ fn plan(ctx: &Context<'_>, consortium: &ConsortiumName, spec: &v1alpha1::Console
         let user = (ObjectRef::Consortium(consortium.clone()), secret.clone());
         if let Some(fault) = ctx.observed.secret_faults.get(&user) {
             let text = format!("{}: {fault}", secret.field);
-            return Err(Hold::pending(Reason::ReferenceMissing, text));
+            return Err(PlanError::pending(Reason::ReferenceMissing, text));
         }
     }
     let local = ctx.manifests.agencies.iter();

@@ -2,7 +2,7 @@
 
 use jiff::SignedDuration;
 
-use super::{Hold, Outcome};
+use super::{Outcome, PlanError};
 
 /// Parses a duration such as `1h30m`. Fails with a message that names `field` if the text is malformed or outside
 /// `from..=to`.
@@ -10,7 +10,7 @@ pub fn parse(field: &str, text: &str, from: SignedDuration, to: SignedDuration) 
     let accepted = || format!("a duration from {from:#} to {to:#}, in whole ms, s, m, h or d");
     let duration = milliseconds(text).map(SignedDuration::from_millis);
     let duration = duration.filter(|duration| (from..=to).contains(duration));
-    duration.ok_or_else(|| Hold::field(field, format!("{text:?}"), &accepted()))
+    duration.ok_or_else(|| PlanError::field(field, format!("{text:?}"), &accepted()))
 }
 
 fn milliseconds(text: &str) -> Option<i64> {
@@ -74,7 +74,7 @@ mod tests {
             SignedDuration::from_secs(60),
         )
         .unwrap_err();
-        let Hold::Stalled(obstacle) = error else {
+        let PlanError::Stalled(obstacle) = error else {
             panic!("a wrong spec is wrong")
         };
         assert!(

@@ -4,7 +4,7 @@
 use althing_crds::v1alpha1::{Consortium, Cryptography as Declared};
 use althing_types::genesis::Cryptography;
 
-use super::{Context, Hold, Outcome};
+use super::{Context, Outcome, PlanError};
 use crate::health::status::Reason;
 use crate::manifest::NamespaceManifests;
 use crate::pki::{CertificateFacts, Request};
@@ -33,11 +33,11 @@ impl NamespaceManifests {
     }
 }
 
-/// Returns the cryptographic edition of the named Consortium, or `Hold::Pending` if it does not exist yet.
+/// Returns the cryptographic edition of the named Consortium, or `PlanError::Pending` if it does not exist yet.
 pub fn of_consortium(ctx: &Context<'_>, consortium: &str) -> Outcome<Cryptography> {
     let edition = ctx.manifests.edition(consortium);
     edition.ok_or_else(|| {
-        Hold::missing(
+        PlanError::missing(
             "spec.consortium",
             "Consortium",
             consortium,
@@ -46,11 +46,11 @@ pub fn of_consortium(ctx: &Context<'_>, consortium: &str) -> Outcome<Cryptograph
     })
 }
 
-/// Returns the cryptographic edition of the named Agency, or `Hold::Pending` if the Agency or its Consortium does not
-/// exist yet.
+/// Returns the cryptographic edition of the named Agency, or `PlanError::Pending` if the Agency or its Consortium does
+/// not exist yet.
 pub fn of_agency(ctx: &Context<'_>, agency: &str) -> Outcome<Cryptography> {
     if !ctx.manifests.agencies.contains_key(agency) {
-        return Err(Hold::missing(
+        return Err(PlanError::missing(
             "spec.agency",
             "Agency",
             agency,
@@ -58,7 +58,7 @@ pub fn of_agency(ctx: &Context<'_>, agency: &str) -> Outcome<Cryptography> {
         ));
     }
     let edition = ctx.manifests.edition_of_agency(agency);
-    edition.ok_or_else(|| Hold::not_ready("spec.agency", "Agency", agency))
+    edition.ok_or_else(|| PlanError::not_ready("spec.agency", "Agency", agency))
 }
 
 /// Fails if the certificate's key does not belong to `edition`. `what` names the certificate in the message.
@@ -116,11 +116,11 @@ pub fn check_key(what: &str, found: KeyKind, whose: IdentityKind, edition: Crypt
     }
 }
 
-fn refused(reason: Reason, found: &str, accepted: KeyKind, edition: Cryptography, advice: &str) -> Hold {
+fn refused(reason: Reason, found: &str, accepted: KeyKind, edition: Cryptography, advice: &str) -> PlanError {
     let why = if accepted.cryptography() == edition {
         format!("the consortium's cryptography is {edition}")
     } else {
         format!("TLS for clients uses the standard algorithms even when the consortium's cryptography is {edition}")
     };
-    Hold::stalled(reason, format!("{found} {accepted}, because {why}; {advice}"))
+    PlanError::stalled(reason, format!("{found} {accepted}, because {why}; {advice}"))
 }

@@ -2,7 +2,7 @@
 
 use althing_signer_types::KeyUri;
 
-use super::{Context, Hold, Outcome, consortium};
+use super::{Context, Outcome, PlanError, consortium};
 use crate::health::status::{ObjectRef, Reason};
 use crate::name::{ConsortiumName, SignerName};
 use crate::plan::signer::ObservedSigner;
@@ -34,7 +34,7 @@ impl Place {
     ///
     /// # Errors
     ///
-    /// Fails with `Hold::Pending` while the signer cannot be asked, or the key of the agency's CA is missing.
+    /// Fails with `PlanError::Pending` while the signer cannot be asked, or the key of the agency's CA is missing.
     pub(super) fn order(
         self,
         ctx: &Context<'_>,
@@ -49,7 +49,7 @@ impl Place {
             Some(consortium) if self.can_be_asked(ctx) && !is_early => consortium,
             _ => {
                 let text = format!("the key of {identity} waits for the signer of {object}");
-                return Err(Hold::pending(Reason::SignerUnavailable, text));
+                return Err(PlanError::pending(Reason::SignerUnavailable, text));
             }
         };
         if let Some(uri) = self.listed {

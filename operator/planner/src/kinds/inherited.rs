@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use super::{Context, Hold, Outcome};
+use super::{Context, Outcome, PlanError};
 use crate::health::status::ObjectRef;
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
@@ -78,7 +78,7 @@ pub fn check_allowed(image: &str, allowed: &[String]) -> Outcome<()> {
         "{}. The operator's administrator adds others (chart value nodeImage.allowed, ALTHING_ALLOWED_IMAGES)",
         allowed.join(", ")
     );
-    Err(Hold::field("spec.image", format!("{image:?}"), &accepted))
+    Err(PlanError::field("spec.image", format!("{image:?}"), &accepted))
 }
 
 /// Fails if the `spec.image` of an Agency or Consortium was changed to an image that is not allowed. The operator then

@@ -3,13 +3,13 @@
 use althing_types::GroupId;
 use althing_types::tokens::is_secure_url;
 
-use super::{Context, Hold, Outcome};
+use super::{Context, Outcome, PlanError};
 
 /// Returns the id of the Group that a grant in `field` names.
 pub(super) fn group_named(ctx: &Context<'_>, field: &str, name: &str) -> Outcome<GroupId> {
     let id = ctx.manifests.groups.get(name).and_then(crate::group_id);
     let accepted = "the names of Groups in this namespace";
-    id.ok_or_else(|| Hold::field(field, format!("the group {name:?}"), accepted))
+    id.ok_or_else(|| PlanError::field(field, format!("the group {name:?}"), accepted))
 }
 
 /// Checks that credentials may be exchanged with the URL in `field`.
@@ -18,7 +18,7 @@ pub(super) fn check_url(field: &str, url: &str) -> Outcome<()> {
         return Ok(());
     }
     let accepted = "a URL with https://, or with http:// on a loopback address";
-    Err(Hold::field(field, "no such URL", accepted))
+    Err(PlanError::field(field, "no such URL", accepted))
 }
 
 /// Checks that `field`, if it is set, holds certificates.
@@ -27,5 +27,5 @@ pub(super) fn check_authorities(field: &str, pem: Option<&str>) -> Outcome<()> {
     if pem.is_none_or(has_certificates) {
         return Ok(());
     }
-    Err(Hold::field(field, "something else", "certificates in PEM"))
+    Err(PlanError::field(field, "something else", "certificates in PEM"))
 }

@@ -8,7 +8,7 @@ use althing_types::{Address, NodeId};
 
 use super::certificate::Certificate;
 use super::hsm_key::Place;
-use super::{Context, Hold, Outcome, edition};
+use super::{Context, Outcome, PlanError, edition};
 use crate::backup::{key_backup, restore};
 use crate::health::status::{ObjectRef, Reason};
 use crate::plan::{Identity, KeyOrder, KeyState, PublicKey};
@@ -53,8 +53,8 @@ impl<R> Default for KeyEvidence<R> {
 ///
 /// # Errors
 ///
-/// Returns `Hold::Pending` until the key is generated, and `Hold::Stalled` if it is lost, unreadable or not the
-/// recorded one.
+/// Returns `PlanError::Pending` until the key is generated, and `PlanError::Stalled` if it is lost, unreadable or not
+/// the recorded one.
 pub fn identity(
     ctx: &Context<'_>,
     identity: &Identity,
@@ -77,8 +77,8 @@ pub fn identity(
 ///
 /// # Errors
 ///
-/// Returns `Hold::Pending` until the key is generated, and `Hold::Stalled` if it is lost, unreadable or not the
-/// recorded one.
+/// Returns `PlanError::Pending` until the key is generated, and `PlanError::Stalled` if it is lost, unreadable or not
+/// the recorded one.
 pub fn account(
     ctx: &Context<'_>,
     identity: &Identity,
@@ -119,13 +119,13 @@ fn ensure<R: Copy + PartialEq>(
                     orders.extend(Place::of(ctx, identity).and_then(|place| place.replacement(ctx, identity, key)));
                     Ok(public)
                 }
-                _ => Err(Hold::stalled(
+                _ => Err(PlanError::stalled(
                     Reason::KeyMismatch,
                     format!("the key of {identity} differs from the recorded one; put the first key back"),
                 )),
             }
         }
-        Some(KeyState::Unreadable(why)) => Err(Hold::stalled(
+        Some(KeyState::Unreadable(why)) => Err(PlanError::stalled(
             Reason::KeyUnreadable,
             format!("the key of {identity} cannot be read: {why}"),
         )),
@@ -151,7 +151,7 @@ fn ensure<R: Copy + PartialEq>(
                 kind: identity.kind().key(edition),
                 hsm: place.map(|place| place.order(ctx, identity, expected())).transpose()?,
             });
-            Err(Hold::pending(
+            Err(PlanError::pending(
                 Reason::Progressing,
                 format!("the key of {identity} is being made"),
             ))
@@ -180,5 +180,5 @@ fn check_never_existed(ctx: &Context<'_>, identity: &Identity, found: Option<&st
     } else {
         return Ok(());
     };
-    Err(Hold::stalled(Reason::KeyMissing, text))
+    Err(PlanError::stalled(Reason::KeyMissing, text))
 }

@@ -5,7 +5,8 @@
 //! objects build). The other submodules have rules that several kinds share.
 //!
 //! A reference never leaves its namespace: every lookup goes through [`Context`], which holds one namespace. A missing
-//! dependency makes an object wait ([`Hold::Pending`]); only its own spec or a lost key stalls it ([`Hold::Stalled`]).
+//! dependency makes an object wait ([`PlanError::Pending`]); only its own spec or a lost key stalls it
+//! ([`PlanError::Stalled`]).
 
 pub mod agency;
 pub mod bridge;
@@ -69,7 +70,7 @@ impl<'a> Context<'a> {
 
 /// The reason why the planning of an object cannot proceed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Hold {
+pub enum PlanError {
     /// The object is waiting for something, such as a key or another object, and proceeds automatically once that
     /// exists.
     Pending(Obstacle),
@@ -77,18 +78,18 @@ pub enum Hold {
     Stalled(Obstacle),
 }
 
-impl Hold {
-    /// Creates a `Hold::Pending`, for an object that proceeds automatically once the cause is gone.
+impl PlanError {
+    /// Creates a `PlanError::Pending`, for an object that proceeds automatically once the cause is gone.
     pub fn pending(reason: Reason, message: impl Into<String>) -> Self {
         Self::Pending(Obstacle::new(reason, message))
     }
 
-    /// Creates a `Hold::Stalled`, for a problem that a user must fix.
+    /// Creates a `PlanError::Stalled`, for a problem that a user must fix.
     pub fn stalled(reason: Reason, message: impl Into<String>) -> Self {
         Self::Stalled(Obstacle::new(reason, message))
     }
 
-    /// Creates a `Hold::Pending` which says that the object that `field` refers to does not exist yet. The message
+    /// Creates a `PlanError::Pending` which says that the object that `field` refers to does not exist yet. The message
     /// suggests one of the `existing` names if that is similar.
     fn missing<N: std::fmt::Display>(field: &str, kind: &str, name: &str, existing: impl Iterator<Item = N>) -> Self {
         let suggestion = crate::name::suggestion(name, existing);
@@ -96,15 +97,15 @@ impl Hold {
         Self::pending(Reason::ReferenceMissing, text)
     }
 
-    /// Creates a `Hold::Pending` which says that the object that `field` refers to is not ready. That object's status
-    /// gives the reason.
+    /// Creates a `PlanError::Pending` which says that the object that `field` refers to is not ready. That object's
+    /// status gives the reason.
     fn not_ready(field: &str, kind: &str, name: impl std::fmt::Display) -> Self {
         let text = format!("{field}: {kind} {name} is not ready");
         Self::pending(Reason::DependencyNotReady, text)
     }
 
-    /// Creates a `Hold::Stalled` for an invalid field of a spec. The message names the field, the value found and the
-    /// values accepted.
+    /// Creates a `PlanError::Stalled` for an invalid field of a spec. The message names the field, the value found and
+    /// the values accepted.
     pub fn field(field: &str, found: impl std::fmt::Display, accepted: &str) -> Self {
         Self::stalled(
             Reason::InvalidSpec,
@@ -122,12 +123,12 @@ impl Hold {
 }
 
 /// The result of a planning step: a value, or the reason why the object must wait or is stalled.
-pub type Outcome<T> = Result<T, Hold>;
+pub type Outcome<T> = Result<T, PlanError>;
 
 /// Parses `spec.consortium` of an Agency or a Group as a name.
 fn consortium_named(text: &str) -> Outcome<ConsortiumName> {
     ConsortiumName::new(text).map_err(|error| {
-        Hold::field(
+        PlanError::field(
             "spec.consortium",
             format!("{:?}", error.found),
             "the name of a Consortium",
@@ -139,6 +140,6 @@ fn consortium_named(text: &str) -> Outcome<ConsortiumName> {
 pub fn progress<T>(outcome: &Outcome<T>) -> Progress {
     match outcome {
         Ok(_) => Progress::Ready,
-        Err(hold) => hold.clone().progress(),
+        Err(error) => error.clone().progress(),
     }
 }

@@ -7,7 +7,7 @@ use althing_types::config::ConfigError;
 use althing_types::ini_file::{IniError, IniWriter};
 
 use crate::health::status::Reason;
-use crate::kinds::{Hold, Outcome};
+use crate::kinds::{Outcome, PlanError};
 
 /// The maximum length of a setting's key. FISCO's longest key has 36 characters, and list entries append a dot and a
 /// number.
@@ -21,7 +21,7 @@ pub(super) fn ini_text(
     field: &str,
     settings: &BTreeMap<String, String>,
     section_of: impl Fn(&str, &str) -> Option<&'static str>,
-    refuse: impl Fn(&str) -> Hold,
+    refuse: impl Fn(&str) -> PlanError,
 ) -> Outcome<String> {
     let mut sections: BTreeMap<&'static str, Vec<(&str, &str)>> = BTreeMap::new();
     for (name, value) in settings {
@@ -35,7 +35,7 @@ pub(super) fn ini_text(
         ini.section(section);
         for (key, value) in entries {
             ini.text(key, value)
-                .map_err(|error| Hold::stalled(Reason::InvalidSpec, format!("{field}: {error}")))?;
+                .map_err(|error| PlanError::stalled(Reason::InvalidSpec, format!("{field}: {error}")))?;
         }
     }
     Ok(ini.finish())
@@ -43,7 +43,7 @@ pub(super) fn ini_text(
 
 /// Converts an INI parser error into an error about the settings map in the manifest field `field`. It names the map
 /// entry instead of a line, because the user never sees the INI text.
-pub(super) fn refusal(field: &str, error: ConfigError) -> Hold {
+pub(super) fn refusal(field: &str, error: ConfigError) -> PlanError {
     let entry = |section: &str, key: &str| format!("{field}[\"{section}.{key}\"]");
     match error {
         ConfigError::Ini(IniError::Value {
@@ -52,11 +52,11 @@ pub(super) fn refusal(field: &str, error: ConfigError) -> Hold {
             found,
             accepted,
             ..
-        }) => Hold::field(&entry(&section, &key), format!("{found:?}"), &accepted),
+        }) => PlanError::field(&entry(&section, &key), format!("{found:?}"), &accepted),
         ConfigError::Ini(IniError::UnknownKey {
             section, key, accepted, ..
-        }) => Hold::field(&entry(&section, &key), "an unknown key", &accepted),
-        other => Hold::stalled(Reason::InvalidSpec, other.to_string()),
+        }) => PlanError::field(&entry(&section, &key), "an unknown key", &accepted),
+        other => PlanError::stalled(Reason::InvalidSpec, other.to_string()),
     }
 }
 

@@ -11,7 +11,7 @@ use althing_types::genesis::Cryptography;
 
 use super::hsm_key::keys_in_use;
 use super::key::{self, KeyEvidence};
-use super::{Context, Hold, Outcome};
+use super::{Context, Outcome, PlanError};
 use crate::health::status::{ObjectRef, Reason};
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, SignerName, SignerOwner};
@@ -97,12 +97,12 @@ pub(crate) fn key_places(ctx: &Context<'_>, signer: &SignerName) -> BTreeMap<Str
 ///
 /// # Errors
 ///
-/// Fails with `Hold::Stalled` if the field is invalid, or if it is missing although a key is in the HSM.
+/// Fails with `PlanError::Stalled` if the field is invalid, or if it is missing although a key is in the HSM.
 pub(crate) fn validate(ctx: &Context<'_>, signer: &SignerName) -> Outcome<()> {
     let Some(hsm) = ctx.manifests.hsm(signer) else {
         return dependent_key(ctx, signer).map_or(Ok(()), |identity| {
             let text = format!("spec.hsm is missing, but the key of {identity} is in the HSM; put the field back");
-            Err(Hold::stalled(Reason::InvalidSpec, text))
+            Err(PlanError::stalled(Reason::InvalidSpec, text))
         });
     };
     let edition = match signer.owner() {
@@ -115,7 +115,7 @@ pub(crate) fn validate(ctx: &Context<'_>, signer: &SignerName) -> Outcome<()> {
                 .and_then(|it| it.spec.registrar.as_ref());
             if registrar.is_none_or(|it| it.managed.is_none()) {
                 let accepted = "spec.hsm only together with spec.registrar.managed; each Agency has its own spec.hsm";
-                return Err(Hold::field(
+                return Err(PlanError::field(
                     "spec.hsm",
                     "an HSM, but no managed chain key to keep in it",
                     accepted,
@@ -127,7 +127,7 @@ pub(crate) fn validate(ctx: &Context<'_>, signer: &SignerName) -> Outcome<()> {
     if edition == Some(Cryptography::Sm) {
         let text =
             "spec.hsm cannot be used with the cryptography SM, because PKCS#11 does not define SM2; remove the field";
-        return Err(Hold::stalled(Reason::InvalidSpec, text));
+        return Err(PlanError::stalled(Reason::InvalidSpec, text));
     }
     token(hsm)?;
     let mut owners = BTreeMap::new();
@@ -139,7 +139,7 @@ pub(crate) fn validate(ctx: &Context<'_>, signer: &SignerName) -> Outcome<()> {
             None => matches!((identity, signer.owner()), (Identity::Node(_), SignerOwner::Agency(_))),
         };
         if !Identity::parse(name).is_some_and(is_own) {
-            return Err(Hold::field(&field, "no such key", &key_names(signer)));
+            return Err(PlanError::field(&field, "no such key", &key_names(signer)));
         }
         let uri = KeyUri::try_from(text.clone()).map_err(|error| invalid(&field, &error))?;
         if text.len() > URI_BYTES_MAX {
@@ -168,8 +168,8 @@ fn key_names(signer: &SignerName) -> String {
     }
 }
 
-fn invalid(field: &str, why: &dyn std::fmt::Display) -> Hold {
-    Hold::stalled(Reason::InvalidSpec, format!("{field}: {why}"))
+fn invalid(field: &str, why: &dyn std::fmt::Display) -> PlanError {
+    PlanError::stalled(Reason::InvalidSpec, format!("{field}: {why}"))
 }
 
 fn token(hsm: &Hsm) -> Outcome<TokenUri> {
@@ -201,18 +201,18 @@ fn plan_one(ctx: &Context<'_>, name: &SignerName, hsm: &Hsm, orders: &mut Vec<Ke
     // The operator's list of allowed images does not apply, because only those who may create pods can set `spec.hsm`.
     if ctx.observed.queries_nodes && hsm.image.is_none() {
         let accepted = "an image with althing-signer and the vendor's library (docs/guides/hsm.md)";
-        return Err(Hold::field("spec.hsm.image", "nothing", accepted));
+        return Err(PlanError::field("spec.hsm.image", "nothing", accepted));
     }
     let secret = GivenSecret::hsm(&hsm.secret_name);
     if let Some(fault) = ctx.observed.secret_faults.get(&(name.into(), secret.clone())) {
         let text = format!("{}: {fault}", secret.field);
         // On a cluster, another controller may still create the Secret. On one machine, only the user can.
-        let hold = if ctx.observed.queries_nodes {
-            Hold::pending
+        let new_error = if ctx.observed.queries_nodes {
+            PlanError::pending
         } else {
-            Hold::stalled
+            PlanError::stalled
         };
-        return Err(hold(Reason::ReferenceMissing, text));
+        return Err(new_error(Reason::ReferenceMissing, text));
     }
     Ok(Signer {
         token: token(hsm)?,

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 
 use althing_crds::v1alpha1::{Egress, EgressRule, Template, Toleration};
 
-use super::{Hold, Outcome};
+use super::{Outcome, PlanError};
 use crate::health::status::ObjectRef;
 use crate::manifest::NamespaceManifests;
 
@@ -73,13 +73,17 @@ pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
 pub(super) fn check_annotations(field: &str, map: &BTreeMap<String, String>) -> Outcome<()> {
     // Repeat the schema's limit, because the API server does not validate the stored copy of an accepted spec.
     if map.len() > 32 {
-        return Err(Hold::field(field, format!("{} entries", map.len()), "at most 32"));
+        return Err(PlanError::field(field, format!("{} entries", map.len()), "at most 32"));
     }
     for (key, value) in map {
         check_key(field, key)?;
         if value.len() > ANNOTATION_BYTES_MAX {
             let field = format!("{field}[{key}]");
-            return Err(Hold::field(&field, format!("{} bytes", value.len()), "at most 1024"));
+            return Err(PlanError::field(
+                &field,
+                format!("{} bytes", value.len()),
+                "at most 1024",
+            ));
         }
     }
     Ok(())
@@ -88,7 +92,7 @@ pub(super) fn check_annotations(field: &str, map: &BTreeMap<String, String>) -> 
 fn check_labels(field: &str, map: &BTreeMap<String, String>) -> Outcome<()> {
     check_annotations(field, map)?;
     match map.iter().find(|(_, value)| !value.is_empty() && !is_name(value)) {
-        Some((key, value)) => Err(Hold::field(&format!("{field}[{key}]"), format!("{value:?}"), NAME)),
+        Some((key, value)) => Err(PlanError::field(&format!("{field}[{key}]"), format!("{value:?}"), NAME)),
         None => Ok(()),
     }
 }
@@ -100,13 +104,13 @@ fn check_environment(variables: &BTreeMap<String, String>) -> Outcome<()> {
             let found = format!("the name {:?}", format!("{name:.100}"));
             let names = VARIABLES.map(|(known, ..)| known).join(", ");
             let accepted = format!("{names}; a proxy or a role belongs in spec.backup.target");
-            return Err(Hold::field(field, found, &accepted));
+            return Err(PlanError::field(field, found, &accepted));
         };
         let is_valid = |number: u32| (min..=max).contains(&number) && number.to_string().len() == value.len();
         if !value.parse().is_ok_and(is_valid) {
             let found = format!("{:?}", format!("{value:.100}"));
             let accepted = format!("a whole number from {min} to {max}");
-            return Err(Hold::field(&format!("{field}[{name}]"), found, &accepted));
+            return Err(PlanError::field(&format!("{field}[{name}]"), found, &accepted));
         }
     }
     Ok(())
@@ -115,7 +119,11 @@ fn check_environment(variables: &BTreeMap<String, String>) -> Outcome<()> {
 fn check_egress(egress: &Egress) -> Outcome<()> {
     let field = "spec.template.egress.allow";
     if egress.allow.contains(&EgressRule::default()) {
-        return Err(Hold::field(field, "an empty entry", "a network, a namespace or a port"));
+        return Err(PlanError::field(
+            field,
+            "an empty entry",
+            "a network, a namespace or a port",
+        ));
     }
     check_networks("spec.template.egress.networks", &egress.networks)?;
     check_networks(field, egress.allow.iter().filter_map(|rule| rule.network.as_ref()))
@@ -125,7 +133,7 @@ fn check_egress(egress: &Egress) -> Outcome<()> {
 pub(super) fn check_networks<'a>(field: &str, networks: impl IntoIterator<Item = &'a String>) -> Outcome<()> {
     let accepted = "the first address of a network and its length, such as 192.0.2.0/24 or 2001:db8::/32";
     match networks.into_iter().find(|text| !is_network(text)) {
-        Some(text) => Err(Hold::field(field, format!("{text:?}"), accepted)),
+        Some(text) => Err(PlanError::field(field, format!("{text:?}"), accepted)),
         None => Ok(()),
     }
 }
@@ -152,7 +160,7 @@ fn check_toleration(toleration: &Toleration) -> Outcome<()> {
     };
     if !is_complete || (toleration.toleration_seconds.is_some() && toleration.effect.as_deref() != Some("NoExecute")) {
         let accepted = "a key with a label value, or operator Exists without a value; tolerationSeconds only with effect NoExecute";
-        return Err(Hold::field(field, serde_json::json!(toleration), accepted));
+        return Err(PlanError::field(field, serde_json::json!(toleration), accepted));
     }
     toleration.key.iter().try_for_each(|key| check_key(field, key))
 }
@@ -175,7 +183,7 @@ fn check_key(field: &str, key: &str) -> Outcome<()> {
     } else {
         return Ok(());
     };
-    Err(Hold::field(
+    Err(PlanError::field(
         field,
         format!("the key {:?}", format!("{key:.100}")),
         &accepted,

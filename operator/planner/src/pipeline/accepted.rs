@@ -13,13 +13,13 @@ use crate::backup::restore::kept_recovery;
 use crate::exchange::bundle_gossip::received::{Overlaid, overlay};
 use crate::health::status::{ObjectRef, Obstacle, Reason};
 use crate::kinds::agency::Orders;
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::manifest::NamespaceManifests;
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Observed, Placement};
 
 /// The objects whose edited spec was refused, each with the reason.
-pub(crate) type Refusals = BTreeMap<ObjectRef, Hold>;
+pub(crate) type Refusals = BTreeMap<ObjectRef, PlanError>;
 
 /// The manifests that planning uses, after invalid edits have been replaced by the last accepted specs.
 #[derive(Clone, Debug)]
@@ -72,8 +72,8 @@ pub fn in_force<'a>(
         }
         // A dry run: its orders are dropped, so that nothing is generated for a spec that is refused.
         let outcomes = Outcomes::evaluate(&ctx, &mut Orders::default());
-        let mut more: Refusals = holds(&outcomes)
-            .filter_map(|(object, hold)| Some((object, hold.filter(is_spec_error)?)))
+        let mut more: Refusals = errors(&outcomes)
+            .filter_map(|(object, error)| Some((object, error.filter(is_spec_error)?)))
             .filter(|(object, _)| changed.contains(object))
             .collect();
         let mut manifests = Cow::Borrowed(ctx.manifests);
@@ -100,20 +100,20 @@ fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
         .collect()
 }
 
-/// Returns whether `hold` is a reason to refuse an edited spec: the object is stalled, or refers to something that does
-/// not exist. Other obstacles resolve by themselves.
-fn is_spec_error(hold: &Hold) -> bool {
-    match hold {
-        Hold::Stalled(_) => true,
-        Hold::Pending(Obstacle { reason, .. }) => *reason == Reason::ReferenceMissing,
+/// Returns whether `error` is a reason to refuse an edited spec: the object is stalled, or refers to something that
+/// does not exist. Other obstacles resolve by themselves.
+fn is_spec_error(error: &PlanError) -> bool {
+    match error {
+        PlanError::Stalled(_) => true,
+        PlanError::Pending(Obstacle { reason, .. }) => *reason == Reason::ReferenceMissing,
     }
 }
 
-fn holds(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<Hold>)> {
+fn errors(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<PlanError>)> {
     fn of<N: Clone, T>(
         found: &BTreeMap<N, Outcome<T>>,
         object: fn(N) -> ObjectRef,
-    ) -> impl Iterator<Item = (ObjectRef, Option<Hold>)> {
+    ) -> impl Iterator<Item = (ObjectRef, Option<PlanError>)> {
         let held = found.iter();
         held.map(move |(name, outcome)| (object(name.clone()), outcome.as_ref().err().cloned()))
     }
@@ -173,8 +173,8 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
 /// Returns the spec to store as accepted for each object, as JSON: the current one if the object was planned
 /// successfully, and otherwise the previously accepted one. `ctx` must have the effective manifests.
 pub(crate) fn accepted(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeMap<ObjectRef, String> {
-    let texts = holds(outcomes).filter_map(|(object, hold)| {
-        let text = match hold {
+    let texts = errors(outcomes).filter_map(|(object, error)| {
+        let text = match error {
             None => spec_of(ctx.manifests, &object),
             Some(_) => ctx.observed.accepted.get(&object).cloned(),
         };

@@ -9,7 +9,7 @@ use super::outcomes::Outcomes;
 use crate::governance::tolerance::Shares;
 use crate::health::status::ObjectRef;
 use crate::kinds::bridge::{self, BridgeDependencies, BridgeFacts, recorded_agents};
-use crate::kinds::{Context, Hold, Outcome, inherited};
+use crate::kinds::{Context, Outcome, PlanError, inherited};
 use crate::name::{AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::KeyOrder;
 use crate::plan::agent::{AGENTS_MAX, Agents};
@@ -54,7 +54,7 @@ impl Outcomes {
             let facts = bridge::plan(ctx, bridge::validate(name, object)?, &known, &mut keys)?;
             available = available.checked_sub(facts.own.len()).ok_or_else(|| {
                 let accepted = format!("at most {AGENTS_MAX} in all Bridges of a namespace together");
-                Hold::field("spec.signers", format!("{} local signers", facts.own.len()), &accepted)
+                PlanError::field("spec.signers", format!("{} local signers", facts.own.len()), &accepted)
             })?;
             orders.extend(keys);
             Ok(facts)
@@ -110,5 +110,5 @@ fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -
          contracts, set spec.allowDelete to true",
         contracts.foreign, contracts.home
     );
-    Err(Hold::field("spec.contracts", "none", &accepted))
+    Err(PlanError::field("spec.contracts", "none", &accepted))
 }

@@ -17,7 +17,7 @@ use serde::de::DeserializeOwned;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::group::GroupFacts;
 use crate::kinds::node::{NodeForm, group_config};
-use crate::kinds::{Context, Hold};
+use crate::kinds::{Context, PlanError};
 use crate::manifest::read_spec;
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
@@ -68,11 +68,11 @@ impl Outcomes {
                 }
             }
         }
-        let hold = |text: String| Hold::stalled(Reason::InvalidSpec, text);
+        let invalid_spec = |text: String| PlanError::stalled(Reason::InvalidSpec, text);
         self.nodes
-            .extend(nodes.into_iter().map(|(name, text)| (name, Err(hold(text)))));
+            .extend(nodes.into_iter().map(|(name, text)| (name, Err(invalid_spec(text)))));
         self.groups
-            .extend(groups.into_iter().map(|(name, text)| (name, Err(hold(text)))));
+            .extend(groups.into_iter().map(|(name, text)| (name, Err(invalid_spec(text)))));
     }
 
     /// Checks each member's complete `group.N.ini`, in which the Node's `spec.storage` overrides the Group's settings.
@@ -95,11 +95,11 @@ impl Outcomes {
         }
         for (node, group, is_edited, conflict) in conflicts {
             let text = format!("spec.storage of Node {node}, with the settings of Group {group}: {conflict}");
-            let hold = Hold::stalled(Reason::InvalidSpec, text);
+            let error = PlanError::stalled(Reason::InvalidSpec, text);
             if is_edited {
-                self.nodes.insert(node, Err(hold));
+                self.nodes.insert(node, Err(error));
             } else {
-                self.groups.insert(group, Err(hold));
+                self.groups.insert(group, Err(error));
             }
         }
     }

@@ -51,12 +51,12 @@ impl Outcomes {
         let admits_new = ctx.observed.saved_keys.as_ref().is_some_and(|it| it.admits_new);
         for outcome in self.groups.values_mut() {
             if let Ok(group) = &*outcome
-                && let Err(hold) = key_backup::check_genesis(ctx, &group.group.name, &group.genesis)
+                && let Err(error) = key_backup::check_genesis(ctx, &group.group.name, &group.genesis)
             {
                 if group.is_new && admits_new {
                     orders.kept.push(Step::RecordGenesis(record(group)));
                 }
-                *outcome = Err(hold);
+                *outcome = Err(error);
             }
         }
     }

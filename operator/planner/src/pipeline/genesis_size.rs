@@ -8,7 +8,7 @@ use super::outcomes::Outcomes;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::group::GroupFacts;
 use crate::kinds::group::inventory::groups_run;
-use crate::kinds::{Context, Hold};
+use crate::kinds::{Context, PlanError};
 use crate::name::{GroupName, NodeName};
 use crate::plan::cost;
 
@@ -99,7 +99,7 @@ impl Outcomes {
                 && can_be_refused(facts)
             {
                 let text = format!("spec.genesis.accounts: {lack}");
-                refused.push((name.clone(), Err(Hold::stalled(Reason::InvalidSpec, text))));
+                refused.push((name.clone(), Err(PlanError::stalled(Reason::InvalidSpec, text))));
             } else {
                 taken.add(document, members);
             }

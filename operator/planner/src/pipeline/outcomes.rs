@@ -14,7 +14,7 @@ use crate::kinds::bridge::BridgeFacts;
 use crate::kinds::consortium::{self, ChainFacts};
 use crate::kinds::group::{self, GroupFacts};
 use crate::kinds::node::{self, Acceptance, NodeFacts, ValidatedNode};
-use crate::kinds::{Context, Hold, Outcome, inherited, signer};
+use crate::kinds::{Context, Outcome, PlanError, inherited, signer};
 use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName, SignerName};
 use crate::plan::signer::Signer;
 
@@ -119,19 +119,19 @@ impl NodeIndex {
     ) -> Outcome<NodeFacts> {
         let (valid, refused) = match node::accept(ctx, node::validate(name, object)?, agencies) {
             Acceptance::AsWritten(valid) => (valid, None),
-            Acceptance::AsLastAccepted(valid, hold) => (valid, Some(hold)),
-            Acceptance::Rejected(hold) => return Err(hold),
+            Acceptance::AsLastAccepted(valid, error) => (valid, Some(error)),
+            Acceptance::Rejected(error) => return Err(error),
         };
         self.validated.insert(name.clone(), valid.clone());
         let id = node::identity(ctx, &valid, orders)?;
         if let Some((other, _)) = self.ids.iter().find(|(_, known)| **known == id) {
             let text = format!("its nodeID is that of Node {other}: two nodes cannot share a key");
-            return Err(Hold::stalled(Reason::KeyMismatch, text));
+            return Err(PlanError::stalled(Reason::KeyMismatch, text));
         }
         // Indexed before planning can fail: a genesis and peer lists need only the nodeID.
         self.ids.insert(name.clone(), id);
         match refused {
-            Some(hold) => Err(hold),
+            Some(error) => Err(error),
             None => node::plan(ctx, &valid, id, agencies, orders),
         }
     }

@@ -11,7 +11,7 @@ use super::conflicts::{accepted_spec, has_edited_node_settings};
 use super::outcomes::Outcomes;
 use crate::health::status::{ObjectRef, Reason, abridge_list};
 use crate::kinds::group::GroupFacts;
-use crate::kinds::{Context, Hold};
+use crate::kinds::{Context, PlanError};
 use crate::name::GroupName;
 
 /// The current sealers of a group, together with those that its `spec.agreed` asks to add.
@@ -28,7 +28,7 @@ impl Outcomes {
     /// edited, and otherwise each Group whose edit adds sealers. A vote alone stalls nothing.
     pub(super) fn refuse_low_peer_limits(&mut self, ctx: &Context<'_>) {
         let sealers = self.group_sealers(ctx);
-        let hold = |text: String| Hold::stalled(Reason::InvalidSpec, text);
+        let invalid_spec = |text: String| PlanError::stalled(Reason::InvalidSpec, text);
         let mut nodes = vec![];
         let mut groups = vec![];
         for (node, id, config) in self.own_configs() {
@@ -36,15 +36,15 @@ impl Outcomes {
                 continue;
             };
             if has_edited_node_settings(ctx, node).unwrap_or_else(|| !ctx.observed.processes.contains_key(node)) {
-                if !matches!(self.nodes.get(node), Some(Err(Hold::Stalled(_)))) {
-                    nodes.push((node.clone(), Err(hold(format!("spec.settings: {lack}")))));
+                if !matches!(self.nodes.get(node), Some(Err(PlanError::Stalled(_)))) {
+                    nodes.push((node.clone(), Err(invalid_spec(format!("spec.settings: {lack}")))));
                 }
                 continue;
             }
             let settled = fellows(sealers.iter().map(|it| &it.settled), id);
             for adding in sealers.iter().filter(|it| !fellows([&it.all], id).is_subset(&settled)) {
                 let text = format!("spec.settings of its member, Node {node}: {lack}");
-                groups.push((adding.group.clone(), Err(hold(text))));
+                groups.push((adding.group.clone(), Err(invalid_spec(text))));
             }
         }
         self.nodes.extend(nodes);

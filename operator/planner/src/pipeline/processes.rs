@@ -9,7 +9,7 @@ use althing_types::status::GroupStatus;
 
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::group::inventory;
-use crate::kinds::{Context, Hold, inherited};
+use crate::kinds::{Context, PlanError, inherited};
 use crate::name::{GroupName, NodeName};
 use crate::pipeline::membership::{has_taken_number, own_nodes};
 use crate::pipeline::outcomes::Outcomes;
@@ -72,7 +72,7 @@ impl ProcessPlan {
             work.compare(ctx, found(&process.node), process);
         }
         for (name, run) in runtimes {
-            if let Err(Hold::Pending(obstacle)) = run
+            if let Err(PlanError::Pending(obstacle)) = run
                 && obstacle.reason == Reason::GroupUndeclared
             {
                 work.hold_undeclared(found(name), name, &obstacle.message);

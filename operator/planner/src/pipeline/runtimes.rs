@@ -14,7 +14,7 @@ use crate::kinds::agency::AgencyFacts;
 use crate::kinds::group::inventory;
 use crate::kinds::group::{GroupFacts, has_another_genesis};
 use crate::kinds::node::{self, NodeFacts, NodeForm, ValidatedNode};
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::NodeName;
 use crate::node_files::{NodeFiles, node_files};
 use crate::pipeline::checkpoints::Checkpoints;
@@ -66,7 +66,7 @@ fn check_size(bytes: usize) -> Outcome<()> {
     }
     let text =
         format!("the files of this namespace's nodes exceed {MIB_MAX} MiB; divide the Nodes among several namespaces");
-    Err(Hold::Stalled(Obstacle::new(Reason::InvalidSpec, text)))
+    Err(PlanError::Stalled(Obstacle::new(Reason::InvalidSpec, text)))
 }
 
 /// Removes the groups whose genesis accounts would make a node's files too large, and returns a message for each.
@@ -105,7 +105,7 @@ fn groups_to_leave(ctx: &Context<'_>, node: &NodeName) -> Outcome<Vec<String>> {
             "it runs {lost}, which no manifest declares any more; its files stay as they are. To take a node out of a group, vote it out on \
              the chain instead; put the manifest back"
         );
-        return Err(Hold::pending(Reason::GroupUndeclared, text));
+        return Err(PlanError::pending(Reason::GroupUndeclared, text));
     }
     let run = inventory::groups_run(ctx, node);
     let ended = inventory::ended(ctx).into_iter().filter(|(id, _)| run.contains(id));
@@ -157,7 +157,7 @@ impl Outcomes {
         own: &node::OwnNode,
     ) -> Outcome<NodeRuntime> {
         let name = &facts.name;
-        let not_ready = |text: String| Hold::pending(Reason::DependencyNotReady, text);
+        let not_ready = |text: String| PlanError::pending(Reason::DependencyNotReady, text);
         let agency = self.agencies.get(&facts.agency).and_then(|agency| agency.as_ref().ok());
         let agency = agency.ok_or_else(|| not_ready(format!("Agency {} is not ready", facts.agency)))?;
         let chain = self
@@ -241,7 +241,7 @@ impl Outcomes {
                     }
                     Some(obstacle) => obstacle,
                 },
-                Some(Err(Hold::Pending(obstacle) | Hold::Stalled(obstacle))) => obstacle,
+                Some(Err(PlanError::Pending(obstacle) | PlanError::Stalled(obstacle))) => obstacle,
                 None => continue,
             };
             let object = ctx.manifests.groups.get(&name);
@@ -249,7 +249,7 @@ impl Outcomes {
             let id = object.and_then(inventory::id_of);
             if id.is_some_and(|id| run.contains(&id) && !membership::has_taken_number(ctx, self, &name, id)) {
                 // The node already runs this group and no new files can be planned, so its files stay unchanged.
-                return Err(Hold::pending(Reason::DependencyNotReady, text));
+                return Err(PlanError::pending(Reason::DependencyNotReady, text));
             }
             left_out.push((Obstacle::new(obstacle.reason, text), object));
         }
@@ -275,7 +275,7 @@ impl Outcomes {
             .iter()
             .find(|(obstacle, group)| !is_up && waits_for(obstacle, *group))
         {
-            return Err(Hold::Pending(obstacle.clone()));
+            return Err(PlanError::Pending(obstacle.clone()));
         }
         groups.sort_by_key(|group| group.group.id);
         let notes = left_out.iter();

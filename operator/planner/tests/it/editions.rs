@@ -6,7 +6,7 @@ use althing_planner::health::status::Reason;
 use althing_planner::kinds::agency::{self, AgencyFacts, Orders};
 use althing_planner::kinds::consortium::{self, ChainFacts, ValidatedConsortium};
 use althing_planner::kinds::node::{self, NodeFacts};
-use althing_planner::kinds::{Context, Hold, Outcome};
+use althing_planner::kinds::{Context, Outcome, PlanError};
 use althing_planner::manifest::{NamespaceManifests, SourceFile, read};
 use althing_planner::name::{AgencyName, ConsortiumName, Namespace};
 use althing_planner::node_files::node_files;
@@ -143,8 +143,8 @@ impl Fixture {
 
 fn refusal<T: std::fmt::Debug>(outcome: Outcome<T>) -> (Reason, String) {
     match outcome.unwrap_err() {
-        Hold::Stalled(obstacle) => (obstacle.reason, obstacle.message),
-        Hold::Pending(obstacle) => panic!("it waits: {obstacle:?}"),
+        PlanError::Stalled(obstacle) => (obstacle.reason, obstacle.message),
+        PlanError::Pending(obstacle) => panic!("it waits: {obstacle:?}"),
     }
 }
 
@@ -318,7 +318,7 @@ fn key_creation_waits_for_edition_but_existing_key_counts() {
         let mut orders = Orders::default();
         assert_eq!(ask(&fixture, &mut orders), Ok(id));
         fixture.observed.identities.clear();
-        assert!(matches!(ask(&fixture, &mut orders), Err(Hold::Pending(_))));
+        assert!(matches!(ask(&fixture, &mut orders), Err(PlanError::Pending(_))));
         assert_eq!(orders, Orders::default());
     }
 }

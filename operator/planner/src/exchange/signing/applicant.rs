@@ -10,7 +10,7 @@ use crate::exchange::attestation::Statement;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::agency::Orders;
 use crate::kinds::node::NodeForm;
-use crate::kinds::{Context, Hold};
+use crate::kinds::{Context, PlanError};
 use crate::name::AgencyName;
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::Identity;
@@ -18,7 +18,7 @@ use crate::plan::Identity;
 impl Outcomes {
     pub(super) fn sign_applicants(&self, ctx: &Context<'_>, orders: &mut Orders, signed: &mut Signatures) {
         for (name, outcome) in &self.agencies {
-            if matches!(outcome, Err(Hold::Pending(obstacle)) if obstacle.reason == Reason::AwaitingCertificate) {
+            if matches!(outcome, Err(PlanError::Pending(obstacle)) if obstacle.reason == Reason::AwaitingCertificate) {
                 self.sign_applicant(ctx, name, orders, signed);
             }
         }

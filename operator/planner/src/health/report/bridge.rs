@@ -11,7 +11,7 @@ use crate::health::status::{
     progress_conditions,
 };
 use crate::kinds::bridge::BridgeFacts;
-use crate::kinds::{Hold, Outcome, inherited, progress};
+use crate::kinds::{Outcome, PlanError, inherited, progress};
 use crate::name::{AgencyName, AgentName, BridgeName};
 use crate::plan::agent::{AgentReport, InForce, ObservedAgent};
 use crate::plan::{PodProblem, PodProblemKind, RpcSecurity};
@@ -26,16 +26,16 @@ impl StatusContext<'_> {
             let last = self.last_facts(&object);
             return self.status(object, progress_conditions(&progress(outcome)).to_vec(), last);
         };
-        let holds: Vec<_> = facts
+        let errors: Vec<_> = facts
             .own
             .keys()
-            .filter_map(|it| Some((it, self.agent_hold(facts, it)?)))
+            .filter_map(|it| Some((it, self.agent_error(facts, it)?)))
             .collect();
         let signers = facts.accounts.iter().take(SIGNERS_MAX).map(|(agency, account)| {
-            let found = holds
+            let found = errors
                 .iter()
                 .find(|(it, _)| *it == agency)
-                .map(|(_, hold)| obstacle(hold));
+                .map(|(_, error)| obstacle(error));
             let is_suspended = inherited::suspends_agency(self.ctx.manifests, agency);
             let idle = if is_suspended { Reason::Suspended } else { Reason::Done };
             let reason = found.map_or(idle, |it| it.reason);
@@ -52,17 +52,17 @@ impl StatusContext<'_> {
             .keys()
             .filter_map(|it| Some((it, self.agent_report(facts, it)?)))
             .collect();
-        let state = match (overall(facts, &holds), &facts.hazard) {
+        let state = match (overall(facts, &errors), &facts.hazard) {
             (Progress::Stalled(it), _) if it.reason == Reason::Deficit => Progress::Stalled(it),
             // Agents that cannot work cannot pause the bridge either, so both problems are shown.
-            (Progress::Stalled(mut it), Some(Hold::Stalled(hazard)))
+            (Progress::Stalled(mut it), Some(PlanError::Stalled(hazard)))
                 if it.reason != Reason::UnsafeGroup && facts.lack().is_none() =>
             {
                 it.message = format!("{}; also, {}", it.message, hazard.message);
                 Progress::Stalled(it)
             }
             (_, Some(hazard)) => hazard.clone().progress(),
-            (Progress::Ready, None) => self.too_few_signers(facts).map_or(Progress::Ready, Hold::progress),
+            (Progress::Ready, None) => self.too_few_signers(facts).map_or(Progress::Ready, PlanError::progress),
             (held, None) => held,
         };
         let mut found = progress_conditions(&state).to_vec();
@@ -77,7 +77,7 @@ impl StatusContext<'_> {
 
     /// Returns a finding if suspended agencies leave a bridge with fewer signers than its threshold. Returns `None` if
     /// all local agents (relayers) are suspended, because the Bridge then counts as suspended itself.
-    fn too_few_signers(&self, facts: &BridgeFacts) -> Option<Hold> {
+    fn too_few_signers(&self, facts: &BridgeFacts) -> Option<PlanError> {
         let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
         let signers = &facts.bridge.signers;
         let suspended: Vec<_> = signers.keys().filter(is_suspended).map(AgencyName::as_str).collect();
@@ -88,7 +88,7 @@ impl StatusContext<'_> {
                 "no transfer is delivered: it needs {needed} signers, and the suspension of {} leaves {left}; remove spec.suspend there",
                 suspended.join(", ")
             );
-            Hold::pending(Reason::NotRunning, text)
+            PlanError::pending(Reason::NotRunning, text)
         })
     }
 
@@ -109,31 +109,33 @@ impl StatusContext<'_> {
     }
 
     /// Returns why an agency's bridge agent (relayer) is not working, or `None` if it works or is suspended.
-    fn agent_hold(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<Hold> {
+    fn agent_error(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<PlanError> {
         if inherited::suspends_agency(self.ctx.manifests, agency) {
             return None;
         }
         let reported = self.agent_report(facts, agency).and_then(|it| it.obstacle.as_ref());
         // An agent that cannot be planned keeps running and reading the chains, so its serious findings come first.
         if let Some(grave) = reported.filter(|it| it.cause <= Cause::Unreconciled) {
-            return Some(hold_of(grave));
+            return Some(error_of(grave));
         }
-        if let Err(hold) = facts.own.get(agency)? {
-            return Some(hold.clone());
+        if let Err(error) = facts.own.get(agency)? {
+            return Some(error.clone());
         }
         let is_refused = reported.is_some_and(|it| it.cause == Cause::TransactionsStuck);
         self.lacking_permission(facts, agency, is_refused)
             .or_else(|| match self.observed_agent(facts, agency) {
                 None | Some(ObservedAgent::Stopped(None)) => {
-                    Some(Hold::pending(Reason::NotRunning, "it does not run yet"))
+                    Some(PlanError::pending(Reason::NotRunning, "it does not run yet"))
                 }
                 Some(ObservedAgent::Stopped(Some(problem))) => Some(stopped(problem)),
-                Some(ObservedAgent::Silent) => Some(Hold::pending(Reason::NotObserved, "it runs and has not answered")),
-                Some(ObservedAgent::Reports(_)) => reported.map(hold_of),
+                Some(ObservedAgent::Silent) => {
+                    Some(PlanError::pending(Reason::NotObserved, "it runs and has not answered"))
+                }
+                Some(ObservedAgent::Reports(_)) => reported.map(error_of),
             })
     }
 
-    fn lacking_permission(&self, facts: &BridgeFacts, agency: &AgencyName, is_refused: bool) -> Option<Hold> {
+    fn lacking_permission(&self, facts: &BridgeFacts, agency: &AgencyName, is_refused: bool) -> Option<PlanError> {
         let client = Client {
             agency: agency.as_str(),
             governance_account: *self.outcomes.accounts.get(agency)?,
@@ -147,7 +149,10 @@ impl StatusContext<'_> {
         };
         facts.bridge.groups().find_map(|group| {
             let lack = client.lack(self.outcomes.chain_view(self.ctx, group)?.governance.permissions())?;
-            Some(Hold::pending(Reason::NotPermitted, format!("in Group {group}, {lack}")))
+            Some(PlanError::pending(
+                Reason::NotPermitted,
+                format!("in Group {group}, {lack}"),
+            ))
         })
     }
 }
@@ -193,34 +198,34 @@ impl Client<'_> {
     }
 }
 
-const fn obstacle(hold: &Hold) -> &Obstacle {
-    let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = hold;
+const fn obstacle(error: &PlanError) -> &Obstacle {
+    let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = error;
     obstacle
 }
 
 /// Derives a Bridge's overall state from the most serious problem among its agents (relayers). The message names one
 /// agent and counts the others with the same reason.
-fn overall(facts: &BridgeFacts, holds: &[(&AgencyName, Hold)]) -> Progress {
+fn overall(facts: &BridgeFacts, errors: &[(&AgencyName, PlanError)]) -> Progress {
     let lack = facts.lack();
-    let of_agents = holds.iter().filter(|(_, hold)| Some(hold) != lack.as_ref());
-    let rank = |hold: &Hold| {
+    let of_agents = errors.iter().filter(|(_, error)| Some(error) != lack.as_ref());
+    let rank = |error: &PlanError| {
         (
-            obstacle(hold).reason != Reason::Deficit,
-            matches!(hold, Hold::Pending(_)),
+            obstacle(error).reason != Reason::Deficit,
+            matches!(error, PlanError::Pending(_)),
         )
     };
-    let Some((agency, gravest)) = of_agents.min_by_key(|(_, hold)| rank(hold)) else {
-        return lack.map_or(Progress::Ready, Hold::progress);
+    let Some((agency, gravest)) = of_agents.min_by_key(|(_, error)| rank(error)) else {
+        return lack.map_or(Progress::Ready, PlanError::progress);
     };
     let Obstacle { reason, message } = obstacle(gravest);
-    let others = match holds.iter().filter(|(_, it)| obstacle(it).reason == *reason).count() {
+    let others = match errors.iter().filter(|(_, it)| obstacle(it).reason == *reason).count() {
         0 | 1 => String::new(),
         all => format!(" and {} more", all - 1),
     };
     let found = Obstacle::new(*reason, format!("the agent of {agency}{others}: {message}"));
     match gravest {
-        Hold::Pending(_) => Progress::Reconciling(found),
-        Hold::Stalled(_) => Progress::Stalled(found),
+        PlanError::Pending(_) => Progress::Reconciling(found),
+        PlanError::Stalled(_) => Progress::Stalled(found),
     }
 }
 
@@ -244,17 +249,17 @@ impl From<Cause> for Reason {
     }
 }
 
-fn hold_of(problem: &Problem) -> Hold {
+fn error_of(problem: &Problem) -> PlanError {
     let reason = Reason::from(problem.cause);
     let text = format!("{}; {}", problem.message, problem.remedy);
     if problem.cause <= Cause::WrongChain {
-        Hold::stalled(reason, text)
+        PlanError::stalled(reason, text)
     } else {
-        Hold::pending(reason, text)
+        PlanError::pending(reason, text)
     }
 }
 
-fn stopped(problem: &PodProblem) -> Hold {
+fn stopped(problem: &PodProblem) -> PlanError {
     let (reason, what) = match problem.kind {
         PodProblemKind::ImageCannotBePulled => (
             Reason::ImageCannotBePulled,
@@ -265,7 +270,7 @@ fn stopped(problem: &PodProblem) -> Hold {
         PodProblemKind::ContainerCrashes => (Reason::ContainerCrashes, "it has ended"),
         _ => (Reason::PodCannotStart, "it cannot be started"),
     };
-    Hold::pending(reason, format!("{what}: {}", problem.message))
+    PlanError::pending(reason, format!("{what}: {}", problem.message))
 }
 
 fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> ConditionUpdate {
@@ -316,7 +321,7 @@ fn disturbed(reports: &[(&AgencyName, &AgentReport)]) -> Option<ConditionUpdate>
         .iter()
         .filter_map(|(agency, it)| Some((agency, it.warning.as_ref()?)));
     let (agency, gravest) = warnings.min_by_key(|(_, it)| it.cause)?;
-    let (Hold::Pending(found) | Hold::Stalled(found)) = hold_of(gravest);
+    let (PlanError::Pending(found) | PlanError::Stalled(found)) = error_of(gravest);
     let text = format!("the agent of {agency}: {}", found.message);
     Some(ConditionUpdate::new(
         ConditionType::Disturbed,

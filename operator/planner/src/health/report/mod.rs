@@ -28,7 +28,7 @@ use crate::kinds::agency::AgencyFacts;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::consortium::{ChainFacts, RevocationList};
 use crate::kinds::signer::key_places;
-use crate::kinds::{Context, Hold, Outcome, console, progress};
+use crate::kinds::{Context, Outcome, PlanError, console, progress};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName, SignerName};
 use crate::pipeline::accepted::Refusals;
 use crate::pipeline::checkpoints::Checkpoints;
@@ -110,8 +110,8 @@ impl StatusContext<'_> {
         facts: StatusFacts,
     ) -> ObjectStatus {
         self.note_suspension(&object, &mut found);
-        if let Some(hold) = self.refused.get(&object) {
-            let (Hold::Pending(mut obstacle) | Hold::Stalled(mut obstacle)) = hold.clone();
+        if let Some(error) = self.refused.get(&object) {
+            let (PlanError::Pending(mut obstacle) | PlanError::Stalled(mut obstacle)) = error.clone();
             obstacle
                 .message
                 .push_str("; the last accepted spec stays in force until it is corrected");
@@ -173,7 +173,7 @@ impl StatusContext<'_> {
         let held = chain.as_ref().ok();
         let held = held.and_then(|chain| chain.held.clone().or_else(|| console::fault(self.ctx, name)));
         let signer = SignerName::of_consortium(name);
-        let progress = self.with_signer(&signer, held.map_or_else(|| progress(chain), Hold::progress));
+        let progress = self.with_signer(&signer, held.map_or_else(|| progress(chain), PlanError::progress));
         let mut found = progress_conditions(&progress).to_vec();
         let mut facts = self.last_facts(&object);
         facts.keys = key_places(self.ctx, &signer);
@@ -252,7 +252,7 @@ impl StatusContext<'_> {
         let object = ObjectRef::Agency(name.clone());
         let held = agency.as_ref().ok().and_then(|agency| agency.held.clone());
         let signer = SignerName::of_agency(name);
-        let progress = self.with_signer(&signer, held.map_or_else(|| progress(agency), Hold::progress));
+        let progress = self.with_signer(&signer, held.map_or_else(|| progress(agency), PlanError::progress));
         let mut found = progress_conditions(&progress).to_vec();
         let mut facts = self.last_facts(&object);
         facts.keys = key_places(self.ctx, &signer);

@@ -119,8 +119,8 @@ impl StatusContext<'_> {
         if node.is_err() {
             return progress(node);
         }
-        if let Some(Err(hold)) = self.runtimes.get(name) {
-            return hold.clone().progress();
+        if let Some(Err(error)) = self.runtimes.get(name) {
+            return error.clone().progress();
         }
         if let Some(refusal) = self.outcomes.refused_join(self.ctx, name) {
             return Progress::Stalled(refusal);

@@ -18,7 +18,7 @@ impl StatusContext<'_> {
         let unavailable = |text: String| Progress::Reconciling(Obstacle::new(Reason::SignerUnavailable, text));
         match (self.outcomes.signers.get(signer), self.ctx.observed.signers.get(signer)) {
             _ if is_independent => own,
-            (Some(Err(hold)), _) => hold.clone().progress(),
+            (Some(Err(error)), _) => error.clone().progress(),
             (Some(Ok(_)), Some(ObservedSigner::Stopped(problem))) => unavailable(match problem {
                 Some(problem) if problem.kind == PodProblemKind::ImageCannotBePulled => {
                     format!("spec.hsm.image cannot be pulled: {}", problem.message)

@@ -19,7 +19,7 @@ use crate::exchange::claims::{Claims, check_account_unchanged};
 use crate::health::status::{ObjectRef, Reason, StatusFacts};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
 use crate::kinds::consortium::ChainFacts;
-use crate::kinds::{Context, Hold, Outcome, edition};
+use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::AgencyName;
 use crate::pki::{Request, Role};
 use crate::plan::Identity;
@@ -54,8 +54,8 @@ pub(super) fn external(
         accounts: claimed.map(|it| (agency.consortium.as_str(), it)).collect(),
         nodes: vec![],
     };
-    if let Err(hold) = claims.check_observed(ctx) {
-        let facts = in_force(ctx, agency, chain, hold)?;
+    if let Err(error) = claims.check_observed(ctx) {
+        let facts = in_force(ctx, agency, chain, error)?;
         accounts.insert(agency.name.clone(), facts.governance_account);
         return Ok(facts);
     }
@@ -72,7 +72,7 @@ pub(super) fn external(
             within_dates(ctx, "spec.external.certificate", certificate)?
         }
         (None, _) => {
-            return Err(Hold::field(
+            return Err(PlanError::field(
                 "spec.external",
                 "neither",
                 "certificate or certificateSigningRequest",
@@ -81,7 +81,7 @@ pub(super) fn external(
     };
     let facts = match accepted(ctx, agency, certificate, form.governance_account) {
         Ok(facts) => facts,
-        Err(hold) => in_force(ctx, agency, chain, hold)?,
+        Err(error) => in_force(ctx, agency, chain, error)?,
     };
     accounts.insert(agency.name.clone(), facts.governance_account);
     Ok(facts)
@@ -99,11 +99,11 @@ fn accepted(
         (Some(signed), Some(stated)) if signed != stated => {
             let found = format!("{stated:#x}");
             let accepted = format!("{signed:#x}, which the agency's certificate names");
-            return Err(Hold::field("spec.external.governanceAccount", found, &accepted));
+            return Err(PlanError::field("spec.external.governanceAccount", found, &accepted));
         }
         (Some(account), _) | (None, Some(account)) => account,
         (None, None) => {
-            return Err(Hold::field(
+            return Err(PlanError::field(
                 "spec.external.governanceAccount",
                 "nothing",
                 "0x and 40 hex digits",
@@ -149,7 +149,7 @@ fn check_attested(
             agency.name,
             known.node_id().map(|id| id.short()).unwrap_or_default()
         );
-        return Err(Hold::stalled(Reason::KeyMismatch, text));
+        return Err(PlanError::stalled(Reason::KeyMismatch, text));
     }
     // A first signing request needs no attestation, because the registrar has confirmed its fingerprint.
     let newest = known.and_then(|facts| facts.attestation.as_ref());
@@ -179,19 +179,19 @@ fn known_account(known: &StatusFacts) -> Option<Address> {
 }
 
 /// Returns the last accepted data of an agency from another namespace, whose manifest was refused for the reason
-/// `hold`. A Git revert or a swapped account thus removes neither the agency's vote nor its nodes. Fails with `hold` if
-/// nothing was accepted before.
+/// `error`. A Git revert or a swapped account thus removes neither the agency's vote nor its nodes. Fails with `error`
+/// if nothing was accepted before.
 pub(super) fn in_force(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
     chain: &ChainFacts,
-    hold: Hold,
+    error: PlanError,
 ) -> Outcome<AgencyFacts> {
     let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let certificate = known.and_then(known_certificate);
     let account = known.and_then(known_account);
     let (Some(certificate), Some(governance_account)) = (certificate, account) else {
-        return Err(hold);
+        return Err(error);
     };
     check_under_chain("status.certificate", &certificate, chain)?;
     Ok(AgencyFacts {
@@ -206,7 +206,7 @@ pub(super) fn in_force(
         attestation: known.and_then(|facts| facts.attestation.clone()),
         genesis: vec![],
         requests: vec![],
-        held: Some(hold),
+        held: Some(error),
     })
 }
 
@@ -225,7 +225,7 @@ fn sign_request(
             return kept_certificate(ctx, agency, chain);
         }
         let text = "spec.external has a request and no certificate yet; this namespace is not the registrar and cannot issue one";
-        return Err(Hold::pending(Reason::AwaitingCertificate, text));
+        return Err(PlanError::pending(Reason::AwaitingCertificate, text));
     };
     match chain.consortium.admitted.get(&agency.name) {
         Some(fingerprint) if *fingerprint == request.fingerprint => {}
@@ -238,13 +238,17 @@ fn sign_request(
                 "spec.registrar.admit of Consortium {} admits {found}; the request of {} has fingerprint {}: confirm it over another channel, then admit it",
                 chain.consortium.name, agency.name, request.fingerprint
             );
-            return Err(Hold::pending(Reason::AwaitingCertificate, text));
+            return Err(PlanError::pending(Reason::AwaitingCertificate, text));
         }
     }
     if request.common_name != agency.name.as_str() {
         let found = format!("a request of {:?}", request.common_name);
         let accepted = format!("one of {}", agency.name);
-        return Err(Hold::field("spec.external.certificateSigningRequest", found, &accepted));
+        return Err(PlanError::field(
+            "spec.external.certificateSigningRequest",
+            found,
+            &accepted,
+        ));
     }
     let field = "spec.external.certificateSigningRequest";
     edition::check_request(field, request, chain.consortium.cryptography)?;

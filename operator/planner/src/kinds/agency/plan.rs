@@ -17,7 +17,7 @@ use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
 use crate::kinds::consortium::ChainFacts;
 use crate::kinds::key::{self, KeyEvidence};
-use crate::kinds::{Context, Hold, Outcome, edition};
+use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::{AgencyName, ConsortiumName};
 use crate::pki::{Profile, Request, Role, inspect, request};
 use crate::plan::{CertificateOrder, Identity, KeyOrder, RequestOrder, Step};
@@ -59,11 +59,11 @@ pub struct AgencyFacts {
     pub requests: Vec<SignedRequests>,
     /// A problem that is reported on the Agency but does not block its nodes. For example, a client certificate is
     /// pending, or the manifest was refused and the last accepted data applies.
-    pub held: Option<Hold>,
+    pub held: Option<PlanError>,
 }
 
-/// Plans one agency, and adds the keys and certificates that it needs to `orders`. Fails with a `Hold` until the agency
-/// has a usable certificate.
+/// Plans one agency, and adds the keys and certificates that it needs to `orders`. Fails with a `PlanError` until the
+/// agency has a usable certificate.
 ///
 /// The governance account is added to `accounts` as soon as it is known, even on failure, because a genesis needs no
 /// certificate.
@@ -85,9 +85,9 @@ pub fn plan(
             let (certificate, keyless) = match own_certificate(ctx, agency, chain, &keys, answer.as_ref(), orders) {
                 Ok(certificate) => (certificate, None),
                 // A wrong or new key stops the agency from signing, but its nodes are still managed (ADR 0092).
-                Err(hold) => match kept_certificate(ctx, agency, chain) {
-                    Ok(kept) if !kept.has_key(ctx, &Identity::AgencyCa(agency.name.clone())) => (kept, Some(hold)),
-                    _ => return Err(hold),
+                Err(error) => match kept_certificate(ctx, agency, chain) {
+                    Ok(kept) if !kept.has_key(ctx, &Identity::AgencyCa(agency.name.clone())) => (kept, Some(error)),
+                    _ => return Err(error),
                 },
             };
             let waits = answer
@@ -137,8 +137,8 @@ pub fn plan(
             };
             external(ctx, agency, chain, form, accounts, orders)
         }
-        AgencyForm::Unreadable(hold) => {
-            let facts = in_force(ctx, agency, chain_of(agency, chains)?, hold.clone())?;
+        AgencyForm::Unreadable(error) => {
+            let facts = in_force(ctx, agency, chain_of(agency, chains)?, error.clone())?;
             accounts.insert(agency.name.clone(), facts.governance_account);
             Ok(facts)
         }
@@ -151,8 +151,12 @@ fn chain_of<'a>(
 ) -> Outcome<&'a ChainFacts> {
     match chains.get(&agency.consortium) {
         Some(Ok(chain)) => Ok(chain),
-        Some(Err(_)) => Err(Hold::not_ready("spec.consortium", "Consortium", &agency.consortium)),
-        None => Err(Hold::missing(
+        Some(Err(_)) => Err(PlanError::not_ready(
+            "spec.consortium",
+            "Consortium",
+            &agency.consortium,
+        )),
+        None => Err(PlanError::missing(
             "spec.consortium",
             "Consortium",
             agency.consortium.as_str(),
@@ -198,10 +202,10 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
             .is_some_and(|found| found.key.public().is_some())
     };
     let has_others = is_there(Identity::Sdk(name())) && is_there(Identity::Admin(name()));
-    if let (Err(hold @ Hold::Stalled(_)), false) = (&ca, has_others) {
+    if let (Err(error @ PlanError::Stalled(_)), false) = (&ca, has_others) {
         // Several keys were lost together. Do not regenerate the replaceable ones, so that a restored backup still
         // matches.
-        return Err(hold.clone());
+        return Err(error.clone());
     }
     let seated = KeyEvidence {
         found: seat_evidence(ctx, agency),
@@ -213,7 +217,7 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     let sdk = identity(Identity::Sdk(name()), KeyEvidence::default(), orders);
     let admin = identity(Identity::Admin(name()), KeyEvidence::default(), orders);
     // If several keys have problems, report that of the agency's main key.
-    let first = |hold| ca.clone().err().unwrap_or(hold);
+    let first = |error| ca.clone().err().unwrap_or(error);
     Ok(OwnKeys {
         clients: authority.transpose().map_err(first)?,
         governance_account: governance.map_err(first)?,
@@ -316,7 +320,7 @@ pub(super) fn check_not_evading_revocation(
          return, the company must join as a new agency",
         chain.consortium.name
     );
-    Err(Hold::stalled(Reason::KeyMismatch, text))
+    Err(PlanError::stalled(Reason::KeyMismatch, text))
 }
 
 /// Returns the agency's stored certificate, if it is still trusted and valid. This is the fallback while no new one can
@@ -336,7 +340,7 @@ pub(super) fn kept_certificate(
             chain.consortium.name,
             chain.waiting.join("; ")
         );
-        Hold::pending(Reason::RolloverWaits, text)
+        PlanError::pending(Reason::RolloverWaits, text)
     })?;
     check_under_chain("the agency's certificate", &found, chain)?;
     within_dates(ctx, "the agency's certificate", &found)
@@ -380,17 +384,17 @@ fn certificate_from_elsewhere(
         let text = "status.certificateSigningRequest waits for the registrar to sign it. If you ran `join`, send the registrar the \
             application file and run `accept` on the welcome file that you get back; otherwise put the signed certificate into \
             spec.certificate";
-        return Err(Hold::pending(Reason::AwaitingCertificate, text));
+        return Err(PlanError::pending(Reason::AwaitingCertificate, text));
     };
     let field = "spec.certificate";
     check_under_chain(field, answer, chain)?;
     if answer.facts.public_key != Some(key) && ctx.is_rekeyed_elsewhere(&identity) {
         let text = "the agency's Secret has a new key: status.certificateSigningRequest waits for the registrar to sign it; put the signed \
             certificate into spec.certificate";
-        return Err(Hold::pending(Reason::AwaitingCertificate, text));
+        return Err(PlanError::pending(Reason::AwaitingCertificate, text));
     }
     if answer.facts.public_key != Some(key) {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             field,
             "a certificate for another key",
             "the answer to status.certificateSigningRequest",
@@ -399,7 +403,7 @@ fn certificate_from_elsewhere(
     // A certificate authority may omit the account. The agency's signature over its bundle then vouches for it.
     let named = answer.facts.governance_account;
     if named.is_some_and(|account| account != keys.governance_account) {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             field,
             "another governance account",
             "the answer to status.certificateSigningRequest",
@@ -421,7 +425,7 @@ fn certificate_from_elsewhere(
             subject: identity,
             certificate: answer.pem.clone(),
         });
-        return Err(Hold::pending(
+        return Err(PlanError::pending(
             Reason::Progressing,
             "the agency's certificate is being stored",
         ));
@@ -432,7 +436,12 @@ fn certificate_from_elsewhere(
 /// Returns a reason to keep the still valid certificate `present` instead of switching to `answer`, if `answer` was
 /// issued under another root CA certificate that some nodes do not trust yet. Those nodes would refuse this agency's
 /// nodes at their next connection.
-fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, answer: &Certificate) -> Option<Hold> {
+fn awaits_trust(
+    ctx: &Context<'_>,
+    chain: &ChainFacts,
+    present: &Certificate,
+    answer: &Certificate,
+) -> Option<PlanError> {
     let untrusting = chain.untrusting.as_ref()?;
     let issuer = |it: &Certificate| {
         chain
@@ -445,7 +454,7 @@ fn awaits_trust(ctx: &Context<'_>, chain: &ChainFacts, present: &Certificate, an
             "spec.certificate is signed by another chain certificate than the current agency certificate, and is not used until all nodes \
              trust that chain certificate: {untrusting}"
         );
-        Hold::pending(Reason::RolloverWaits, text)
+        PlanError::pending(Reason::RolloverWaits, text)
     })
 }
 
@@ -453,7 +462,7 @@ pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certifi
     if certificate.facts.is_valid_at(ctx.now) {
         Ok(certificate.clone())
     } else {
-        Err(Hold::stalled(
+        Err(PlanError::stalled(
             Reason::CertificateExpired,
             format!(
                 "{field}: the certificate is valid only from {} to {}; a new one is needed",
@@ -471,7 +480,7 @@ pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &
         match verify(trusted) {
             Ok(()) if certificate.facts.is_ca => return Ok(()),
             Ok(()) => {
-                return Err(Hold::field(
+                return Err(PlanError::field(
                     field,
                     "a certificate that may not issue other certificates",
                     "an agency certificate",
@@ -485,5 +494,5 @@ pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &
         chain.consortium.name,
         errors.join("; ")
     );
-    Err(Hold::stalled(Reason::CertificateInvalid, text))
+    Err(PlanError::stalled(Reason::CertificateInvalid, text))
 }

@@ -9,7 +9,7 @@ use althing_types::{Address, NodeId};
 
 use crate::health::status::Reason;
 use crate::kinds::issuer::{check_authorities, check_url, group_named};
-use crate::kinds::{Context, Hold, Outcome, console};
+use crate::kinds::{Context, Outcome, PlanError, console};
 use crate::name::{AgencyName, Namespace};
 use crate::plan::console::NAME as CONSOLE_ACCOUNT;
 
@@ -29,7 +29,7 @@ pub(super) fn policy(
     agency: &AgencyName,
     account: Address,
     key: Option<NodeId>,
-) -> (TokenPolicy, Option<Hold>) {
+) -> (TokenPolicy, Option<PlanError>) {
     let none = AgencyTokens::default();
     let spec = ctx
         .manifests
@@ -39,7 +39,7 @@ pub(super) fn policy(
     let spec = spec.unwrap_or(&none);
     let mut translator = Translator { ctx, fault: None };
     let revoked = spec.revoked.iter().filter_map(|entry| {
-        let invalid = |error| Hold::stalled(Reason::InvalidSpec, format!("spec.tokens.revoked: {error}"));
+        let invalid = |error| PlanError::stalled(Reason::InvalidSpec, format!("spec.tokens.revoked: {error}"));
         translator.check(entry.parse().map_err(invalid))
     });
     let revoked = revoked.collect();
@@ -50,7 +50,7 @@ pub(super) fn policy(
         > ISSUERS_BYTES_MAX
     {
         let accepted = format!("{} KiB of issuers and service accounts", ISSUERS_BYTES_MAX >> 10);
-        translator.report(Hold::field("spec.tokens", "more", &accepted));
+        translator.report(PlanError::field("spec.tokens", "more", &accepted));
         issuers.clear();
     } else {
         issuers.extend(translator.service_accounts(agency, &spec.service_accounts));
@@ -68,15 +68,15 @@ pub(super) fn policy(
 /// Translates the entries of `spec.tokens`, and keeps the first fault.
 struct Translator<'a> {
     ctx: &'a Context<'a>,
-    fault: Option<Hold>,
+    fault: Option<PlanError>,
 }
 
 impl Translator<'_> {
-    fn report(&mut self, fault: Hold) {
+    fn report(&mut self, fault: PlanError) {
         self.fault.get_or_insert(fault);
     }
 
-    fn check<T>(&mut self, result: Result<T, Hold>) -> Option<T> {
+    fn check<T>(&mut self, result: Result<T, PlanError>) -> Option<T> {
         result.map_err(|fault| self.report(fault)).ok()
     }
 
@@ -118,7 +118,7 @@ impl Translator<'_> {
         }
         let unavailable = |why| {
             let text = format!("the nodes cannot accept the tokens of ServiceAccounts: {why}");
-            Hold::pending(Reason::DependencyNotReady, text)
+            PlanError::pending(Reason::DependencyNotReady, text)
         };
         let cluster = self.check(cluster.map_err(unavailable))?;
         Some(Issuer {
@@ -158,7 +158,7 @@ fn check_keys(field: &str, keys: &str) -> Outcome<()> {
         |key: &serde_json::Value| key.get("kty").is_some() && key.get("d").or_else(|| key.get("k")).is_none();
     match set["keys"].as_array() {
         Some(keys) if !keys.is_empty() && keys.iter().all(is_public) => Ok(()),
-        _ => Err(Hold::field(
+        _ => Err(PlanError::field(
             field,
             "something else",
             "a JSON Web Key Set with only public keys",

@@ -4,7 +4,7 @@ use althing_crds::v1alpha1::{Agency, ExternalAgency};
 use althing_types::Address;
 
 use crate::kinds::certificate::Certificate;
-use crate::kinds::{Hold, Outcome, consortium_named, template};
+use crate::kinds::{Outcome, PlanError, consortium_named, template};
 use crate::name::{AgencyName, ConsortiumName};
 use crate::pki::{Request, request};
 
@@ -35,10 +35,10 @@ pub enum AgencyForm {
     },
     /// An external agency whose `spec.external` cannot be parsed, with the error. The last accepted data stays in
     /// force.
-    Unreadable(Hold),
+    Unreadable(PlanError),
 }
 
-/// Validates an Agency's spec. Fails with a `Hold::Stalled` that names the invalid field.
+/// Validates an Agency's spec. Fails with a `PlanError::Stalled` that names the invalid field.
 pub fn validate(name: &AgencyName, object: &Agency) -> Outcome<ValidatedAgency> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;
@@ -48,7 +48,7 @@ pub fn validate(name: &AgencyName, object: &Agency) -> Outcome<ValidatedAgency> 
             certificate: certificate("spec.certificate", spec.certificate.as_deref())?,
         },
         Some(_) if spec.certificate.is_some() => {
-            return Err(Hold::field(
+            return Err(PlanError::field(
                 "spec.certificate",
                 "a certificate beside spec.external",
                 "one of them",
@@ -64,7 +64,8 @@ pub fn validate(name: &AgencyName, object: &Agency) -> Outcome<ValidatedAgency> 
 }
 
 fn certificate(field: &str, pem: Option<&str>) -> Outcome<Option<Certificate>> {
-    let read = |pem| Certificate::read(pem).map_err(|error| Hold::field(field, error, "an agency certificate in PEM"));
+    let read =
+        |pem| Certificate::read(pem).map_err(|error| PlanError::field(field, error, "an agency certificate in PEM"));
     pem.map(read).transpose()
 }
 
@@ -75,12 +76,12 @@ fn external_form(external: &ExternalAgency) -> Outcome<AgencyForm> {
         .as_deref()
         .map(|pem| match request::verify(pem) {
             Ok(request) => Ok((request, pem.to_owned())),
-            Err(error) => Err(Hold::field(field, error, "a certificate signing request in PEM")),
+            Err(error) => Err(PlanError::field(field, error, "a certificate signing request in PEM")),
         });
     let account = external.governance_account.as_deref().map(|text| {
         let accepted = "0x and 40 hex digits";
         text.parse::<Address>()
-            .map_err(|_| Hold::field("spec.external.governanceAccount", format!("{text:?}"), accepted))
+            .map_err(|_| PlanError::field("spec.external.governanceAccount", format!("{text:?}"), accepted))
     });
     Ok(AgencyForm::External {
         certificate: certificate("spec.external.certificate", external.certificate.as_deref())?,

@@ -13,7 +13,7 @@ use crate::governance::tolerance::{Owners, bridge_hazards, caveats, describe_pow
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::group::GroupFacts;
 use crate::kinds::key::{self, KeyEvidence};
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
 use crate::plan::{Endpoint, GivenSecret, Identity, KeyOrder, RpcSecurity};
@@ -31,7 +31,7 @@ pub struct BridgeFacts {
     pub accounts: BTreeMap<AgencyName, Address>,
     pub own: BTreeMap<AgencyName, OwnSigner>,
     /// Why a group has become unsafe for the deployed bridge, if it has. The agents see that themselves, and pause it.
-    pub hazard: Option<Hold>,
+    pub hazard: Option<PlanError>,
 }
 
 /// The planned bridge agent (relayer) of a local signer, or the reason why it cannot be planned. A failure does not
@@ -82,7 +82,7 @@ pub fn plan(
             let found = group(ctx, "spec.foreign.group", name, known)?;
             let id = found.genesis.genesis.evm_chain_id;
             if let Some(given) = given.filter(|given| *given != id) {
-                return Err(Hold::field(
+                return Err(PlanError::field(
                     "spec.foreign.chainId",
                     given,
                     &format!("{id}, the chain id of Group {name}, or no value"),
@@ -93,7 +93,7 @@ pub fn plan(
     };
     if foreign_id == home.genesis.genesis.evm_chain_id {
         let accepted = format!("another chain id than that of Group {}", bridge.group);
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "spec.foreign",
             format!("the chain id {foreign_id}"),
             &accepted,
@@ -106,12 +106,12 @@ pub fn plan(
     let hazard = match hazard {
         // A Bridge that already has keys is planned further, so that the agents of contracts that were given up are removed.
         Some(why) if bridge.contracts.is_none() && recorded.is_empty() => {
-            return Err(Hold::stalled(Reason::UnsafeGroup, why));
+            return Err(PlanError::stalled(Reason::UnsafeGroup, why));
         }
-        Some(why) if bridge.contracts.is_none() => Some(Hold::stalled(Reason::UnsafeGroup, why)),
+        Some(why) if bridge.contracts.is_none() => Some(PlanError::stalled(Reason::UnsafeGroup, why)),
         why => why.map(|why| {
             let pause = "the bridge must pause, which its agents do if enough of them run";
-            Hold::stalled(
+            PlanError::stalled(
                 Reason::UnsafeGroup,
                 format!("{pause} (otherwise see docs/add-ons/bridge-emergency.md): {why}"),
             )
@@ -173,23 +173,23 @@ pub fn group_hazard(name: &GroupName, tolerance: &AgencyTolerance) -> Option<Str
 impl BridgeFacts {
     /// Returns why no agent (relayer) of the bridge can run yet: a signer's account is unknown, or the contracts are
     /// not deployed. Returns `None` if neither applies.
-    pub fn lack(&self) -> Option<Hold> {
+    pub fn lack(&self) -> Option<PlanError> {
         lack(&self.bridge, &self.accounts)
     }
 }
 
-fn lack(bridge: &ValidatedBridge, accounts: &BTreeMap<AgencyName, Address>) -> Option<Hold> {
+fn lack(bridge: &ValidatedBridge, accounts: &BTreeMap<AgencyName, Address>) -> Option<PlanError> {
     if let Some(agency) = bridge.signers.keys().find(|it| !accounts.contains_key(*it)) {
         let text = format!(
             "spec.signers: the account of {agency} is not known yet; for an external Agency, copy the account from status.signers of that \
              agency's own Bridge into the field account here"
         );
-        return Some(Hold::pending(Reason::AwaitingAccount, text));
+        return Some(PlanError::pending(Reason::AwaitingAccount, text));
     }
     bridge.contracts.is_none().then(|| {
         let name = &bridge.name;
         let text = format!("its contracts are not deployed; run althing bridge deploy --bridge {name} --key FILE (on a cluster: kubectl althing), and put the addresses into spec.contracts");
-        Hold::pending(Reason::NotDeployed, text)
+        PlanError::pending(Reason::NotDeployed, text)
     })
 }
 
@@ -202,12 +202,12 @@ fn group<'a>(
     let found = known
         .groups
         .get(name)
-        .ok_or_else(|| Hold::missing(field, "Group", name.as_str(), known.groups.keys()))?;
-    let found = found.as_ref().map_err(|_| Hold::not_ready(field, "Group", name))?;
+        .ok_or_else(|| PlanError::missing(field, "Group", name.as_str(), known.groups.keys()))?;
+    let found = found.as_ref().map_err(|_| PlanError::not_ready(field, "Group", name))?;
     if ctx.manifests.edition(found.group.consortium.as_str()) == Some(Cryptography::Sm) {
         let accepted =
             "a Group of a consortium with the cryptography Standard, because the contracts need Keccak and secp256k1";
-        return Err(Hold::field(field, format!("{name}, of the SM edition"), accepted));
+        return Err(PlanError::field(field, format!("{name}, of the SM edition"), accepted));
     }
     Ok(found)
 }
@@ -238,7 +238,7 @@ fn signers(
         .keys()
         .find(|it| !ctx.manifests.agencies.contains_key(*it))
     {
-        return Err(Hold::missing(
+        return Err(PlanError::missing(
             "spec.signers",
             "Agency",
             agency.as_str(),
@@ -287,7 +287,7 @@ fn own_account(
         orders,
     );
     match (given, &key) {
-        (Some(given), Ok(key)) if given != *key => Err(Hold::field(
+        (Some(given), Ok(key)) if given != *key => Err(PlanError::field(
             &field,
             format!("{given:#x}"),
             &format!("{key:#x}, the account of the agent's key, or no value"),
@@ -301,7 +301,7 @@ fn check_distinct(accounts: &BTreeMap<AgencyName, Address>) -> Outcome<()> {
     for (agency, account) in accounts {
         if let Some(other) = owners.insert(account, agency) {
             let found = format!("{account:#x} for both {other} and {agency}");
-            return Err(Hold::field(
+            return Err(PlanError::field(
                 "spec.signers",
                 found,
                 "a different account for each agency, so that no key counts twice",
@@ -338,7 +338,7 @@ impl Planner<'_> {
         let key = |name| (ObjectRef::Bridge(bridge.name.clone()), GivenSecret::endpoints(name));
         let faults = &self.ctx.observed.secret_faults;
         if let Some(fault) = secret.as_deref().and_then(|name| faults.get(&key(name))) {
-            return Err(Hold::pending(Reason::WrongEndpoints, fault));
+            return Err(PlanError::pending(Reason::WrongEndpoints, fault));
         }
         let declared = self.accounts.iter().filter(|(it, _)| bridge.signers.contains_key(*it));
         let signers = declared.map(|(agency, account)| Signer {
@@ -399,7 +399,7 @@ impl Planner<'_> {
             let text = format!(
                 "Agency {agency} has no node in Group {name}, and an agent trusts only its own agency's nodes; add one, as an observer if need be (spec.agreed.members)"
             );
-            return Err(Hold::pending(Reason::DependencyNotReady, text));
+            return Err(PlanError::pending(Reason::DependencyNotReady, text));
         };
         asked.extend(nodes.iter().map(|(node, _)| (*node).clone()));
         let plain = nodes.iter().filter(|(_, it)| it.rpc_security == RpcSecurity::Plain);

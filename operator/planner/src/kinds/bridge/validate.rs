@@ -9,7 +9,7 @@ use althing_crds::v1alpha1::{
 };
 use althing_types::Address;
 
-use crate::kinds::{Hold, Outcome};
+use crate::kinds::{Outcome, PlanError};
 use crate::name::{AgencyName, BridgeName, GroupName};
 
 const DEFAULT_BASIS_POINTS: i32 = 10;
@@ -54,7 +54,7 @@ pub enum Foreign {
     Group(GroupName, Option<u64>),
 }
 
-/// Validates a Bridge's spec. Fails with a `Hold::Stalled` that names the invalid field.
+/// Validates a Bridge's spec. Fails with a `PlanError::Stalled` that names the invalid field.
 ///
 /// This repeats the CRD's CEL rules, because they are not applied when a previously accepted spec is read back.
 pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> {
@@ -68,7 +68,7 @@ pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> 
             "2 to {}, the number of signers; no agency may decide alone",
             signers.len()
         );
-        Hold::field("spec.threshold", spec.threshold, &accepted)
+        PlanError::field("spec.threshold", spec.threshold, &accepted)
     })?;
     let allowed = |list: &Vec<String>| list.iter().map(|it| address("spec.allowList", it)).collect();
     let contracts = spec.contracts.as_ref().map(|it| {
@@ -104,24 +104,24 @@ pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> 
 
 fn founding(spec: &BridgeFounding) -> Outcome<Founding> {
     let threshold = u8::try_from(spec.threshold)
-        .map_err(|_| Hold::field("spec.contracts.founding.threshold", spec.threshold, "2 to 32"))?;
+        .map_err(|_| PlanError::field("spec.contracts.founding.threshold", spec.threshold, "2 to 32"))?;
     let account = |text: &String| address("spec.contracts.founding.accounts", text);
     let accounts = spec.accounts.iter().map(account).collect::<Outcome<_>>()?;
     Ok(Founding { threshold, accounts })
 }
 
 fn group(field: &str, name: &str) -> Outcome<GroupName> {
-    GroupName::new(name).map_err(|_| Hold::field(field, format!("{name:?}"), "the name of a Group"))
+    GroupName::new(name).map_err(|_| PlanError::field(field, format!("{name:?}"), "the name of a Group"))
 }
 
 /// Parses a non-zero address. Mixed-case text must have a correct EIP-55 checksum, because tokens sent to a mistyped
 /// address are lost.
 fn address(field: &str, text: &str) -> Outcome<Address> {
     let found = text.parse::<Address>().ok().filter(|it| !it.is_zero());
-    let found = found.ok_or_else(|| Hold::field(field, text, "an address other than 0"))?;
+    let found = found.ok_or_else(|| PlanError::field(field, text, "an address other than 0"))?;
     if is_mistyped(found, text) {
         let accepted = "an address in all lower or all upper case, or in mixed case with a valid EIP-55 checksum; look for a typing error";
-        return Err(Hold::field(field, text, accepted));
+        return Err(PlanError::field(field, text, accepted));
     }
     Ok(found)
 }
@@ -135,7 +135,11 @@ fn foreign(spec: &BridgeSpec) -> Outcome<Foreign> {
         (None, Some(_), Some(chain_id)) => Ok(Foreign::Chain(chain_id)),
         _ => {
             let accepted = "either endpointsSecretName with chainId, or a group other than spec.group";
-            Err(Hold::field("spec.foreign", serde_json::json!(spec.foreign), accepted))
+            Err(PlanError::field(
+                "spec.foreign",
+                serde_json::json!(spec.foreign),
+                accepted,
+            ))
         }
     }
 }
@@ -146,7 +150,7 @@ fn finality(spec: Option<BridgeFinality>, foreign: &Foreign) -> Outcome<Finality
         (None | Some((Some(FinalityTag::Finalized), None)), _) => Ok(Finality::Finalized),
         (Some((Some(FinalityTag::Safe), None)), _) => Ok(Finality::Safe),
         (Some((None, Some(depth))), _) => Ok(Finality::Depth(depth.unsigned_abs().into())),
-        _ => Err(Hold::field(
+        _ => Err(PlanError::field(
             "spec.foreign.finality",
             serde_json::json!(spec),
             "either tag or depth",
@@ -161,10 +165,10 @@ fn signers(spec: &BridgeSpec) -> Outcome<BTreeMap<AgencyName, Option<Address>>> 
         let agency = AgencyName::new(&*signer.agency)
             .ok()
             .filter(|it| !signers.contains_key(it));
-        let agency = agency.ok_or_else(|| Hold::field(&field("agency"), &signer.agency, "each Agency once"))?;
+        let agency = agency.ok_or_else(|| PlanError::field(&field("agency"), &signer.agency, "each Agency once"))?;
         if let (Some(secret), Some(_)) = (&signer.endpoints_secret_name, &spec.foreign.group) {
             let accepted = "no value if spec.foreign.group is set, because an agent then uses its agency's nodes";
-            return Err(Hold::field(&field("endpointsSecretName"), secret, accepted));
+            return Err(PlanError::field(&field("endpointsSecretName"), secret, accepted));
         }
         let account = signer.account.as_ref().map(|it| address(&field("account"), it));
         signers.insert(agency, account.transpose()?);
@@ -178,7 +182,7 @@ fn limits(spec: &BridgeLimits) -> Outcome<Limits> {
     let at_least = |field: &str, text: &str, (other, least): (&str, U256)| {
         let found = amount(field, text)?;
         if found < least {
-            return Err(Hold::field(
+            return Err(PlanError::field(
                 field,
                 text,
                 &format!("at least {least}, the value of {other}"),
@@ -214,11 +218,12 @@ fn fee(spec: &BridgeFee) -> Outcome<Fee> {
     let flat = spec.flat.as_ref().map(|text| amount("spec.withdrawalFee.flat", text));
     Ok(Fee {
         flat: flat.transpose()?.unwrap_or_default(),
-        basis_points: basis_points.ok_or_else(|| Hold::field("spec.withdrawalFee.basisPoints", given, &accepted))?,
+        basis_points: basis_points
+            .ok_or_else(|| PlanError::field("spec.withdrawalFee.basisPoints", given, &accepted))?,
     })
 }
 
 fn amount(field: &str, text: &str) -> Outcome<U256> {
     let found = text.parse::<u128>().ok().filter(|it| *it > 0).map(U256::from);
-    found.ok_or_else(|| Hold::field(field, text, "a positive number of the token's smallest unit"))
+    found.ok_or_else(|| PlanError::field(field, text, "a positive number of the token's smallest unit"))
 }

@@ -6,7 +6,7 @@ use althing_crds::v1alpha1::ConsortiumSpec;
 use super::ValidatedConsortium;
 use crate::genesis::GenesisDocument;
 use crate::health::status::ObjectRef;
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::GroupName;
 
 /// Fails if `spec.chainId` was edited while a genesis in use has the previous value. With the new value, every node
@@ -31,7 +31,7 @@ pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outc
     let accepted = format!(
         "{before}, which the genesis of {group} has. A genesis never changes: undo the edit, or begin a new consortium with new ledgers"
     );
-    Err(Hold::field("spec.chainId", consortium.chain_id, &accepted))
+    Err(PlanError::field("spec.chainId", consortium.chain_id, &accepted))
 }
 
 /// Returns whether the Group's status or a node's process shows that the group is in use. A genesis record alone is no

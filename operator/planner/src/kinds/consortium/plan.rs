@@ -14,7 +14,7 @@ use crate::backup::key_backup;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
 use crate::kinds::key::{self, KeyEvidence};
-use crate::kinds::{Context, Hold, Outcome, edition};
+use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::manifest::read_spec;
 use crate::name::ChainKeyName;
 use crate::pki::{Profile, Role, inspect};
@@ -38,7 +38,7 @@ pub struct ChainFacts {
     pub untrusting: Option<String>,
     /// The reason why the root CA key is unusable, if it is. This stops at most the issuing of agency certificates
     /// (ADR 0092).
-    pub held: Option<Hold>,
+    pub held: Option<PlanError>,
 }
 
 /// Plans a consortium's root CA keys and certificates, and adds the missing ones to `keys` and `certificates`.
@@ -61,9 +61,11 @@ pub fn plan(
     for (identity, certificate) in own_certificates(ctx, &consortium, keys, certificates) {
         match certificate {
             Ok(certificate) => own.push((identity, certificate)),
-            Err(hold) if identity == Identity::provided_chain_ca(consortium.name.clone()) => fault_of_pair = Some(hold),
+            Err(error) if identity == Identity::provided_chain_ca(consortium.name.clone()) => {
+                fault_of_pair = Some(error)
+            }
             // The available certificates stay usable without this one.
-            Err(hold) => waiting.push(hold),
+            Err(error) => waiting.push(error),
         }
     }
     let mut current: Vec<Certificate> = own.iter().map(|(_, certificate)| certificate.clone()).collect();
@@ -72,16 +74,16 @@ pub fn plan(
         Some(_) => handed_out(ctx, &consortium),
         None => former(ctx, &consortium),
     };
-    if let Some(hold) = &held {
-        let awaits_backup = matches!(hold, Hold::Pending(it) if it.reason == Reason::AwaitingKeyBackup);
-        let keeps_former = awaits_backup || is_fault_of_secret(ctx, &consortium, hold);
+    if let Some(error) = &held {
+        let awaits_backup = matches!(error, PlanError::Pending(it) if it.reason == Reason::AwaitingKeyBackup);
+        let keeps_former = awaits_backup || is_fault_of_secret(ctx, &consortium, error);
         if own.is_empty() && (former.is_empty() || !keeps_former || key_backup::awaits_restore(ctx)) {
-            return Err(hold.clone());
+            return Err(error.clone());
         }
         // The last issuer stays, so that a faulty Secret does not start a rollover back to a managed key.
         let last = former.first().filter(|last| !is_among(&current, last));
         current.extend(last.cloned());
-        waiting.push(hold.clone());
+        waiting.push(error.clone());
     }
     check_move(ctx, &consortium, &current)?;
     // A Secret that was overwritten no longer has the certificate that `spec.trust.issuing` names.
@@ -91,12 +93,12 @@ pub fn plan(
     }
     let rollover = rollover(ctx, &consortium, &current, &former)?;
     let issuing = rollover.trusted.first().cloned();
-    let issuing =
-        issuing.ok_or_else(|| Hold::field("spec.trust.certificates", "nothing", "at least one chain certificate"))?;
+    let issuing = issuing
+        .ok_or_else(|| PlanError::field("spec.trust.certificates", "nothing", "at least one chain certificate"))?;
     let mut signers = own.into_iter();
     let issuer = signers.find(|(_, certificate)| certificate.facts.fingerprint == issuing.facts.fingerprint);
-    let waiting = waiting.into_iter().map(|hold| match hold {
-        Hold::Pending(obstacle) | Hold::Stalled(obstacle) => obstacle.message,
+    let waiting = waiting.into_iter().map(|error| match error {
+        PlanError::Pending(obstacle) | PlanError::Stalled(obstacle) => obstacle.message,
     });
     Ok(ChainFacts {
         issuing,
@@ -154,13 +156,13 @@ fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certif
         .collect()
 }
 
-/// Returns whether `hold`, the reason why the root CA key is unusable, comes from a Secret that used to work and not
+/// Returns whether `error`, the reason why the root CA key is unusable, comes from a Secret that used to work and not
 /// from an edit of `spec.registrar`. An edit that names an unusable Secret is refused instead, and the previous spec
 /// still applies (ADR 0032).
-fn is_fault_of_secret(ctx: &Context<'_>, consortium: &ValidatedConsortium, hold: &Hold) -> bool {
+fn is_fault_of_secret(ctx: &Context<'_>, consortium: &ValidatedConsortium, error: &PlanError) -> bool {
     let place = |spec: &ConsortiumSpec| spec.registrar.clone().map(|it| (it.managed, it.secret_name));
     let written = ctx.manifests.consortiums.get(&consortium.name);
-    !matches!(hold, Hold::Pending(obstacle) if obstacle.reason == Reason::Progressing)
+    !matches!(error, PlanError::Pending(obstacle) if obstacle.reason == Reason::Progressing)
         && accepted_spec(ctx, consortium)
             .zip(written)
             .is_some_and(|(accepted, written)| place(&accepted) == place(&written.spec))
@@ -186,7 +188,7 @@ fn check_move(ctx: &Context<'_>, consortium: &ValidatedConsortium, own: &[Certif
         (None, None, Some(_)) => {
             let trusted = handed_out(ctx, consortium);
             if trusted.first().is_some_and(is_managed) && !own.iter().any(|it| is_among(&trusted, it)) {
-                return Err(Hold::stalled(Reason::InvalidSpec, REGISTRAR_MOVE_STEPS.to_owned()));
+                return Err(PlanError::stalled(Reason::InvalidSpec, REGISTRAR_MOVE_STEPS.to_owned()));
             }
         }
         (Some(_), Some(_), None) => {
@@ -199,7 +201,7 @@ fn check_move(ctx: &Context<'_>, consortium: &ValidatedConsortium, own: &[Certif
                     "spec.registrar.secretName stays in force while nodes may depend on its certificate: {dependants}. To move to a \
                      managed key, first give both fields, and set spec.trust.issuing to the fingerprint of the managed certificate"
                 );
-                return Err(Hold::stalled(Reason::RolloverWaits, text));
+                return Err(PlanError::stalled(Reason::RolloverWaits, text));
             }
         }
         _ => {}
@@ -309,7 +311,7 @@ fn provided(
 ) -> Outcome<Certificate> {
     let observed = ctx.identity(identity);
     if let Some(KeyState::Unreadable(why)) = observed.map(|observed| &observed.key) {
-        return Err(Hold::stalled(
+        return Err(PlanError::stalled(
             Reason::KeyUnreadable,
             format!("spec.registrar.secretName: {why}"),
         ));
@@ -318,12 +320,12 @@ fn provided(
     let key = observed.and_then(|observed| observed.key.public());
     let (Some(pem), Some(key)) = (pem, key) else {
         let text = format!("spec.registrar.secretName: Secret {secret_name} with tls.key and tls.crt is not there yet");
-        return Err(Hold::pending(Reason::ReferenceMissing, text));
+        return Err(PlanError::pending(Reason::ReferenceMissing, text));
     };
     let what = |file: &str| format!("Secret {secret_name}, {file}");
     edition::check_key(&what("tls.key"), key.kind(), identity.kind(), consortium.cryptography)?;
     let certificate = Certificate::read(pem)
-        .map_err(|error| Hold::stalled(Reason::CertificateInvalid, format!("{}: {error}", what("tls.crt"))))?;
+        .map_err(|error| PlanError::stalled(Reason::CertificateInvalid, format!("{}: {error}", what("tls.crt"))))?;
     edition::check_certificate(&what("tls.crt"), &certificate.facts, consortium.cryptography)?;
     let is_valid = |it: &Certificate| it.facts.is_valid_at(ctx.now);
     if !is_valid(&certificate) && handed_out(ctx, consortium).iter().any(is_valid) {
@@ -333,7 +335,7 @@ fn provided(
             "{}: the certificate is not valid now, only from {from} to {to}",
             what("tls.crt")
         );
-        return Err(Hold::stalled(Reason::CertificateExpired, text));
+        return Err(PlanError::stalled(Reason::CertificateExpired, text));
     }
     if certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
         let status = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
@@ -342,7 +344,7 @@ fn provided(
         key_backup::check_key(ctx, identity, key, published.any(|it| it.facts.key() == Some(*key)))?;
         Ok(certificate.with_issuers_from(pem))
     } else {
-        Err(Hold::stalled(
+        Err(PlanError::stalled(
             Reason::CertificateInvalid,
             format!("Secret {secret_name}: tls.crt is not a CA certificate for the key in tls.key"),
         ))

@@ -3,7 +3,7 @@
 
 use super::ValidatedConsortium;
 use crate::health::status::ObjectRef;
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 
 /// Fails if the revocation list is missing, is older than the one in force, lacks one of its entries, or differs from it
 /// under the same sequence number.
@@ -20,7 +20,7 @@ pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outc
             "the list with sequence {}, or one with a higher sequence that keeps all its entries",
             before.sequence
         );
-        Err(Hold::field("spec.revocations", found, &accepted))
+        Err(PlanError::field("spec.revocations", found, &accepted))
     };
     let Some(sequence) = consortium.revocation_sequence else {
         return refuse("no list".to_owned());

@@ -29,7 +29,7 @@ use crate::exchange::attestation::{self, Baseline, Statement};
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::Certificate;
 use crate::kinds::node::external_id;
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{inspect, trust_hash};
 use crate::plan::{Identity, ProcessState};
@@ -106,7 +106,7 @@ fn desired_issuer(
             .last()
             .or_else(|| wanted.first())
             .cloned()
-            .ok_or_else(|| Hold::field("spec.trust.certificates", "nothing", "at least one chain certificate"));
+            .ok_or_else(|| PlanError::field("spec.trust.certificates", "nothing", "at least one chain certificate"));
     };
     let named = wanted
         .iter()
@@ -114,7 +114,7 @@ fn desired_issuer(
     named.cloned().ok_or_else(|| {
         let known: Vec<_> = wanted.iter().map(|it| it.facts.fingerprint.as_str()).collect();
         let accepted = format!("the fingerprint of a trusted certificate: {}", known.join(", "));
-        Hold::field("spec.trust.issuing", fingerprint, &accepted)
+        PlanError::field("spec.trust.issuing", fingerprint, &accepted)
     })
 }
 
@@ -386,7 +386,7 @@ impl<'a> Members<'a> {
         if names.is_empty() {
             Ok(())
         } else {
-            Err(Hold::stalled(
+            Err(PlanError::stalled(
                 Reason::RolloverWaits,
                 format!(
                     "spec.trust.certificates: none of the listed chain certificates has signed the certificate of {}, whose nodes are \

@@ -9,7 +9,7 @@ use althing_types::{Address, AgencyKeyHash, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::kinds::certificate::Certificate;
-use crate::kinds::{Hold, Outcome, duration, edition, template};
+use crate::kinds::{Outcome, PlanError, duration, edition, template};
 use crate::name::{AgencyName, ChainKeyName, ConsortiumName};
 use crate::pki::signature;
 use crate::plan::Identity;
@@ -106,16 +106,16 @@ impl RevocationList {
     }
 }
 
-/// Validates a Consortium's spec. Fails with a `Hold::Stalled` that names the invalid field.
+/// Validates a Consortium's spec. Fails with a `PlanError::Stalled` that names the invalid field.
 pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<ValidatedConsortium> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;
     let chain_id = u64::try_from(spec.chain_id)
         .ok()
         .filter(|id| (1..=althing_crds::CHAIN_ID_MAX).contains(id));
-    let chain_id = chain_id.ok_or_else(|| Hold::field("spec.chainId", spec.chain_id, "1 to 274877906942"))?;
+    let chain_id = chain_id.ok_or_else(|| PlanError::field("spec.chainId", spec.chain_id, "1 to 274877906942"))?;
     if spec.registrar.is_none() && spec.trust.is_none() {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "spec.registrar",
             "nothing",
             "spec.registrar, or spec.trust where the chain key is elsewhere",
@@ -127,7 +127,7 @@ pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<Validated
         .collect::<Outcome<Vec<_>>>()?;
     let issuing = spec.trust.as_ref().and_then(|trust| trust.issuing.clone());
     if spec.registrar.is_none() && issuing.is_none() && trusted.len() > 1 {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "spec.trust.issuing",
             "nothing",
             "the fingerprint of the chain certificate that signs new certificates, which must be named because several are trusted",
@@ -141,7 +141,7 @@ pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<Validated
     let admitted = spec.registrar.iter().flat_map(|registrar| &registrar.admit);
     let admitted = admitted.map(|admission| match AgencyName::new(admission.agency.clone()) {
         Ok(agency) => Ok((agency, admission.csr_fingerprint.to_ascii_lowercase())),
-        Err(error) => Err(Hold::field(
+        Err(error) => Err(PlanError::field(
             "spec.registrar.admit",
             format!("{:?}", error.found),
             "the name of an Agency",
@@ -150,7 +150,7 @@ pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<Validated
     let waivers = spec.trust.iter().flat_map(|trust| &trust.waivers);
     let waivers = waivers.map(|waiver| match AgencyName::new(waiver.agency.clone()) {
         Ok(agency) => Ok((agency, waiver.until.0)),
-        Err(error) => Err(Hold::field(
+        Err(error) => Err(PlanError::field(
             "spec.trust.waivers",
             format!("{:?}", error.found),
             "the name of an Agency",
@@ -174,12 +174,12 @@ pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<Validated
 fn trusted_certificate(index: usize, pem: &str, edition: Cryptography) -> Outcome<Certificate> {
     let field = format!("spec.trust.certificates[{index}]");
     let certificate =
-        Certificate::read(pem).map_err(|error| Hold::field(&field, error, "a chain certificate in PEM"))?;
+        Certificate::read(pem).map_err(|error| PlanError::field(&field, error, "a chain certificate in PEM"))?;
     edition::check_certificate(&field, &certificate.facts, edition)?;
     if certificate.facts.is_ca {
         Ok(certificate.with_issuers_from(pem))
     } else {
-        Err(Hold::field(
+        Err(PlanError::field(
             &field,
             format!("a certificate of {:?}", certificate.facts.common_name),
             "a certificate authority's",
@@ -227,12 +227,12 @@ fn key_sources(name: &ConsortiumName, registrar: &Registrar) -> Outcome<KeySourc
         matches!(stem.strip_prefix(name.as_str()), Some("-chain" | "-chain-key"))
     };
     match (&registrar.managed, &registrar.secret_name) {
-        (None, None) => Err(Hold::field(
+        (None, None) => Err(PlanError::field(
             "spec.registrar",
             "neither managed nor secretName",
             "at least one of them",
         )),
-        (Some(_), Some(secret)) if is_reserved(secret) => Err(Hold::field(
+        (Some(_), Some(secret)) if is_reserved(secret) => Err(PlanError::field(
             "spec.registrar.secretName",
             secret,
             "another name, because this one is reserved for the managed keys and their certificates",
@@ -253,7 +253,7 @@ fn managed_keys(managed: &ManagedRegistrar) -> Outcome<ManagedKeys> {
     )?;
     let keys = key_numbers(managed);
     if keys.is_empty() || !keys.is_sorted_by(|one, next| one < next) {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "spec.registrar.managed.keys",
             format!("{:?}", managed.keys),
             "numbers from 1 to 999, ascending, each once",
@@ -269,16 +269,16 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
         let accepted = "the status.governanceAccount of an Agency, 0x and 40 hex digits";
         account
             .parse::<Address>()
-            .map_err(|_| Hold::field("spec.revocations.accounts", format!("{account:?}"), accepted))
+            .map_err(|_| PlanError::field("spec.revocations.accounts", format!("{account:?}"), accepted))
     });
     let key_hashes = list.key_hashes.iter().map(|hash| {
         let accepted = "the hash of a key, such as the status.keyHash of an Agency, 64 hex digits";
         hash.parse::<AgencyKeyHash>()
-            .map_err(|_| Hold::field("spec.revocations.keyHashes", format!("{hash:?}"), accepted))
+            .map_err(|_| PlanError::field("spec.revocations.keyHashes", format!("{hash:?}"), accepted))
     });
     let node_ids = list.node_ids.iter().map(|id| {
         id.parse::<NodeId>()
-            .map_err(|error| Hold::field("spec.revocations.nodeIds", error, "128 hex digits each"))
+            .map_err(|error| PlanError::field("spec.revocations.nodeIds", error, "128 hex digits each"))
     });
     let revocations = RevocationList {
         node_ids: node_ids.collect::<Outcome<_>>()?,
@@ -289,7 +289,7 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
         return Ok(revocations);
     }
     let wrong = |found: &str| {
-        Hold::field(
+        PlanError::field(
             "spec.revocations.signature",
             found,
             "the chain key's signature over the list",

@@ -10,7 +10,7 @@ use super::inventory;
 use crate::genesis::GenesisDocument;
 use crate::health::status::{Obstacle, Reason};
 use crate::kinds::agency::AgencyFacts;
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, NodeName};
 
 type Agencies = BTreeMap<AgencyName, Outcome<AgencyFacts>>;
@@ -57,7 +57,7 @@ pub(super) fn conflicting_hash(
     if runs(ctx, group) {
         Ok(Some(obstacle))
     } else {
-        Err(Hold::Stalled(obstacle))
+        Err(PlanError::Stalled(obstacle))
     }
 }
 

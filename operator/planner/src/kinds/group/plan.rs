@@ -19,7 +19,7 @@ use crate::health::status::{ObjectRef, Obstacle, Reason};
 use crate::kinds::agency::AgencyFacts;
 use crate::kinds::checkpoint::parse_checkpoint;
 use crate::kinds::consortium::ChainFacts;
-use crate::kinds::{Context, Hold, Outcome, edition};
+use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::{FileDigest, FileRef, ObservedFile};
 
@@ -83,7 +83,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     if is_new && group.genesis.timestamp.0 > latest {
         // No block could follow a genesis whose timestamp is in the future.
         let found = group.genesis.timestamp.0;
-        return Err(Hold::field("spec.genesis.timestamp", found, "a time in the past"));
+        return Err(PlanError::field("spec.genesis.timestamp", found, "a time in the past"));
     }
     check_number(ctx, &group, &genesis, is_new)?;
     if is_new {
@@ -99,7 +99,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
             "spec.genesis.hash: found {pin}, the genesis has {}; {difference}",
             genesis.hash
         );
-        return Err(Hold::stalled(Reason::GenesisHashDiffers, text));
+        return Err(PlanError::stalled(Reason::GenesisHashDiffers, text));
     }
     if !is_new && !is_proven(ctx, &group, &genesis) {
         check_record(&group, &genesis, &rendered.clone().map_err(with_pin_advice)?)?;
@@ -197,12 +197,12 @@ fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u3
     for node in group.members.iter().filter(is_local).filter(is_new) {
         let Some(&newest) = ctx.observed.protocol_versions.get(node) else {
             let text = format!("{FIELD}: Node {node} has not yet reported whether it supports version {version}");
-            return Err(Hold::pending(Reason::DependencyNotReady, text));
+            return Err(PlanError::pending(Reason::DependencyNotReady, text));
         };
         let newest = newest.max(PROTOCOL_VERSION_DEFAULT);
         if version > newest {
             let accepted = format!("at most {newest}, until Node {node} is upgraded");
-            return Err(Hold::field(FIELD, version, &accepted));
+            return Err(PlanError::field(FIELD, version, &accepted));
         }
     }
     Ok(())
@@ -229,16 +229,16 @@ fn check_record(group: &ValidatedGroup, record: &GenesisDocument, manifest: &alt
         record.difference(manifest).unwrap_or_default(),
         record.hash
     );
-    Err(Hold::stalled(Reason::GenesisRecordDiffers, text))
+    Err(PlanError::stalled(Reason::GenesisRecordDiffers, text))
 }
 
-/// Appends the advice to set `spec.genesis.hash` to the message of `hold`. This helps after a restore, when the
+/// Appends the advice to set `spec.genesis.hash` to the message of `error`. This helps after a restore, when the
 /// recorded genesis cannot be compared with the manifest because a founding Node was deleted long ago.
-fn with_pin_advice(mut hold: Hold) -> Hold {
-    let (Hold::Pending(obstacle) | Hold::Stalled(obstacle)) = &mut hold;
+fn with_pin_advice(mut error: PlanError) -> PlanError {
+    let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = &mut error;
     obstacle.message +=
         "; or set spec.genesis.hash to accept the recorded genesis without comparing it with the manifest";
-    hold
+    error
 }
 
 /// Fails if `spec.groupId` differs from the recorded genesis, or if a new group takes a number under which a node
@@ -248,7 +248,7 @@ fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDoc
     let recorded = document.genesis.group_id;
     if id != recorded {
         let accepted = format!("{recorded}, which its genesis has; another number needs a Group with another name");
-        return Err(Hold::field("spec.groupId", id, &accepted));
+        return Err(PlanError::field("spec.groupId", id, &accepted));
     }
     if !is_new {
         return Ok(());
@@ -261,7 +261,7 @@ fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDoc
             let accepted = format!(
                 "another number: Node {node} has a group {id} already (conf/group.{id}.genesis or data/group{id})"
             );
-            return Err(Hold::field("spec.groupId", id, &accepted));
+            return Err(PlanError::field("spec.groupId", id, &accepted));
         }
     }
     Ok(())
@@ -289,7 +289,7 @@ pub(crate) fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: 
 fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'_>) -> Outcome<althing_types::Genesis> {
     let consortium = ctx.manifests.consortiums.get(&group.consortium);
     let consortium = consortium.ok_or_else(|| {
-        Hold::missing(
+        PlanError::missing(
             "spec.consortium",
             "Consortium",
             group.consortium.as_str(),
@@ -304,11 +304,11 @@ fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'
                 "spec.agreed.members"
             };
             let others = ctx.manifests.nodes.keys().filter(|it| !group.members.contains(*it));
-            return Err(Hold::missing(field, "Node", name.as_str(), others));
+            return Err(PlanError::missing(field, "Node", name.as_str(), others));
         }
     }
     if let Some(Err(_)) = known.chains.get(&group.consortium) {
-        return Err(Hold::not_ready("spec.consortium", "Consortium", &group.consortium));
+        return Err(PlanError::not_ready("spec.consortium", "Consortium", &group.consortium));
     }
     let chain_id = u64::try_from(consortium.spec.chain_id).unwrap_or(0);
     let inputs = GenesisInputs {

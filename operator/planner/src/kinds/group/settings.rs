@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use althing_types::config::{GroupConfig, StorageEngine, group_settings, parse_group_config};
 
 use crate::kinds::settings::{ini_text, refusal};
-use crate::kinds::{Hold, Outcome};
+use crate::kinds::{Outcome, PlanError};
 
 /// Parses a Group's `spec.local.settings`. They are rendered as an INI file and read with the node's parser, so that
 /// operator and node interpret them identically. Fails on invalid settings, and on settings for an external database.
@@ -21,14 +21,14 @@ pub(crate) fn group_config(settings: &BTreeMap<String, String>) -> Outcome<Group
     let section_of = |section: &str, _: &str| SECTIONS.iter().copied().find(|known| *known == section);
     let refuse = |field: &str| {
         let accepted = format!("section.key with a section of {}", SECTIONS.join(", "));
-        Hold::field(field, "a key that group.N.ini does not have", &accepted)
+        PlanError::field(field, "a key that group.N.ini does not have", &accepted)
     };
     let text = ini_text(FIELD, settings, section_of, refuse)?;
     let config = parse_group_config(FIELD, &text).map_err(|error| refusal(FIELD, error))?;
     // An external database must be declared on the Node, so that the operator can plan its Secret and volume.
     if config.storage != StorageEngine::RocksDb || !config.store.connection.is_empty() || config.store.restored != 0 {
         let found = "an external database in storage.type, storage.connection or storage.restored";
-        return Err(Hold::field(
+        return Err(PlanError::field(
             FIELD,
             found,
             "an external database in spec.storage of each Node",
@@ -75,7 +75,7 @@ mod tests {
             ("storage.connection", "conf"),
         ] {
             let error = group_config(&settings(&[(key, value)])).unwrap_err();
-            assert!(matches!(error, Hold::Stalled(_)), "{key:?} = {value:?}");
+            assert!(matches!(error, PlanError::Stalled(_)), "{key:?} = {value:?}");
         }
     }
 }

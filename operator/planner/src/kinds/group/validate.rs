@@ -12,7 +12,7 @@ use jiff::Timestamp;
 use super::inventory;
 use super::settings::group_config;
 use crate::health::status::Reason;
-use crate::kinds::{Context, Hold, Outcome, consortium_named, template};
+use crate::kinds::{Context, Outcome, PlanError, consortium_named, template};
 use crate::name::{ConsortiumName, GroupName, NodeName};
 
 /// A Group whose spec has been parsed and validated. The objects that it refers to may not exist yet.
@@ -39,18 +39,18 @@ pub struct ValidatedGroup {
     pub pause_until: Option<Timestamp>,
 }
 
-/// Validates a Group's spec, including the uniqueness of its number and chain id. Fails with a `Hold::Stalled` that
-/// names the invalid field.
+/// Validates a Group's spec, including the uniqueness of its number and chain id. Fails with a `PlanError::Stalled`
+/// that names the invalid field.
 pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<ValidatedGroup> {
     let spec = &object.spec;
     let consortium = consortium_named(&spec.consortium)?;
     let id = u32::try_from(spec.group_id)
         .ok()
         .and_then(|id| GroupId::try_from(id).ok());
-    let id = id.ok_or_else(|| Hold::field("spec.groupId", spec.group_id, "1 to 32767"))?;
+    let id = id.ok_or_else(|| PlanError::field("spec.groupId", spec.group_id, "1 to 32767"))?;
     check_unique(ctx, name, object)?;
     let node = |field: &str, text: &str| {
-        NodeName::new(text).map_err(|error| Hold::field(field, format!("{:?}", error.found), "the name of a Node"))
+        NodeName::new(text).map_err(|error| PlanError::field(field, format!("{:?}", error.found), "the name of a Node"))
     };
     let sealers = spec
         .genesis
@@ -59,11 +59,15 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         .map(|text| node("spec.genesis.sealers", text))
         .collect::<Outcome<Vec<_>>>()?;
     if sealers.is_empty() {
-        return Err(Hold::field("spec.genesis.sealers", "nobody", "at least one Node"));
+        return Err(PlanError::field("spec.genesis.sealers", "nobody", "at least one Node"));
     }
     let mut members: BTreeSet<_> = sealers.iter().cloned().collect();
     if members.len() != sealers.len() {
-        return Err(Hold::field("spec.genesis.sealers", "a Node twice", "every Node once"));
+        return Err(PlanError::field(
+            "spec.genesis.sealers",
+            "a Node twice",
+            "every Node once",
+        ));
     }
     for member in spec
         .agreed
@@ -79,7 +83,7 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     }
     let pin = spec.genesis.hash.as_deref().map(|text| {
         text.parse::<B256>()
-            .map_err(|_| Hold::field("spec.genesis.hash", format!("{text:?}"), "0x and 64 hex digits"))
+            .map_err(|_| PlanError::field("spec.genesis.hash", format!("{text:?}"), "0x and 64 hex digits"))
     });
     let local = spec.local.clone().unwrap_or_default();
     if let Some(service) = &local.service {
@@ -127,7 +131,7 @@ fn check_consortium(
         "spec.agreed.members"
     };
     let accepted = format!("Nodes of Consortium {consortium}, which spec.consortium names");
-    Err(Hold::field(
+    Err(PlanError::field(
         field,
         format!("{node}, a Node of Consortium {other}"),
         &accepted,
@@ -139,11 +143,11 @@ fn check_consortium(
 fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
     let Some(text) = text else { return Ok(None) };
     let found = parse_recovery("spec.recovery", text);
-    let found = found.map_err(|error| Hold::stalled(Reason::InvalidSpec, error.to_string()))?;
+    let found = found.map_err(|error| PlanError::stalled(Reason::InvalidSpec, error.to_string()))?;
     if found.group == group {
         Ok(Some(found))
     } else {
-        Err(Hold::field(
+        Err(PlanError::field(
             "spec.recovery",
             format!("the recovery of group {}", found.group),
             &format!("one of group {group}"),
@@ -170,7 +174,7 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
             && (!recorded(name) || other.spec.consortium == object.spec.consortium)
     };
     if let Some((other, _)) = preceding.clone().find(|(_, group)| is_same(group)) {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "spec.groupId",
             format!("{}, which Group {other} has", object.spec.group_id),
             "a number that no other Group of this namespace has",
@@ -178,7 +182,7 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     }
     let ended = inventory::ended(ctx);
     if let Some(other) = inventory::id_of(object).and_then(|id| ended.get(&id)) {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "spec.groupId",
             format!(
                 "{}, which Group {other} had until it was ended or its manifest was removed",
@@ -195,7 +199,7 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     }
     match preceding.find(|(_, group)| evm_chain_id(ctx, group) == Some(id)) {
         None => Ok(()),
-        Some((other, _)) => Err(Hold::field(
+        Some((other, _)) => Err(PlanError::field(
             "spec.genesis.evmChainId",
             format!("{id}, which Group {other} has"),
             "an id that no other group has: a transaction would be valid on both",

@@ -10,7 +10,7 @@ use althing_types::NodeId;
 use althing_types::config::{GroupConfig, LogLevel, NodeConfig, StorageEngine};
 
 use super::settings::node_config;
-use crate::kinds::{Hold, Outcome, group};
+use crate::kinds::{Outcome, PlanError, group};
 use crate::plan::{Endpoint, connection_folder};
 
 /// Returns the node's default configuration with the Node's spec applied. Addresses, ports, peers and backups are
@@ -104,7 +104,7 @@ const fn log_level(level: SpecLogLevel) -> LogLevel {
 fn node_ids(field: &str, list: &[String]) -> Outcome<BTreeSet<NodeId>> {
     let parse = |text: &String| {
         text.parse::<NodeId>()
-            .map_err(|error| Hold::field(field, error, "128 hex digits each"))
+            .map_err(|error| PlanError::field(field, error, "128 hex digits each"))
     };
     list.iter().map(parse).collect()
 }

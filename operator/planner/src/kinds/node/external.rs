@@ -8,7 +8,7 @@ use super::{NodeForm, ValidatedNode};
 use crate::exchange::attestation::{self, Baseline, Statement};
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::agency::AgencyFacts;
-use crate::kinds::{Context, Hold, Outcome, edition};
+use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::AgencyName;
 use crate::pki::inspect;
 
@@ -18,9 +18,9 @@ pub enum Acceptance {
     /// The manifest is accepted as it is written.
     AsWritten(ValidatedNode),
     /// The manifest is refused or cannot be verified, for the given reason. The last accepted data is used instead.
-    AsLastAccepted(ValidatedNode, Hold),
+    AsLastAccepted(ValidatedNode, PlanError),
     /// The manifest is refused, and there is no earlier accepted data to fall back on.
-    Rejected(Hold),
+    Rejected(PlanError),
 }
 
 /// Verifies the attestation of an external node, and decides which data to use. The last accepted data is kept while
@@ -32,9 +32,9 @@ pub fn accept(
 ) -> Acceptance {
     match check(ctx, &node, agencies) {
         Ok(()) => Acceptance::AsWritten(node),
-        Err(hold) => match last_accepted(ctx, node) {
-            Some(node) => Acceptance::AsLastAccepted(node, hold),
-            None => Acceptance::Rejected(hold),
+        Err(error) => match last_accepted(ctx, node) {
+            Some(node) => Acceptance::AsLastAccepted(node, error),
+            None => Acceptance::Rejected(error),
         },
     }
 }
@@ -47,7 +47,7 @@ fn check(
     let certificate = match &node.form {
         NodeForm::Own(_) => return Ok(()),
         NodeForm::External { certificate, .. } => certificate,
-        NodeForm::Unreadable(hold) => return Err(hold.clone()),
+        NodeForm::Unreadable(error) => return Err(error.clone()),
     };
     let object = ctx.manifests.nodes.get(&node.name);
     let Some(external) = object.and_then(|object| object.spec.external.as_ref()) else {
@@ -59,7 +59,7 @@ fn check(
         edition::check_certificate("spec.external.certificate", &certificate.facts, edition)?;
         inspect::verify_issued_by(&certificate.pem, &agency.certificate.pem).map_err(|error| {
             let text = format!("spec.external.certificate: not by Agency {}: {error}", node.agency);
-            Hold::stalled(Reason::CertificateInvalid, text)
+            PlanError::stalled(Reason::CertificateInvalid, text)
         })?;
     }
     let known = ctx.facts(&ObjectRef::Node(node.name.clone()));
@@ -81,7 +81,7 @@ fn check(
                 found.sequence,
                 node.agency
             );
-            Err(Hold::stalled(Reason::AttestationInvalid, text))
+            Err(PlanError::stalled(Reason::AttestationInvalid, text))
         }
         _ => Ok(()),
     }

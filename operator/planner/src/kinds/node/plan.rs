@@ -12,7 +12,7 @@ use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::agency::{AgencyFacts, Orders};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate, Issuer};
 use crate::kinds::key::{self, KeyEvidence};
-use crate::kinds::{Context, Hold, Outcome, edition, inherited};
+use crate::kinds::{Context, Outcome, PlanError, edition, inherited};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
 use crate::plan::{Endpoint, GivenSecret, Identity, SecretLabel};
@@ -60,19 +60,19 @@ pub struct Listener {
     pub authority: Option<Certificate>,
 }
 
-/// Returns a node's nodeID, and plans the generation of the key of a new local node. Fails with a `Hold` while the key
-/// is unavailable.
+/// Returns a node's nodeID, and plans the generation of the key of a new local node. Fails with a `PlanError` while the
+/// key is unavailable.
 ///
 /// This is separate from `plan`, because a genesis needs only the nodeID and does not wait for certificates.
 pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) -> Outcome<NodeId> {
     match &node.form {
         NodeForm::External { node_id, .. } => node_id.ok_or_else(|| {
-            Hold::pending(
+            PlanError::pending(
                 Reason::ReferenceMissing,
                 "spec.external: neither nodeId nor certificate is given yet",
             )
         }),
-        NodeForm::Unreadable(hold) => Err(hold.clone()),
+        NodeForm::Unreadable(error) => Err(error.clone()),
         NodeForm::Own(_) => {
             let recorded = ctx
                 .facts(&ObjectRef::Node(node.name.clone()))
@@ -104,15 +104,15 @@ fn evidence(ctx: &Context<'_>, node: &ValidatedNode) -> Option<String> {
         .map(|(name, _)| format!("the genesis of Group {name} names it"))
 }
 
-/// Returns the planning result of the node's agency, or `Hold::Pending` if that Agency is missing or not ready.
+/// Returns the planning result of the node's agency, or `PlanError::Pending` if that Agency is missing or not ready.
 pub(super) fn agency_of<'a>(
     node: &ValidatedNode,
     agencies: &'a BTreeMap<AgencyName, Outcome<AgencyFacts>>,
 ) -> Outcome<&'a AgencyFacts> {
     match agencies.get(&node.agency) {
         Some(Ok(agency)) => Ok(agency),
-        Some(Err(_)) => Err(Hold::not_ready("spec.agency", "Agency", &node.agency)),
-        None => Err(Hold::missing(
+        Some(Err(_)) => Err(PlanError::not_ready("spec.agency", "Agency", &node.agency)),
+        None => Err(PlanError::missing(
             "spec.agency",
             "Agency",
             node.agency.as_str(),
@@ -144,7 +144,7 @@ pub fn plan(
     };
     let spec = match &node.form {
         NodeForm::External { .. } => return Ok(facts(None)),
-        NodeForm::Unreadable(hold) => return Err(hold.clone()),
+        NodeForm::Unreadable(error) => return Err(error.clone()),
         NodeForm::Own(spec) => spec.as_ref(),
     };
     if !agency.is_own {
@@ -152,13 +152,13 @@ pub fn plan(
             "spec.agency: Agency {} is external; its nodes need spec.external",
             node.agency
         );
-        return Err(Hold::stalled(Reason::InvalidSpec, text));
+        return Err(PlanError::stalled(Reason::InvalidSpec, text));
     }
     let endpoint = ctx
         .placement
         .get(&node.name)
         .cloned()
-        .ok_or_else(|| Hold::pending(Reason::DependencyNotReady, "the node has no listen address yet"))?;
+        .ok_or_else(|| PlanError::pending(Reason::DependencyNotReady, "the node has no listen address yet"))?;
     let by_agency = Issuer {
         identity: Identity::AgencyCa(node.agency.clone()),
         certificate: &agency.certificate,
@@ -197,12 +197,12 @@ pub fn plan(
         spec.config.backup = access.config;
     }
     let secrets = usable_secrets(ctx, &node.name, endpoint.container.is_some())?;
-    account_hold(ctx, &node.name).map_or(Ok(()), Err)?;
+    account_error(ctx, &node.name).map_or(Ok(()), Err)?;
     let certificate = certificate?;
     let providers = [&spec.config.encryption.current, &spec.config.encryption.previous];
     if endpoint.container.is_none() && providers.iter().any(|it| it.vault_role.is_some()) {
         let found = "vault.auth.kubernetes, which needs a pod";
-        return Err(Hold::field("spec.encryption", found, "vault.auth.tokenSecretName"));
+        return Err(PlanError::field("spec.encryption", found, "vault.auth.tokenSecretName"));
     }
     let listener = listener.transpose()?;
     let store = store::plan(ctx, &node.name, &spec.storage)?;
@@ -225,12 +225,12 @@ pub fn plan(
 }
 
 /// Returns why a Node must wait, if it names or inherits a ServiceAccount that was observed to be unusable.
-fn account_hold(ctx: &Context<'_>, node: &NodeName) -> Option<Hold> {
+fn account_error(ctx: &Context<'_>, node: &NodeName) -> Option<PlanError> {
     let account = target::account_of(ctx.manifests, node)?;
     let field = account.field();
     let fault = ctx.observed.account_faults.get(&(node.clone(), account))?;
     let text = format!("{field}: {fault}");
-    Some(Hold::pending(Reason::ReferenceMissing, text))
+    Some(PlanError::pending(Reason::ReferenceMissing, text))
 }
 
 /// Returns the Secrets that a Node names or inherits. Fails if one of them was observed to be unusable.
@@ -245,9 +245,9 @@ fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> 
             };
             // On a cluster, another controller may still create the Secret. On one machine, only the user can.
             return Err(if ctx.observed.queries_nodes {
-                Hold::pending(Reason::ReferenceMissing, text)
+                PlanError::pending(Reason::ReferenceMissing, text)
             } else {
-                Hold::stalled(Reason::ReferenceMissing, text)
+                PlanError::stalled(Reason::ReferenceMissing, text)
             });
         }
     }

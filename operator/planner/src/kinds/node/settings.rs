@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use althing_types::config::{NodeConfig, Setting, node_settings, parse_node_config};
 
 use crate::kinds::settings::{ini_text, refusal};
-use crate::kinds::{Hold, Outcome};
+use crate::kinds::{Outcome, PlanError};
 
 const FIELD: &str = "spec.settings";
 
@@ -49,7 +49,7 @@ pub(super) fn node_config(settings: &BTreeMap<String, String>) -> Outcome<NodeCo
             "{}; ports, addresses and the log have fields of their own",
             keys.join(", ")
         );
-        Hold::field(field, "a key that a manifest may not set", &accepted)
+        PlanError::field(field, "a key that a manifest may not set", &accepted)
     };
     // Check this first, because the parser's error would name a lower minimum.
     check_manageable(settings)?;
@@ -72,7 +72,7 @@ fn check_manageable(settings: &BTreeMap<String, String>) -> Outcome<()> {
         let found = settings.get(key).and_then(|text| text.parse::<u32>().ok());
         if let Some(found) = found.filter(|found| *found < least) {
             let accepted = format!("at least {least}, which the operator's own requests need{also}");
-            return Err(Hold::field(&format!("{FIELD}[{key:?}]"), found, &accepted));
+            return Err(PlanError::field(&format!("{FIELD}[{key:?}]"), found, &accepted));
         }
     }
     Ok(())
@@ -132,7 +132,7 @@ mod tests {
             ("rpc.max_batch_requests", "1", "at least 100"),
             ("rpc.cors_origin.0", "*\ntls_key=other.key", "spec.settings"),
         ] {
-            let Err(Hold::Stalled(refused)) = config(&[(key, value)]) else {
+            let Err(PlanError::Stalled(refused)) = config(&[(key, value)]) else {
                 panic!("{key} is accepted")
             };
             let (_, key) = key.split_once('.').unwrap();

@@ -16,7 +16,7 @@ use althing_types::store::StoreState;
 
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::group::inventory;
-use crate::kinds::{Context, Hold, Outcome};
+use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::NodeName;
 
 /// Returns the engine of the node's external database, or `None` if the node uses RocksDB on its own disk.
@@ -32,7 +32,7 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
     let is_superseded = ctx.observed.superseded.contains(node);
     let engine = recorded.and_then(|it| it.engine);
     let phase = recorded.map(|it| it.phase);
-    let refuse = |text: String| Err(Hold::stalled(Reason::InvalidSpec, text));
+    let refuse = |text: String| Err(PlanError::stalled(Reason::InvalidSpec, text));
     if storage.connection.is_none() {
         // This also applies during `MovingIn`: a group that has moved halts without its database, and a node that does
         // not answer may have moved any group.

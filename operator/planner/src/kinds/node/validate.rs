@@ -10,7 +10,7 @@ use althing_types::config::{NodeConfig, PeerAddress};
 use super::config::partial_config;
 use crate::backup::target;
 use crate::kinds::certificate::Certificate;
-use crate::kinds::{Hold, Outcome, template};
+use crate::kinds::{Outcome, PlanError, template};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::inspect;
 use crate::plan::{Container, console};
@@ -38,7 +38,7 @@ pub enum NodeForm {
         certificate: Option<Box<Certificate>>,
     },
     /// An external node whose `spec.external` cannot be parsed, with the error. The last accepted data stays in force.
-    Unreadable(Hold),
+    Unreadable(PlanError),
 }
 
 /// The parsed settings from a local Node's spec. The ports are not included, because they are assigned with the node's
@@ -55,12 +55,12 @@ pub struct OwnNodeSpec {
     pub container: Container,
 }
 
-/// Validates a Node's spec. Fails with a `Hold::Stalled` that names the invalid field.
+/// Validates a Node's spec. Fails with a `PlanError::Stalled` that names the invalid field.
 pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;
     if name.as_str() == console::NAME {
-        return Err(Hold::field(
+        return Err(PlanError::field(
             "metadata.name",
             "the name of the shared web console",
             "another name",
@@ -68,16 +68,20 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     }
     if spec.service_account_name.as_deref() == Some(name.as_str()) {
         let found = "the Node's own name, which the operator uses for the ServiceAccount that it creates itself";
-        return Err(Hold::field("spec.serviceAccountName", found, "another name, or none"));
+        return Err(PlanError::field(
+            "spec.serviceAccountName",
+            found,
+            "another name, or none",
+        ));
     }
     let agency = AgencyName::new(spec.agency.clone())
-        .map_err(|error| Hold::field("spec.agency", format!("{:?}", error.found), "the name of an Agency"))?;
+        .map_err(|error| PlanError::field("spec.agency", format!("{:?}", error.found), "the name of an Agency"))?;
     let form = match &spec.external {
         Some(external) => external_form(external).unwrap_or_else(NodeForm::Unreadable),
         None => {
             let p2p = spec.p2p.clone().unwrap_or_default();
             if let Some(listen) = p2p.listen.as_ref().filter(|text| text.parse::<IpAddr>().is_err()) {
-                return Err(Hold::field(
+                return Err(PlanError::field(
                     "spec.p2p.listen",
                     format!("{listen:?}"),
                     "an IP address without a port, such as 0.0.0.0",
@@ -105,7 +109,11 @@ fn check_service(service: &PeerService) -> Outcome<()> {
     template::check_networks(field, &service.source_ranges)?;
     if !service.source_ranges.is_empty() && service.type_ != Some(ServiceType::LoadBalancer) {
         let found = "ranges that no load balancer would enforce";
-        return Err(Hold::field(field, found, "ranges together with type: LoadBalancer"));
+        return Err(PlanError::field(
+            field,
+            found,
+            "ranges together with type: LoadBalancer",
+        ));
     }
     template::check_annotations("spec.p2p.service.annotations", &service.annotations)
 }
@@ -120,7 +128,7 @@ fn container(spec: &NodeSpec) -> Outcome<Container> {
         && quantity::compare(&memory.0, MEMORY_MIN).is_some_and(Ordering::is_lt)
     {
         let accepted = format!("at least {MEMORY_MIN}, such as 512Mi (m is a thousandth, Mi a mebibyte)");
-        return Err(Hold::field("spec.resources.limits.memory", &memory.0, &accepted));
+        return Err(PlanError::field("spec.resources.limits.memory", &memory.0, &accepted));
     }
     // A JSON value sorts its keys, so equal resources give equal text.
     let canonical = |resources| serde_json::to_value(resources).map(|value| value.to_string());
@@ -128,14 +136,14 @@ fn container(spec: &NodeSpec) -> Outcome<Container> {
     Ok(Container {
         image: spec.image.clone(),
         template: None,
-        resources: resources.map_err(|error| Hold::field("spec.resources", error, "requests and limits"))?,
+        resources: resources.map_err(|error| PlanError::field("spec.resources", error, "requests and limits"))?,
     })
 }
 
 fn address(field: &str, text: Option<&str>) -> Outcome<Option<PeerAddress>> {
     let read = |text: &str| {
         text.parse::<PeerAddress>()
-            .map_err(|error| Hold::field(field, error, "host:port"))
+            .map_err(|error| PlanError::field(field, error, "host:port"))
     };
     text.map(read).transpose()
 }
@@ -144,12 +152,12 @@ fn external_form(external: &ExternalNode) -> Outcome<NodeForm> {
     let field = "spec.external.nodeId";
     let stated = external.node_id.as_deref().map(|text| {
         text.parse::<NodeId>()
-            .map_err(|error| Hold::field(field, error, "128 hex digits"))
+            .map_err(|error| PlanError::field(field, error, "128 hex digits"))
     });
     let stated = stated.transpose()?;
     let certificate = external.certificate.as_deref().map(|pem| {
         Certificate::read(pem)
-            .map_err(|error| Hold::field("spec.external.certificate", error, "a node certificate in PEM"))
+            .map_err(|error| PlanError::field("spec.external.certificate", error, "a node certificate in PEM"))
     });
     let certificate = certificate.transpose()?;
     let certified = certificate
@@ -163,7 +171,7 @@ fn external_form(external: &ExternalNode) -> Outcome<NodeForm> {
             stated.short(),
             certified.short()
         );
-        return Err(Hold::field(field, found, "the public key of the certificate"));
+        return Err(PlanError::field(field, found, "the public key of the certificate"));
     }
     Ok(NodeForm::External {
         node_id: stated.or(certified),

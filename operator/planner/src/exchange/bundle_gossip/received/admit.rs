@@ -13,7 +13,7 @@ use crate::exchange::claims::Claims;
 use crate::health::status::Obstacle;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::consortium::ChainFacts;
-use crate::kinds::{Context, Hold};
+use crate::kinds::{Context, PlanError};
 use crate::name::{AgencyName, ConsortiumName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
@@ -154,8 +154,8 @@ enum Rejection {
     InvalidFacts(Obstacle),
 }
 
-impl From<Hold> for Rejection {
-    fn from((Hold::Pending(obstacle) | Hold::Stalled(obstacle)): Hold) -> Self {
+impl From<PlanError> for Rejection {
+    fn from((PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)): PlanError) -> Self {
         Self::InvalidFacts(obstacle)
     }
 }
