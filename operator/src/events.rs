@@ -214,7 +214,7 @@ pub(crate) fn truncate(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::health::status::{Obstacle, Progress, StatusFacts, conditions, progress_conditions};
+    use althing_planner::health::status::{NotReadyCause, Progress, StatusFacts, conditions, progress_conditions};
     use althing_planner::name::NodeName;
     use jiff::Timestamp;
 
@@ -246,7 +246,7 @@ mod tests {
             node.conditions.push(condition);
             node
         };
-        let starting = Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, "x"));
+        let starting = Progress::Reconciling(NotReadyCause::new(Reason::ReferenceMissing, "x"));
         for (before, wanted) in [(starting, "Ready=True"), (Progress::Ready, "InSync=True")] {
             let events = transitions(
                 Some(&node(&before, ConditionStatus::False)),
@@ -259,10 +259,10 @@ mod tests {
 
     #[test]
     fn a_transition_is_reported_once_and_what_stays_is_not() {
-        let waiting = Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, "x"));
-        let wrong = Progress::Stalled(Obstacle::new(Reason::KeyMissing, "x"));
+        let waiting = Progress::Reconciling(NotReadyCause::new(Reason::ReferenceMissing, "x"));
+        let wrong = Progress::Stalled(NotReadyCause::new(Reason::KeyMissing, "x"));
         assert_eq!(published(None, &waiting), ["ReferenceMissing"]);
-        let starting = Progress::Reconciling(Obstacle::new(Reason::Progressing, "x"));
+        let starting = Progress::Reconciling(NotReadyCause::new(Reason::Progressing, "x"));
         assert!(published(None, &starting).is_empty());
         assert!(published(Some(&waiting), &waiting).is_empty());
         assert_eq!(published(Some(&waiting), &Progress::Ready), ["Done"]);

@@ -30,9 +30,7 @@ fn verify_attestation(
     let key = certificate.and_then(|pem| inspect::first(pem).ok()?.key());
     let before = Baseline { key, newest: None };
     let checked = attestation::check("status.attestation", attestation, statement, before);
-    checked.map_err(|(PlanError::Pending(obstacle) | PlanError::Stalled(obstacle))| {
-        NotExportable::Attestation(obstacle.message)
-    })
+    checked.map_err(|(PlanError::Pending(cause) | PlanError::Stalled(cause))| NotExportable::Attestation(cause.message))
 }
 
 /// Returns an agency's signed public data for export, such as its certificate and governance account. An agency without

@@ -129,7 +129,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         }
     }
     if let Err(error) = check_genesis(&external.genesis, key) {
-        report.add_obstacle(error);
+        report.add_error(error);
     }
     if let Some(trust) = external.trust.as_ref().filter(|it| it.undecoded.is_none()) {
         report.add_fact(
@@ -140,7 +140,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     external.requests.iter().for_each(|requests| report.requests(requests));
     let owner = |node: &str| Some(manifests.nodes.get(node)?.spec.agency.as_str());
     if let Err(error) = check_requests(name, &external.requests, key, owner) {
-        report.add_obstacle(error);
+        report.add_error(error);
     }
     report
 }
@@ -220,7 +220,7 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
                 .facts
                 .extend(accounts::key_warning(&found).map(|text| ("warning", text)));
         }
-        Err(error) => report.add_obstacle(error),
+        Err(error) => report.add_error(error),
     }
     match &spec.genesis.hash {
         Some(hash) => report.add_fact("genesis", hash),
@@ -274,7 +274,7 @@ impl ObjectReport {
                 let sequence = found.map(|attestation| attestation.sequence).unwrap_or_default();
                 self.add_fact("attestation", &format!("holds, sequence {sequence}"));
             }
-            Err(error) => self.add_obstacle(error),
+            Err(error) => self.add_error(error),
         }
     }
 
@@ -293,9 +293,9 @@ impl ObjectReport {
         lines.iter().for_each(|line| self.add_fact("asks for", line));
     }
 
-    fn add_obstacle(&mut self, error: PlanError) {
-        let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = error;
-        self.problems.push(obstacle.message);
+    fn add_error(&mut self, error: PlanError) {
+        let (PlanError::Pending(cause) | PlanError::Stalled(cause)) = error;
+        self.problems.push(cause.message);
     }
 }
 

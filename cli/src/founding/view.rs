@@ -32,8 +32,8 @@ pub(super) struct View {
 }
 
 pub(super) fn error_of(error: PlanError) -> anyhow::Error {
-    let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = error;
-    anyhow!("{}", obstacle.message)
+    let (PlanError::Pending(cause) | PlanError::Stalled(cause)) = error;
+    anyhow!("{}", cause.message)
 }
 
 /// Returns the name of the agency that a manifest belongs to: `spec.agency` for a Node, and its own name for an Agency.

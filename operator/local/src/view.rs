@@ -110,7 +110,7 @@ impl LocalView {
             GenesisDocument::recorded(&document).map_err(|error| LocalError::Malformed {
                 path: path.clone(),
                 why: match error {
-                    PlanError::Pending(obstacle) | PlanError::Stalled(obstacle) => obstacle.message,
+                    PlanError::Pending(cause) | PlanError::Stalled(cause) => cause.message,
                 },
             })
         };

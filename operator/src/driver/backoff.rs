@@ -82,7 +82,7 @@ impl Backoff {
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::health::status::{Obstacle, Reason};
+    use althing_planner::health::status::{NotReadyCause, Reason};
     use althing_planner::name::NodeName;
 
     use super::*;
@@ -116,7 +116,7 @@ mod tests {
     #[test]
     fn the_reason_of_a_failure_is_reported_until_it_is_over() {
         let status = |text: &str| {
-            let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text));
+            let progress = Progress::Reconciling(NotReadyCause::new(Reason::ApplyRefused, text));
             (ObjectRef::Node(NodeName::new("n").unwrap()), progress)
         };
         let mut backoff = Backoff::default();

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_planner::health::status::{
-    ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, conditions,
+    ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason, conditions,
     progress_conditions,
 };
 use althing_planner::name::NodeName;
@@ -31,7 +31,7 @@ impl Failures {
 
     /// Records a failure that makes a manifest `Stalled`. It replaces any failure recorded earlier for that manifest.
     pub(super) fn record_stall(&mut self, object: &ObjectRef, reason: Reason, message: String) {
-        let progress = Progress::Stalled(Obstacle::new(reason, message));
+        let progress = Progress::Stalled(NotReadyCause::new(reason, message));
         self.failed.insert(object.clone(), progress);
     }
 
@@ -43,7 +43,7 @@ impl Failures {
             let text = format!(
                 "{kind} {name} is being deleted and is made again when it is gone; if it stays, remove its finalizers"
             );
-            let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text));
+            let progress = Progress::Reconciling(NotReadyCause::new(Reason::ApplyRefused, text));
             self.failed.entry(owner.clone()).or_insert(progress);
         }
     }
@@ -64,8 +64,8 @@ impl Failures {
             .failed
             .into_iter()
             .filter_map(|(object, progress)| match (object, progress) {
-                (ObjectRef::Node(node), Progress::Reconciling(obstacle) | Progress::Stalled(obstacle)) => {
-                    Some((node, obstacle.message))
+                (ObjectRef::Node(node), Progress::Reconciling(cause) | Progress::Stalled(cause)) => {
+                    Some((node, cause.message))
                 }
                 _ => None,
             });
@@ -101,9 +101,11 @@ impl Failures {
 pub(super) fn failure_status(object: &ObjectRef, error: &WriteError) -> Option<(ObjectRef, Progress)> {
     let progress = match error {
         _ if !error.is_user_visible() => return None,
-        WriteError::NameTaken { .. } => Progress::Stalled(Obstacle::new(Reason::NameTaken, error.to_string())),
-        WriteError::Signer { .. } => Progress::Reconciling(Obstacle::new(Reason::SignerUnavailable, error.to_string())),
-        _ => Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, error.to_string())),
+        WriteError::NameTaken { .. } => Progress::Stalled(NotReadyCause::new(Reason::NameTaken, error.to_string())),
+        WriteError::Signer { .. } => {
+            Progress::Reconciling(NotReadyCause::new(Reason::SignerUnavailable, error.to_string()))
+        }
+        _ => Progress::Reconciling(NotReadyCause::new(Reason::ApplyRefused, error.to_string())),
     };
     Some((object.clone(), progress))
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_planner::health::status::{ObjectRef, Obstacle, Progress, Reason};
+use althing_planner::health::status::{NotReadyCause, ObjectRef, Progress, Reason};
 use althing_planner::name::NodeName;
 use althing_planner::restarts::{DisruptionReason, Verdict};
 use jiff::Timestamp;
@@ -103,7 +103,7 @@ impl<'a> Round<'a> {
                 "{} {}: {fields} are changed back by somebody else as soon as they are written",
                 child.kind, child.name
             );
-            let progress = Progress::Reconciling(Obstacle::new(Reason::ApplyRefused, text.clone()));
+            let progress = Progress::Reconciling(NotReadyCause::new(Reason::ApplyRefused, text.clone()));
             self.back_off(child, Some((object.clone(), progress)));
             return Turn::ChangedBack(text);
         }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_planner::health::status::{ObjectRef, Obstacle, Progress, Reason};
+use althing_planner::health::status::{NotReadyCause, ObjectRef, Progress, Reason};
 use althing_planner::plan::Step;
 use futures::{StreamExt, stream};
 use tracing::{debug, info, warn};
@@ -94,7 +94,7 @@ impl Reconciliation<'_> {
             let text = format!("no certificate is issued: {error:#}");
             warn!(namespace = %self.namespace, "{text}");
             for step in steps.extract_if(.., |step| is_dated(step)) {
-                let held = Progress::Reconciling(Obstacle::new(Reason::DependencyNotReady, text.clone()));
+                let held = Progress::Reconciling(NotReadyCause::new(Reason::DependencyNotReady, text.clone()));
                 let status = object_of(&step).map(|object| (object, held));
                 if let Some(key) = BackoffKey::of_step(&step) {
                     self.backoff.record_failure(key, &generations, snapshot.now, status);

@@ -48,9 +48,9 @@ impl Refusals {
         self.all.push(text);
     }
 
-    fn add_obstacle(&mut self, error: PlanError) {
-        let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = error;
-        self.all.push(obstacle.message);
+    fn add_error(&mut self, error: PlanError) {
+        let (PlanError::Pending(cause) | PlanError::Stalled(cause)) = error;
+        self.all.push(cause.message);
     }
 
     /// Parses a certificate, and records an error if it is malformed, expired or not yet valid. Returns `None` only if
@@ -101,7 +101,7 @@ impl Checks<'_> {
         let checked = claims
             .check(self.context.known)
             .and_then(|()| claims.check(self.bundle));
-        checked.err().into_iter().for_each(|error| found.add_obstacle(error));
+        checked.err().into_iter().for_each(|error| found.add_error(error));
         if let Some(Err(error)) = external.certificate_signing_request.as_deref().map(request::verify) {
             let accepted = "a certificate signing request in PEM";
             found.refuse("spec.external.certificateSigningRequest", &error.to_string(), accepted);
@@ -126,7 +126,7 @@ impl Checks<'_> {
         let before = known.and_then(|known| known.spec.external.as_ref());
         let account = before.filter(|it| it.certificate.is_some()).and_then(effective_account);
         if let Err(error) = check_account_unchanged(account, external) {
-            found.add_obstacle(error);
+            found.add_error(error);
         }
         let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
         // An agency that has no certificate yet cannot attest anything. The registrar authenticates its signing request
@@ -137,12 +137,12 @@ impl Checks<'_> {
             let statement = Statement::agency(name.as_str(), &agency.spec.consortium, external);
             let checked = check(FIELD, external.attestation.as_ref(), &statement, before)
                 .and_then(|()| check_account(external, certified, key));
-            checked.err().into_iter().for_each(|error| found.add_obstacle(error));
+            checked.err().into_iter().for_each(|error| found.add_error(error));
         }
         let checked = check_genesis(&external.genesis, key);
-        checked.err().into_iter().for_each(|error| found.add_obstacle(error));
+        checked.err().into_iter().for_each(|error| found.add_error(error));
         let checked = check_requests(name.as_str(), &external.requests, key, |node| self.owner(node));
-        checked.err().into_iter().for_each(|error| found.add_obstacle(error));
+        checked.err().into_iter().for_each(|error| found.add_error(error));
         found.all
     }
 
@@ -166,7 +166,7 @@ impl Checks<'_> {
             return found.all;
         }
         if let Err(error) = Claims::of_node(&node.spec.agency, name.as_str()).check(self.context.known) {
-            found.add_obstacle(error);
+            found.add_error(error);
             return found.all;
         }
         let Some(issuer) = self.issuer(&node.spec.agency) else {
@@ -192,7 +192,7 @@ impl Checks<'_> {
         let before = Baseline { key, newest };
         let statement = Statement::node(name.as_str(), &node.spec.agency, external);
         let checked = check(FIELD, external.attestation.as_ref(), &statement, before);
-        checked.err().into_iter().for_each(|error| found.add_obstacle(error));
+        checked.err().into_iter().for_each(|error| found.add_error(error));
         found.all
     }
 

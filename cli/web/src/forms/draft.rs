@@ -194,7 +194,7 @@ impl<'a> Sources<'a> {
         // Pending is not an error: the object merely waits, for example for the key of a Node that has not been applied
         // yet.
         let stalled = nodes.chain(groups).filter_map(|outcome| match outcome {
-            Err(PlanError::Stalled(obstacle)) => Some(obstacle.message),
+            Err(PlanError::Stalled(cause)) => Some(cause.message),
             _ => None,
         });
         Ok(stalled.collect())

@@ -415,6 +415,6 @@ fn interval(name: &str, text: Option<&str>) -> Outcome<Option<SignedDuration>> {
 
 fn message(error: PlanError) -> String {
     match error {
-        PlanError::Pending(obstacle) | PlanError::Stalled(obstacle) => obstacle.message,
+        PlanError::Pending(cause) | PlanError::Stalled(cause) => cause.message,
     }
 }

@@ -524,7 +524,7 @@ mod tests {
 
     fn reason(outcome: Outcome<()>) -> Option<Reason> {
         match outcome.err()? {
-            PlanError::Stalled(obstacle) | PlanError::Pending(obstacle) => Some(obstacle.reason),
+            PlanError::Stalled(cause) | PlanError::Pending(cause) => Some(cause.reason),
         }
     }
 
@@ -598,16 +598,16 @@ mod tests {
             key: Some(id),
             newest: Some(newest),
         };
-        let Err(PlanError::Stalled(obstacle)) = check(FIELD, Some(&second), &other, before(&first)) else {
+        let Err(PlanError::Stalled(cause)) = check(FIELD, Some(&second), &other, before(&first)) else {
             panic!("it was accepted");
         };
-        assert_eq!(obstacle.reason, Reason::AttestationInvalid);
+        assert_eq!(cause.reason, Reason::AttestationInvalid);
         assert!(
-            obstacle
+            cause
                 .message
                 .contains("attestation.sequence: found 1, which was already accepted with different data; accepted: 2"),
             "{}",
-            obstacle.message
+            cause.message
         );
         assert_eq!(reason(check(FIELD, Some(&first), &one, before(&first))), None);
     }

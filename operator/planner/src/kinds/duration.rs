@@ -74,13 +74,13 @@ mod tests {
             SignedDuration::from_secs(60),
         )
         .unwrap_err();
-        let PlanError::Stalled(obstacle) = error else {
+        let PlanError::Stalled(cause) = error else {
             panic!("a wrong spec is wrong")
         };
         assert!(
-            obstacle.message.contains("spec.x") && obstacle.message.contains("1ms"),
+            cause.message.contains("spec.x") && cause.message.contains("1ms"),
             "{}",
-            obstacle.message
+            cause.message
         );
     }
 }

@@ -28,7 +28,7 @@ pub mod template;
 
 use jiff::Timestamp;
 
-use crate::health::status::{ObjectRef, Obstacle, Progress, Reason, StatusFacts};
+use crate::health::status::{NotReadyCause, ObjectRef, Progress, Reason, StatusFacts};
 use crate::manifest::NamespaceManifests;
 use crate::name::ConsortiumName;
 use crate::plan::{Identity, Observed, ObservedIdentity, Placement};
@@ -73,20 +73,20 @@ impl<'a> Context<'a> {
 pub enum PlanError {
     /// The object is waiting for something, such as a key or another object, and proceeds automatically once that
     /// exists.
-    Pending(Obstacle),
+    Pending(NotReadyCause),
     /// The object cannot proceed until a user corrects its spec or restores its key.
-    Stalled(Obstacle),
+    Stalled(NotReadyCause),
 }
 
 impl PlanError {
     /// Creates a `PlanError::Pending`, for an object that proceeds automatically once the cause is gone.
     pub fn pending(reason: Reason, message: impl Into<String>) -> Self {
-        Self::Pending(Obstacle::new(reason, message))
+        Self::Pending(NotReadyCause::new(reason, message))
     }
 
     /// Creates a `PlanError::Stalled`, for a problem that a user must fix.
     pub fn stalled(reason: Reason, message: impl Into<String>) -> Self {
-        Self::Stalled(Obstacle::new(reason, message))
+        Self::Stalled(NotReadyCause::new(reason, message))
     }
 
     /// Creates a `PlanError::Pending` which says that the object that `field` refers to does not exist yet. The message
@@ -116,8 +116,8 @@ impl PlanError {
     /// Converts the reason into the state that the object's status reports: `Reconciling` or `Stalled`.
     pub fn progress(self) -> Progress {
         match self {
-            Self::Pending(obstacle) => Progress::Reconciling(obstacle),
-            Self::Stalled(obstacle) => Progress::Stalled(obstacle),
+            Self::Pending(cause) => Progress::Reconciling(cause),
+            Self::Stalled(cause) => Progress::Stalled(cause),
         }
     }
 }

@@ -11,7 +11,7 @@ use jiff::Timestamp;
 
 use crate::backup::restore::kept_recovery;
 use crate::exchange::bundle_gossip::received::{Overlaid, overlay};
-use crate::health::status::{ObjectRef, Obstacle, Reason};
+use crate::health::status::{NotReadyCause, ObjectRef, Reason};
 use crate::kinds::agency::Orders;
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::manifest::NamespaceManifests;
@@ -101,11 +101,11 @@ fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
 }
 
 /// Returns whether `error` is a reason to refuse an edited spec: the object is stalled, or refers to something that
-/// does not exist. Other obstacles resolve by themselves.
+/// does not exist. Other errors resolve by themselves.
 fn is_spec_error(error: &PlanError) -> bool {
     match error {
         PlanError::Stalled(_) => true,
-        PlanError::Pending(Obstacle { reason, .. }) => *reason == Reason::ReferenceMissing,
+        PlanError::Pending(NotReadyCause { reason, .. }) => *reason == Reason::ReferenceMissing,
     }
 }
 

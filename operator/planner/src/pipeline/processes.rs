@@ -72,10 +72,10 @@ impl ProcessPlan {
             work.compare(ctx, found(&process.node), process);
         }
         for (name, run) in runtimes {
-            if let Err(PlanError::Pending(obstacle)) = run
-                && obstacle.reason == Reason::GroupUndeclared
+            if let Err(PlanError::Pending(cause)) = run
+                && cause.reason == Reason::GroupUndeclared
             {
-                work.hold_undeclared(found(name), name, &obstacle.message);
+                work.hold_undeclared(found(name), name, &cause.message);
             }
         }
         for (name, found) in &ctx.observed.processes {

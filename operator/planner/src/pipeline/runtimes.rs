@@ -9,7 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::agency_keys::AgencyKeys;
 use crate::exchange::signing::internal_address;
-use crate::health::status::{Obstacle, Reason};
+use crate::health::status::{NotReadyCause, Reason};
 use crate::kinds::agency::AgencyFacts;
 use crate::kinds::group::inventory;
 use crate::kinds::group::{GroupFacts, has_another_genesis};
@@ -66,7 +66,7 @@ fn check_size(bytes: usize) -> Outcome<()> {
     }
     let text =
         format!("the files of this namespace's nodes exceed {MIB_MAX} MiB; divide the Nodes among several namespaces");
-    Err(PlanError::Stalled(Obstacle::new(Reason::InvalidSpec, text)))
+    Err(PlanError::Stalled(NotReadyCause::new(Reason::InvalidSpec, text)))
 }
 
 /// Removes the groups whose genesis accounts would make a node's files too large, and returns a message for each.
@@ -74,7 +74,7 @@ fn check_size(bytes: usize) -> Outcome<()> {
 ///
 /// A node's files share a ConfigMap of 1 MiB, and a rejected ConfigMap would block every change to the node. This check
 /// covers nodes that join later, while `genesis_size` covers new Groups.
-fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts) -> bool) -> Vec<Obstacle> {
+fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts) -> bool) -> Vec<NotReadyCause> {
     let stays = |group: &GroupFacts| is_run(group) || group.genesis.genesis.accounts.is_empty();
     groups.sort_by_key(|group| (!stays(group), group.is_new, group.group.id));
     let mut bytes = 0;
@@ -89,7 +89,7 @@ fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts)
                 "Group {}: with its spec.genesis.accounts, the node's genesis files would exceed {NODE_KIB_MAX} KiB; give the group to another node",
                 group.group.name
             );
-            refused.push(Obstacle::new(Reason::InvalidSpec, text));
+            refused.push(NotReadyCause::new(Reason::InvalidSpec, text));
         }
         fits
     });
@@ -232,30 +232,30 @@ impl Outcomes {
         let mut left_out = vec![];
         let run = inventory::groups_run(ctx, node);
         for name in self.groups_of(ctx, node) {
-            let obstacle = match self.groups.get(&name) {
+            let cause = match self.groups.get(&name) {
                 Some(Ok(known)) if joins_over_another_genesis(ctx, node, known) => continue,
                 Some(Ok(known)) => match &known.unconfirmed {
                     None => {
                         groups.push(known);
                         continue;
                     }
-                    Some(obstacle) => obstacle,
+                    Some(cause) => cause,
                 },
-                Some(Err(PlanError::Pending(obstacle) | PlanError::Stalled(obstacle))) => obstacle,
+                Some(Err(PlanError::Pending(cause) | PlanError::Stalled(cause))) => cause,
                 None => continue,
             };
             let object = ctx.manifests.groups.get(&name);
-            let text = format!("Group {name}: {}", obstacle.message);
+            let text = format!("Group {name}: {}", cause.message);
             let id = object.and_then(inventory::id_of);
             if id.is_some_and(|id| run.contains(&id) && !membership::has_taken_number(ctx, self, &name, id)) {
                 // The node already runs this group and no new files can be planned, so its files stay unchanged.
                 return Err(PlanError::pending(Reason::DependencyNotReady, text));
             }
-            left_out.push((Obstacle::new(obstacle.reason, text), object));
+            left_out.push((NotReadyCause::new(cause.reason, text), object));
         }
         if !ctx.observed.keeps_group_files {
             let too_large = beyond_config_map(&mut groups, |group| run.contains(&group.group.id));
-            left_out.extend(too_large.into_iter().map(|obstacle| (obstacle, None)));
+            left_out.extend(too_large.into_iter().map(|cause| (cause, None)));
         }
         let is_up = ctx
             .observed
@@ -264,28 +264,28 @@ impl Outcomes {
             .is_some_and(|found| found.state != ProcessState::Stopped);
         let is_new = groups.is_empty() && !ctx.observed.data.contains(node);
         // A node that is not running waits, so that it starts with all its groups instead of adding them one by one.
-        let waits_for = |obstacle: &Obstacle, group: Option<&Group>| {
+        let waits_for = |cause: &NotReadyCause, group: Option<&Group>| {
             // The partners' hashes and checkpoints arrive through running nodes.
-            let is_new = is_new && !matches!(obstacle.reason, Reason::GenesisUnconfirmed | Reason::CheckpointDisputed);
+            let is_new = is_new && !matches!(cause.reason, Reason::GenesisUnconfirmed | Reason::CheckpointDisputed);
             // A group with a later protocol version is itself waiting for the node's report.
             let needs_report = group.is_some_and(|it| it.spec.genesis.protocol_version > Some(1));
             !needs_report && (is_new || group.is_some_and(|it| is_recent(it, ctx.now)))
         };
-        if let Some((obstacle, _)) = left_out
+        if let Some((cause, _)) = left_out
             .iter()
-            .find(|(obstacle, group)| !is_up && waits_for(obstacle, *group))
+            .find(|(cause, group)| !is_up && waits_for(cause, *group))
         {
-            return Err(PlanError::Pending(obstacle.clone()));
+            return Err(PlanError::Pending(cause.clone()));
         }
         groups.sort_by_key(|group| group.group.id);
         let notes = left_out.iter();
-        let notes = notes.map(|(obstacle, _)| format!("it runs without {}", obstacle.message));
+        let notes = notes.map(|(cause, _)| format!("it runs without {}", cause.message));
         Ok((groups, notes.collect()))
     }
 
     /// Returns an explanation if the node cannot join a group because it has a different genesis with the same number.
     /// The node still runs its other groups.
-    pub(crate) fn refused_join(&self, ctx: &Context<'_>, node: &NodeName) -> Option<Obstacle> {
+    pub(crate) fn refused_join(&self, ctx: &Context<'_>, node: &NodeName) -> Option<NotReadyCause> {
         let names = self.groups_of(ctx, node).into_iter();
         let mut groups = names.filter_map(|name| self.groups.get(&name)?.as_ref().ok());
         let group = &groups.find(|known| joins_over_another_genesis(ctx, node, known))?.group;
@@ -295,7 +295,7 @@ impl Outcomes {
             "Group {name}: the node has a group {id} already, with another genesis. Let another node join, or stop this one and \
              move its conf/group.{id}.genesis and data/group{id} away"
         );
-        Some(Obstacle::new(Reason::GenesisHashDiffers, text))
+        Some(NotReadyCause::new(Reason::GenesisHashDiffers, text))
     }
 
     /// Exempts the sealers of the node's groups from its deny and allow lists, which could otherwise cost a group its quorum without a

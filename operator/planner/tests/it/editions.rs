@@ -143,8 +143,8 @@ impl Fixture {
 
 fn refusal<T: std::fmt::Debug>(outcome: Outcome<T>) -> (Reason, String) {
     match outcome.unwrap_err() {
-        PlanError::Stalled(obstacle) => (obstacle.reason, obstacle.message),
-        PlanError::Pending(obstacle) => panic!("it waits: {obstacle:?}"),
+        PlanError::Stalled(cause) => (cause.reason, cause.message),
+        PlanError::Pending(cause) => panic!("it waits: {cause:?}"),
     }
 }
 

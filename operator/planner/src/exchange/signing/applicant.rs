@@ -18,7 +18,7 @@ use crate::plan::Identity;
 impl Outcomes {
     pub(super) fn sign_applicants(&self, ctx: &Context<'_>, orders: &mut Orders, signed: &mut Signatures) {
         for (name, outcome) in &self.agencies {
-            if matches!(outcome, Err(PlanError::Pending(obstacle)) if obstacle.reason == Reason::AwaitingCertificate) {
+            if matches!(outcome, Err(PlanError::Pending(cause)) if cause.reason == Reason::AwaitingCertificate) {
                 self.sign_applicant(ctx, name, orders, signed);
             }
         }

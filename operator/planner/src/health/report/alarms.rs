@@ -4,12 +4,12 @@
 use althing_types::status::{GroupStatus, silent_sealers};
 
 use super::StatusContext;
-use crate::health::status::{Obstacle, Reason, abridge_list};
+use crate::health::status::{NotReadyCause, Reason, abridge_list};
 use crate::name::NodeName;
 use crate::restarts::GroupSnapshot;
 
 impl StatusContext<'_> {
-    pub(super) fn fork(&self, group: &GroupSnapshot) -> Option<Obstacle> {
+    pub(super) fn fork(&self, group: &GroupSnapshot) -> Option<NotReadyCause> {
         let forked = self
             .reports_on(group)
             .filter_map(|(node, it)| Some((node, it.forked_at?)));
@@ -19,27 +19,27 @@ impl StatusContext<'_> {
             heights.into_iter().min()?,
             abridge_list(nodes.into_iter()).join(", ")
         );
-        Some(Obstacle::new(Reason::Forked, text))
+        Some(NotReadyCause::new(Reason::Forked, text))
     }
 
     /// Returns a finding if the group is stalled: transactions are waiting, but no block is produced. Only the nodes at
     /// the greatest height count, because a disconnected node sees no new blocks either.
-    pub(super) fn standstill(&self, group: &GroupSnapshot) -> Option<Obstacle> {
+    pub(super) fn standstill(&self, group: &GroupSnapshot) -> Option<NotReadyCause> {
         let height = self.reports_on(group).map(|(_, it)| it.height).max()?;
         let mut newest = self.reports_on(group).filter(|(_, it)| it.height == height);
         newest.any(|(_, it)| it.stalled && it.takes_part()).then(|| {
             let text = format!("it is stalled: transactions wait, and no block follows block {height}, although enough sealers are live{}", self.silent_note(group));
-            Obstacle::new(Reason::ConsensusStalled, text)
+            NotReadyCause::new(Reason::ConsensusStalled, text)
         })
     }
 
     /// Returns a finding if the member with the most blocks has not loaded the group's genesis snapshot.
-    pub(super) fn loading(&self, group: &GroupSnapshot) -> Option<Obstacle> {
+    pub(super) fn loading(&self, group: &GroupSnapshot) -> Option<NotReadyCause> {
         let progress = crate::health::status::snapshot_progress(
             self.reports_on(group)
                 .map(|(_, it)| (Some(it.height), it.loading.as_deref())),
         )?;
-        Some(Obstacle::new(Reason::SnapshotNotLoaded, progress.to_owned()))
+        Some(NotReadyCause::new(Reason::SnapshotNotLoaded, progress.to_owned()))
     }
 
     /// Names the sealers that the group is waiting for, as text to append to a message. The text is empty if the nodes

@@ -10,7 +10,7 @@ use super::StatusContext;
 use crate::backup::target;
 use crate::backup::verification;
 use crate::health::status::{
-    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Obstacle, Reason, StatusFacts,
+    ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, Reason, StatusFacts,
 };
 use crate::name::NodeName;
 use crate::restarts::Rule;
@@ -117,11 +117,11 @@ impl StatusContext<'_> {
     }
 
     /// Describes the first group whose ledger the node lacks and has failed to restore.
-    pub(super) fn restore_obstacle(&self, node: &NodeName) -> Option<Obstacle> {
+    pub(super) fn restore_not_ready(&self, node: &NodeName) -> Option<NotReadyCause> {
         let report = self.current_report(node)?;
         let mut restoring = report.backups.iter().filter(|(id, _)| is_opening(report, **id));
         let why = restoring.find_map(|(_, it)| it.error.as_deref())?;
-        Some(Obstacle::new(Reason::RestoreFailed, why))
+        Some(NotReadyCause::new(Reason::RestoreFailed, why))
     }
 }
 

@@ -7,8 +7,8 @@ use althing_types::permissions::{Grantee, Permission, Permissions};
 
 use super::StatusContext;
 use crate::health::status::{
-    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
-    progress_conditions,
+    ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
+    StatusFacts, progress_conditions,
 };
 use crate::kinds::bridge::BridgeFacts;
 use crate::kinds::{Outcome, PlanError, inherited, progress};
@@ -35,7 +35,7 @@ impl StatusContext<'_> {
             let found = errors
                 .iter()
                 .find(|(it, _)| *it == agency)
-                .map(|(_, error)| obstacle(error));
+                .map(|(_, error)| cause_of(error));
             let is_suspended = inherited::suspends_agency(self.ctx.manifests, agency);
             let idle = if is_suspended { Reason::Suspended } else { Reason::Done };
             let reason = found.map_or(idle, |it| it.reason);
@@ -198,9 +198,9 @@ impl Client<'_> {
     }
 }
 
-const fn obstacle(error: &PlanError) -> &Obstacle {
-    let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = error;
-    obstacle
+const fn cause_of(error: &PlanError) -> &NotReadyCause {
+    let (PlanError::Pending(cause) | PlanError::Stalled(cause)) = error;
+    cause
 }
 
 /// Derives a Bridge's overall state from the most serious problem among its agents (relayers). The message names one
@@ -210,19 +210,19 @@ fn overall(facts: &BridgeFacts, errors: &[(&AgencyName, PlanError)]) -> Progress
     let of_agents = errors.iter().filter(|(_, error)| Some(error) != lack.as_ref());
     let rank = |error: &PlanError| {
         (
-            obstacle(error).reason != Reason::Deficit,
+            cause_of(error).reason != Reason::Deficit,
             matches!(error, PlanError::Pending(_)),
         )
     };
     let Some((agency, gravest)) = of_agents.min_by_key(|(_, error)| rank(error)) else {
         return lack.map_or(Progress::Ready, PlanError::progress);
     };
-    let Obstacle { reason, message } = obstacle(gravest);
-    let others = match errors.iter().filter(|(_, it)| obstacle(it).reason == *reason).count() {
+    let NotReadyCause { reason, message } = cause_of(gravest);
+    let others = match errors.iter().filter(|(_, it)| cause_of(it).reason == *reason).count() {
         0 | 1 => String::new(),
         all => format!(" and {} more", all - 1),
     };
-    let found = Obstacle::new(*reason, format!("the agent of {agency}{others}: {message}"));
+    let found = NotReadyCause::new(*reason, format!("the agent of {agency}{others}: {message}"));
     match gravest {
         PlanError::Pending(_) => Progress::Reconciling(found),
         PlanError::Stalled(_) => Progress::Stalled(found),

@@ -13,8 +13,8 @@ use crate::accounts::key_warning;
 use crate::governance::tolerance::Shares;
 use crate::governance::{ChainView, Unresolved, VotePlan};
 use crate::health::status::{
-    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
-    progress_conditions,
+    ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
+    StatusFacts, progress_conditions,
 };
 use crate::kinds::group::GroupFacts;
 use crate::kinds::{Outcome, progress};
@@ -281,14 +281,14 @@ impl StatusContext<'_> {
 
     /// Describes the first local member on which the group has halted, for example because of a corrupt ledger. Waiting
     /// for peers does not fix a halt.
-    fn halt(&self, snapshot: &GroupSnapshot) -> Option<Obstacle> {
+    fn halt(&self, snapshot: &GroupSnapshot) -> Option<NotReadyCause> {
         let mut members = snapshot
             .members
             .iter()
-            .filter(|node| self.store_obstacle(node).is_none());
+            .filter(|node| self.store_not_ready(node).is_none());
         members.find_map(|node| {
             let why = self.current_report(node)?.groups.get(&snapshot.id)?.halted.as_deref()?;
-            Some(Obstacle::new(
+            Some(NotReadyCause::new(
                 Reason::Halted,
                 format!("not in sync: {node}, on which the group has halted: {why}"),
             ))
@@ -319,7 +319,7 @@ impl StatusContext<'_> {
 
     /// Explains why fewer sealers than a quorum appear to be live, distinguishing a real loss from missing reports.
     /// Nodes are queried with their agency's credentials, so a missing report proves nothing when the Agency is gone.
-    fn lack_of_quorum(&self, snapshot: &GroupSnapshot) -> Obstacle {
+    fn lack_of_quorum(&self, snapshot: &GroupSnapshot) -> NotReadyCause {
         let manifests = self.ctx.manifests;
         let missing_agency = |sealer: &Sealer| {
             let node = sealer.node.as_ref()?;
@@ -337,14 +337,14 @@ impl StatusContext<'_> {
                 names(unreachable),
                 Vec::from_iter(agencies).join(", ")
             );
-            return Obstacle::new(Reason::ReferenceMissing, text);
+            return NotReadyCause::new(Reason::ReferenceMissing, text);
         }
         if let Some(unresponsive) = unresponsive_quorum(snapshot) {
             let text = format!(
                 "it is not known whether blocks are made: the operator gets no answer from {unresponsive}; check the machines, and the network \
                  between the operator's pod and the RPC ports"
             );
-            return Obstacle::new(Reason::NotObserved, text);
+            return NotReadyCause::new(Reason::NotObserved, text);
         }
         let text = format!(
             "no block can be made: {} sealers must be live and {} are; {}{}",
@@ -353,7 +353,7 @@ impl StatusContext<'_> {
             self.remedy(snapshot),
             self.silent_note(snapshot)
         );
-        Obstacle::new(Reason::NoQuorum, text)
+        NotReadyCause::new(Reason::NoQuorum, text)
     }
 
     fn group_progress(&self, group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>) -> Progress {
@@ -364,7 +364,7 @@ impl StatusContext<'_> {
         match (progress, lacking) {
             (
                 Progress::Ready
-                | Progress::Reconciling(Obstacle {
+                | Progress::Reconciling(NotReadyCause {
                     reason: Reason::Progressing,
                     ..
                 }),
@@ -373,7 +373,7 @@ impl StatusContext<'_> {
             // Ready means that clients can use the group.
             (
                 Progress::Ready
-                | Progress::Reconciling(Obstacle {
+                | Progress::Reconciling(NotReadyCause {
                     reason: Reason::Progressing,
                     ..
                 }),
@@ -383,7 +383,7 @@ impl StatusContext<'_> {
                 Some(non_participants) if self.ctx.observed.queries_nodes => {
                     let text = format!("none of your nodes takes part in the group: {}", non_participants.why);
                     let halt = snapshot.and_then(|snapshot| self.halt(snapshot));
-                    Progress::Reconciling(halt.unwrap_or_else(|| Obstacle::new(Reason::NotInSync, text)))
+                    Progress::Reconciling(halt.unwrap_or_else(|| NotReadyCause::new(Reason::NotInSync, text)))
                 }
                 _ => snapshot
                     .and_then(|snapshot| self.standstill(snapshot))
@@ -475,13 +475,13 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
              folder",
             facts.group.id, facts.genesis.hash
         );
-        return Progress::Stalled(Obstacle::new(Reason::GenesisRecordDiffers, text));
+        return Progress::Stalled(NotReadyCause::new(Reason::GenesisRecordDiffers, text));
     }
     if let Some(unconfirmed) = &facts.unconfirmed {
         return Progress::Reconciling(unconfirmed.clone());
     }
     if facts.is_new {
-        Progress::Reconciling(Obstacle::new(Reason::Progressing, "the genesis is being recorded"))
+        Progress::Reconciling(NotReadyCause::new(Reason::Progressing, "the genesis is being recorded"))
     } else {
         Progress::Ready
     }
@@ -490,7 +490,7 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
 /// Returns a problem to report if the chain was restarted after a lost quorum, but `spec.recovery` neither is nor
 /// refers to the document that authorised the latest such restart (ADR 0056). Without it, a new node would stop syncing
 /// before the block that records the restart.
-fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
+fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<NotReadyCause> {
     let newest = chain.governance.recoveries().last()?;
     let state = match &group.group.recovery {
         None => "is missing",
@@ -503,7 +503,7 @@ fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<Obstacle> {
          stops before that block. Put the output of the command recover {} --recorded into spec.recovery",
         newest.digest, newest.height, group.group.name
     );
-    Some(Obstacle::new(Reason::RecoveryMissing, text))
+    Some(NotReadyCause::new(Reason::RecoveryMissing, text))
 }
 
 fn group_in_sync(
@@ -512,7 +512,7 @@ fn group_in_sync(
     suspended: &BTreeSet<NodeName>,
     chain: Option<&ChainView>,
     vote_plan: Option<&VotePlan>,
-    halt: Option<Obstacle>,
+    halt: Option<NotReadyCause>,
 ) -> ConditionUpdate {
     let in_sync = |truth, reason, text: String| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
     // A missing recovery goes before the sealers that are not in sync, because it may be the cause.

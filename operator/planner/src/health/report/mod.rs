@@ -111,11 +111,11 @@ impl StatusContext<'_> {
     ) -> ObjectStatus {
         self.note_suspension(&object, &mut found);
         if let Some(error) = self.refused.get(&object) {
-            let (PlanError::Pending(mut obstacle) | PlanError::Stalled(mut obstacle)) = error.clone();
-            obstacle
+            let (PlanError::Pending(mut cause) | PlanError::Stalled(mut cause)) = error.clone();
+            cause
                 .message
                 .push_str("; the last accepted spec stays in force until it is corrected");
-            let refused = progress_conditions(&Progress::Stalled(obstacle));
+            let refused = progress_conditions(&Progress::Stalled(cause));
             found.retain(|finding| refused.iter().all(|new| new.kind != finding.kind));
             found.extend(refused);
         }

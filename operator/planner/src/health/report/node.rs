@@ -6,8 +6,8 @@ use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 
 use super::StatusContext;
 use crate::health::status::{
-    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Obstacle, Progress, Reason, StatusFacts,
-    progress_conditions,
+    ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
+    StatusFacts, progress_conditions,
 };
 use crate::kinds::group::inventory;
 use crate::kinds::node::NodeFacts;
@@ -127,11 +127,11 @@ impl StatusContext<'_> {
         }
         let obstruction = self.ctx.observed.obstructed.get(name);
         if let Some(lost) = obstruction.filter(|it| it.kind == ObstructionKind::VolumeDeleted) {
-            return Progress::Stalled(Obstacle::new(Reason::VolumeDeleted, lost.message.clone()));
+            return Progress::Stalled(NotReadyCause::new(Reason::VolumeDeleted, lost.message.clone()));
         }
         let found = self.snapshot.nodes.get(name);
         if self.suspended.contains(name) {
-            let stopping = Obstacle::new(Reason::Progressing, "it is suspended, and its process is stopping");
+            let stopping = NotReadyCause::new(Reason::Progressing, "it is suspended, and its process is stopping");
             return found.map_or(Progress::Ready, |_| Progress::Reconciling(stopping));
         }
         let state = found.map(|node| node.state);
@@ -139,28 +139,31 @@ impl StatusContext<'_> {
             && let Some(it) = obstruction
         {
             if it.kind == ObstructionKind::PodRefused {
-                return Progress::Reconciling(Obstacle::new(Reason::PodRefused, it.message.clone()));
+                return Progress::Reconciling(NotReadyCause::new(Reason::PodRefused, it.message.clone()));
             }
             // The problem of its present pod may have been corrected in the manifest.
             if it.kind == ObstructionKind::MachineClosed && found.is_some_and(NodeSnapshot::is_outdated) {
-                return Progress::Reconciling(Obstacle::new(Reason::Unschedulable, it.message.clone()));
+                return Progress::Reconciling(NotReadyCause::new(Reason::Unschedulable, it.message.clone()));
             }
         }
         if let Some(problem) = self.ctx.observed.problems.get(name) {
             return problem_progress(problem);
         }
-        if let Some(obstacle) = self.signer_obstacle(name) {
-            return Progress::Reconciling(obstacle);
+        if let Some(cause) = self.signer_not_ready(name) {
+            return Progress::Reconciling(cause);
         }
-        if let Some(obstacle) = self.store_obstacle(name).or_else(|| self.restore_obstacle(name)) {
-            return Progress::Reconciling(obstacle);
+        if let Some(cause) = self.store_not_ready(name).or_else(|| self.restore_not_ready(name)) {
+            return Progress::Reconciling(cause);
         }
         if let Some((group, why)) = self.halted(name) {
             let text = format!("group {group} has halted on this node: {why}");
-            return Progress::Reconciling(Obstacle::new(Reason::Halted, text));
+            return Progress::Reconciling(NotReadyCause::new(Reason::Halted, text));
         }
         if state == Some(ProcessState::Running) && self.ctx.observed.unresponsive.contains(name) {
-            return Progress::Reconciling(Obstacle::new(Reason::Progressing, self.describe_unresponsive(name)));
+            return Progress::Reconciling(NotReadyCause::new(
+                Reason::Progressing,
+                self.describe_unresponsive(name),
+            ));
         }
         let mine = |step: &&Step| match step {
             // The routine refresh of a checkpoint must not make a Node unready.
@@ -170,7 +173,7 @@ impl StatusContext<'_> {
             _ => false,
         };
         match self.steps.iter().find(mine) {
-            Some(step) => Progress::Reconciling(Obstacle::new(Reason::Progressing, step.to_string())),
+            Some(step) => Progress::Reconciling(NotReadyCause::new(Reason::Progressing, step.to_string())),
             None => self.move_progress(name, node).unwrap_or_else(|| progress(node)),
         }
     }
@@ -228,7 +231,7 @@ impl StatusContext<'_> {
     }
 
     /// Returns the reason why a running node's key, which is in an HSM, cannot sign.
-    fn signer_obstacle(&self, name: &NodeName) -> Option<Obstacle> {
+    fn signer_not_ready(&self, name: &NodeName) -> Option<NotReadyCause> {
         let runs = self
             .snapshot
             .nodes
@@ -238,7 +241,7 @@ impl StatusContext<'_> {
             return None;
         }
         let problem = self.ctx.observed.signer_problems.get(name)?;
-        Some(Obstacle::new(Reason::SignerUnavailable, problem.clone()))
+        Some(NotReadyCause::new(Reason::SignerUnavailable, problem.clone()))
     }
 
     fn halted(&self, name: &NodeName) -> Option<(&GroupId, &str)> {
@@ -266,8 +269,8 @@ impl StatusContext<'_> {
             let text = format!("group {group} has forked: two blocks are certified at height {height}");
             return in_sync(ConditionStatus::False, Reason::Forked, &text);
         }
-        if let Some(obstacle) = self.signer_obstacle(name).or_else(|| self.store_obstacle(name)) {
-            return in_sync(ConditionStatus::False, obstacle.reason, &obstacle.message);
+        if let Some(cause) = self.signer_not_ready(name).or_else(|| self.store_not_ready(name)) {
+            return in_sync(ConditionStatus::False, cause.reason, &cause.message);
         }
         if let Some((group, why)) = self.halted(name) {
             let text = format!("group {group} has halted: {why}");
@@ -377,5 +380,8 @@ fn problem_progress(problem: &PodProblem) -> Progress {
             PodProblem::remedy_for_scheduling(&problem.message),
         ),
     };
-    Progress::Reconciling(Obstacle::new(reason, format!("{what}: {}; {next}", problem.message)))
+    Progress::Reconciling(NotReadyCause::new(
+        reason,
+        format!("{what}: {}; {next}", problem.message),
+    ))
 }

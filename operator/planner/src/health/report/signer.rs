@@ -1,7 +1,7 @@
 //! Adds the state of an HSM's signer to the status of the Agency or Consortium that declares it.
 
 use super::StatusContext;
-use crate::health::status::{Obstacle, Progress, Reason};
+use crate::health::status::{NotReadyCause, Progress, Reason};
 use crate::name::SignerName;
 use crate::plan::PodProblemKind;
 use crate::plan::signer::ObservedSigner;
@@ -12,10 +12,10 @@ impl StatusContext<'_> {
     pub(super) fn with_signer(&self, signer: &SignerName, own: Progress) -> Progress {
         let is_independent = match &own {
             Progress::Ready => false,
-            Progress::Reconciling(obstacle) => obstacle.reason != Reason::SignerUnavailable,
+            Progress::Reconciling(cause) => cause.reason != Reason::SignerUnavailable,
             Progress::Stalled(_) => true,
         };
-        let unavailable = |text: String| Progress::Reconciling(Obstacle::new(Reason::SignerUnavailable, text));
+        let unavailable = |text: String| Progress::Reconciling(NotReadyCause::new(Reason::SignerUnavailable, text));
         match (self.outcomes.signers.get(signer), self.ctx.observed.signers.get(signer)) {
             _ if is_independent => own,
             (Some(Err(error)), _) => error.clone().progress(),

@@ -7,7 +7,7 @@ use althing_types::GroupId;
 use althing_types::store::{StoreState, StoreStatus};
 
 use super::StatusContext;
-use crate::health::status::{Obstacle, Progress, Reason, abridge_list};
+use crate::health::status::{NotReadyCause, Progress, Reason, abridge_list};
 use crate::kinds::Outcome;
 use crate::kinds::node::NodeFacts;
 use crate::name::NodeName;
@@ -26,8 +26,8 @@ impl StatusContext<'_> {
 
     /// Describes the first external database that keeps a group from running on the node. A failure takes precedence
     /// over a copy of the state that is in progress.
-    pub(super) fn store_obstacle(&self, name: &NodeName) -> Option<Obstacle> {
-        let obstacles = self.stores_of(name).filter_map(|(group, store)| {
+    pub(super) fn store_not_ready(&self, name: &NodeName) -> Option<NotReadyCause> {
+        let causes = self.stores_of(name).filter_map(|(group, store)| {
             let address = &store.address;
             let (reason, text) = match store.state {
                 StoreState::Unreachable => (
@@ -50,15 +50,15 @@ impl StatusContext<'_> {
                 Some(message) => format!("group {group}: {text}: {message}"),
                 None => format!("group {group}: {text}"),
             };
-            Some(Obstacle::new(reason, text))
+            Some(NotReadyCause::new(reason, text))
         });
-        obstacles.min_by_key(|obstacle| obstacle.reason == Reason::TakingOver)
+        causes.min_by_key(|cause| cause.reason == Reason::TakingOver)
     }
 
     /// Builds the finding for a node whose external database was claimed by another process with the same key. The
     /// operator does not restart such a node, because two managed processes would keep taking the database from each
     /// other.
-    fn fenced(&self, name: &NodeName, group: GroupId, address: &str) -> Obstacle {
+    fn fenced(&self, name: &NodeName, group: GroupId, address: &str) -> NotReadyCause {
         let remedy = if self.ctx.observed.queries_nodes {
             format!("kubectl -n {} delete pod {name}-0", self.ctx.manifests.namespace)
         } else {
@@ -68,7 +68,7 @@ impl StatusContext<'_> {
             "group {group}: another process with this node's key has claimed the database at {address}. To continue with this node, stop \
              the other process, then {remedy}"
         );
-        Obstacle::new(Reason::Fenced, text)
+        NotReadyCause::new(Reason::Fenced, text)
     }
 
     /// Describes a move of the node's ledgers into or out of an external database, or returns `None` if none is in
@@ -88,8 +88,8 @@ impl StatusContext<'_> {
         } else {
             abridge_list(groups.into_iter()).join(", ")
         };
-        let obstacle = Obstacle::new(Reason::Moving, format!("{text}: {detail}"));
-        Some(Progress::Reconciling(obstacle))
+        let cause = NotReadyCause::new(Reason::Moving, format!("{text}: {detail}"));
+        Some(Progress::Reconciling(cause))
     }
 
     /// Returns a reminder to remove the database connection or the volume that a completed move of the ledgers has left

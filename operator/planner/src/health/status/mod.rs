@@ -94,22 +94,22 @@ pub enum Progress {
     /// All work on the object that this namespace is responsible for is done.
     Ready,
     /// The object is not ready yet, but reconciliation continues without intervention.
-    Reconciling(Obstacle),
+    Reconciling(NotReadyCause),
     /// Reconciliation cannot continue until a person acts, for example by fixing the spec or restoring a lost key.
-    Stalled(Obstacle),
+    Stalled(NotReadyCause),
 }
 
 /// The reason why an object is not ready, as a code and a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Obstacle {
+pub struct NotReadyCause {
     /// The machine-readable reason why the object is not ready.
     pub reason: Reason,
     /// A human-readable explanation: where the problem is, what was found, what is accepted and what to do.
     pub message: String,
 }
 
-impl Obstacle {
-    /// Creates an obstacle. A message longer than 2 KiB is shortened by cutting out its middle.
+impl NotReadyCause {
+    /// Creates a cause from its code and message. A message longer than 2 KiB is shortened by cutting out its middle.
     pub fn new(reason: Reason, message: impl Into<String>) -> Self {
         Self {
             reason,
@@ -171,22 +171,22 @@ impl ConditionUpdate {
 pub fn progress_conditions(progress: &Progress) -> [ConditionUpdate; 3] {
     use ConditionStatus::{False, True};
     use ConditionType::{Ready, Reconciling, Stalled};
-    let (ready, reconciling, stalled, obstacle) = match progress {
+    let (ready, reconciling, stalled, cause) = match progress {
         Progress::Ready => (
             True,
             False,
             False,
-            Obstacle::new(Reason::Done, "this namespace's part is done"),
+            NotReadyCause::new(Reason::Done, "this namespace's part is done"),
         ),
-        Progress::Reconciling(obstacle) => (False, True, False, obstacle.clone()),
-        Progress::Stalled(obstacle) => (False, False, True, obstacle.clone()),
+        Progress::Reconciling(cause) => (False, True, False, cause.clone()),
+        Progress::Stalled(cause) => (False, False, True, cause.clone()),
     };
     let side = |kind, status, idle: Reason| match status {
-        True => ConditionUpdate::new(kind, True, obstacle.reason, obstacle.message.clone()),
+        True => ConditionUpdate::new(kind, True, cause.reason, cause.message.clone()),
         _ => ConditionUpdate::new(kind, False, idle, ""),
     };
     [
-        ConditionUpdate::new(Ready, ready, obstacle.reason, obstacle.message.clone()),
+        ConditionUpdate::new(Ready, ready, cause.reason, cause.message.clone()),
         side(Reconciling, reconciling, Reason::Done),
         side(Stalled, stalled, Reason::NotStalled),
     ]
@@ -514,7 +514,10 @@ mod tests {
     #[test]
     fn the_transition_time_moves_only_when_the_status_moves() {
         let waiting = |message: &str| {
-            progress_conditions(&Progress::Reconciling(Obstacle::new(Reason::ReferenceMissing, message)))
+            progress_conditions(&Progress::Reconciling(NotReadyCause::new(
+                Reason::ReferenceMissing,
+                message,
+            )))
         };
         let first = conditions(&waiting("one"), &[], Some(1), at(10));
         let second = conditions(&waiting("two"), &first, Some(2), at(20));
@@ -535,11 +538,11 @@ mod tests {
 
     #[test]
     fn ready_reconciling_and_stalled_never_hold_together() {
-        let obstacle = || Obstacle::new(Reason::InvalidSpec, "x");
+        let cause = || NotReadyCause::new(Reason::InvalidSpec, "x");
         for progress in [
             Progress::Ready,
-            Progress::Reconciling(obstacle()),
-            Progress::Stalled(obstacle()),
+            Progress::Reconciling(cause()),
+            Progress::Stalled(cause()),
         ] {
             let holding = progress_conditions(&progress)
                 .iter()

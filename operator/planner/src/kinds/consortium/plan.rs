@@ -98,7 +98,7 @@ pub fn plan(
     let mut signers = own.into_iter();
     let issuer = signers.find(|(_, certificate)| certificate.facts.fingerprint == issuing.facts.fingerprint);
     let waiting = waiting.into_iter().map(|error| match error {
-        PlanError::Pending(obstacle) | PlanError::Stalled(obstacle) => obstacle.message,
+        PlanError::Pending(cause) | PlanError::Stalled(cause) => cause.message,
     });
     Ok(ChainFacts {
         issuing,
@@ -162,7 +162,7 @@ fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certif
 fn is_fault_of_secret(ctx: &Context<'_>, consortium: &ValidatedConsortium, error: &PlanError) -> bool {
     let place = |spec: &ConsortiumSpec| spec.registrar.clone().map(|it| (it.managed, it.secret_name));
     let written = ctx.manifests.consortiums.get(&consortium.name);
-    !matches!(error, PlanError::Pending(obstacle) if obstacle.reason == Reason::Progressing)
+    !matches!(error, PlanError::Pending(cause) if cause.reason == Reason::Progressing)
         && accepted_spec(ctx, consortium)
             .zip(written)
             .is_some_and(|(accepted, written)| place(&accepted) == place(&written.spec))

@@ -8,7 +8,7 @@ use althing_crds::v1alpha1::SignedGenesis;
 use super::ValidatedGroup;
 use super::inventory;
 use crate::genesis::GenesisDocument;
-use crate::health::status::{Obstacle, Reason};
+use crate::health::status::{NotReadyCause, Reason};
 use crate::kinds::agency::AgencyFacts;
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, NodeName};
@@ -22,7 +22,7 @@ pub(super) fn conflicting_hash(
     group: &ValidatedGroup,
     genesis: &GenesisDocument,
     agencies: &Agencies,
-) -> Outcome<Option<Obstacle>> {
+) -> Outcome<Option<NotReadyCause>> {
     let hash = genesis.hash.to_string();
     let others = others(ctx, group);
     let signed = others
@@ -41,23 +41,23 @@ pub(super) fn conflicting_hash(
         || "compare spec.genesis with theirs, field by field, or import the file of their bundle export --for, which names the fields".to_owned(),
         |fields| format!("differing fields: {fields}"),
     );
-    let cause = if is_other_chain {
+    let advice = if is_other_chain {
         "The chain id is the Consortium's spec.chainId, which is immutable: delete the wrong Consortium too, and apply it corrected. "
     } else {
         ""
     };
     let name = &group.name;
     let text = format!(
-        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {cause}Before it applies a corrected \
+        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {advice}Before it applies a corrected \
          manifest, the agency with the wrong genesis must delete Group {name} (with spec.local.allowDelete) and then the recorded genesis \
          (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
         other.hash
     );
-    let obstacle = Obstacle::new(Reason::GenesisHashDiffers, text);
+    let cause = NotReadyCause::new(Reason::GenesisHashDiffers, text);
     if runs(ctx, group) {
-        Ok(Some(obstacle))
+        Ok(Some(cause))
     } else {
-        Err(PlanError::Stalled(obstacle))
+        Err(PlanError::Stalled(cause))
     }
 }
 
@@ -70,7 +70,7 @@ pub(super) fn unconfirmed(
     group: &ValidatedGroup,
     genesis: &GenesisDocument,
     agencies: &Agencies,
-) -> Option<Obstacle> {
+) -> Option<NotReadyCause> {
     let is_external = |name: &&NodeName| {
         let node = ctx.manifests.nodes.get(*name);
         node.is_some_and(|node| node.spec.external.is_some())
@@ -96,7 +96,7 @@ pub(super) fn unconfirmed(
          signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",
         group.name, genesis.hash
     );
-    Some(Obstacle::new(Reason::GenesisUnconfirmed, text))
+    Some(NotReadyCause::new(Reason::GenesisUnconfirmed, text))
 }
 
 /// Returns the external agencies that have a committee seat or a sealer in the group's genesis.

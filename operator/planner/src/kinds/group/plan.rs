@@ -15,7 +15,7 @@ use super::confirm::{conflicting_hash, unconfirmed};
 use super::inventory::groups_run;
 use crate::genesis::{self, GenesisDocument, GenesisInputs};
 use crate::governance::{Entry, Unresolved, entries};
-use crate::health::status::{ObjectRef, Obstacle, Reason};
+use crate::health::status::{NotReadyCause, ObjectRef, Reason};
 use crate::kinds::agency::AgencyFacts;
 use crate::kinds::checkpoint::parse_checkpoint;
 use crate::kinds::consortium::ChainFacts;
@@ -34,7 +34,7 @@ pub struct GroupFacts {
     /// Whether the genesis was just rendered from the manifest and has not been recorded yet.
     pub is_new: bool,
     /// A warning that the recorded genesis differs from the manifest, or from the hash that another agency has signed.
-    pub difference: Option<Obstacle>,
+    pub difference: Option<NotReadyCause>,
     /// The entries of `spec.agreed` (the desired on-chain state), with names resolved to nodeIDs and accounts.
     pub entries: Vec<Entry>,
     /// The errors for entries of `spec.agreed` that cannot be resolved yet.
@@ -43,7 +43,7 @@ pub struct GroupFacts {
     pub gone: Vec<String>,
     /// The reason why nodes must not start the group yet: other agencies have not confirmed the genesis, or disagree
     /// about the checkpoint (trusted block).
-    pub unconfirmed: Option<Obstacle>,
+    pub unconfirmed: Option<NotReadyCause>,
     /// The checkpoint (trusted block) that a person has set in `spec.local.checkpoint`.
     pub pinned_checkpoint: Option<CheckpointFile>,
 }
@@ -168,7 +168,7 @@ fn sealer_difference(
 
 /// Builds the warning about a manifest that differs from its recorded genesis. Known nodeIDs in `difference` are
 /// replaced by node names.
-fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) -> Obstacle {
+fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) -> NotReadyCause {
     for (name, id) in nodes {
         difference = difference.replace(&id.to_string(), name.as_str());
     }
@@ -176,7 +176,7 @@ fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) ->
         "spec.genesis: the recorded genesis applies: {difference}. A genesis never changes: undo the edit. Change members and settings in \
          spec.agreed (docs/guides/members.md), or move its state into a new Group (docs/guides/import-state.md)"
     );
-    Obstacle::new(Reason::GenesisRecordDiffers, text)
+    NotReadyCause::new(Reason::GenesisRecordDiffers, text)
 }
 
 /// Checks that the local members of a new group have reported support for its protocol version. Their image may be
@@ -235,9 +235,8 @@ fn check_record(group: &ValidatedGroup, record: &GenesisDocument, manifest: &alt
 /// Appends the advice to set `spec.genesis.hash` to the message of `error`. This helps after a restore, when the
 /// recorded genesis cannot be compared with the manifest because a founding Node was deleted long ago.
 fn with_pin_advice(mut error: PlanError) -> PlanError {
-    let (PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)) = &mut error;
-    obstacle.message +=
-        "; or set spec.genesis.hash to accept the recorded genesis without comparing it with the manifest";
+    let (PlanError::Pending(cause) | PlanError::Stalled(cause)) = &mut error;
+    cause.message += "; or set spec.genesis.hash to accept the recorded genesis without comparing it with the manifest";
     error
 }
 

@@ -286,7 +286,7 @@ impl<'a> GroupCheckpoints<'a> {
         if self.of_partners.is_ok() && !self.members.is_empty() {
             return self.histories.values().find_map(|it| it.note(ctx));
         }
-        // A group that waits because of the disagreement reports it as its obstacle.
+        // A group that waits because of the disagreement reports it as the cause.
         if self.group.unconfirmed.is_some() {
             return None;
         }

@@ -8,7 +8,7 @@
 use althing_crds::v1alpha1::MemberRole;
 use althing_types::{Checkpoint, CheckpointFile, FaultModel, NodeId};
 
-use crate::health::status::{Obstacle, Reason, abridge_list};
+use crate::health::status::{NotReadyCause, Reason, abridge_list};
 use crate::kinds::Context;
 use crate::kinds::agency::AgencyFacts;
 use crate::kinds::group::{GroupFacts, inventory};
@@ -45,7 +45,7 @@ impl Outcomes {
             if let Some(Ok(group)) = self.groups.get_mut(&name) {
                 group
                     .unconfirmed
-                    .get_or_insert_with(|| Obstacle::new(Reason::CheckpointDisputed, why));
+                    .get_or_insert_with(|| NotReadyCause::new(Reason::CheckpointDisputed, why));
             }
         }
     }

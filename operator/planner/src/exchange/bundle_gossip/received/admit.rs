@@ -10,7 +10,7 @@ use super::{is_agency, is_node, pinned_key, renewals, root_of};
 use crate::exchange::attestation::{self, Baseline, FIELD, Statement};
 use crate::exchange::bundle_gossip::{BundleError, Contents, Record, SignedBundle};
 use crate::exchange::claims::Claims;
-use crate::health::status::Obstacle;
+use crate::health::status::NotReadyCause;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::consortium::ChainFacts;
 use crate::kinds::{Context, PlanError};
@@ -151,12 +151,12 @@ enum Rejection {
     #[error("its certificate is valid only from {from} to {to}")]
     OutsideValidity { from: jiff::Timestamp, to: jiff::Timestamp },
     #[error("{}", .0.message)]
-    InvalidFacts(Obstacle),
+    InvalidFacts(NotReadyCause),
 }
 
 impl From<PlanError> for Rejection {
-    fn from((PlanError::Pending(obstacle) | PlanError::Stalled(obstacle)): PlanError) -> Self {
-        Self::InvalidFacts(obstacle)
+    fn from((PlanError::Pending(cause) | PlanError::Stalled(cause)): PlanError) -> Self {
+        Self::InvalidFacts(cause)
     }
 }
 
