@@ -92,10 +92,10 @@ fn is_stuck_on_old_template(
         .created
         .is_some_and(|created| snapshot.now.duration_since(created) > STARTUP_GRACE);
     let is_edited = is_old && set.revision.is_some() && pod.revision != set.revision;
-    let is_obstructed = snapshot.state.observed.obstructed.contains_key(&process.node);
+    let has_restart_blocker = snapshot.state.observed.restart_blockers.contains_key(&process.node);
     // A crashing pod may still recover, so do not replace it with a container that fails on the other nodes.
     let is_known_to_fail = pod.last_termination.is_some() && fails_elsewhere(snapshot, process);
-    (is_other || is_edited) && !is_obstructed && !is_known_to_fail && !pod.is_restarted_in_place()
+    (is_other || is_edited) && !has_restart_blocker && !is_known_to_fail && !pod.is_restarted_in_place()
 }
 
 /// Returns whether other nodes already have the container settings of `process`, and none of those nodes is ready.
@@ -152,7 +152,7 @@ pub(super) fn reason(snapshot: &NamespaceSnapshot, pod: &OutdatedPod<'_>) -> Str
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::plan::{Obstruction, ObstructionKind};
+    use althing_planner::plan::{RestartBlocker, RestartBlockerKind};
 
     use super::*;
     use crate::testing::node;
@@ -243,11 +243,15 @@ mod tests {
     #[test]
     fn stuck_pod_is_kept_when_its_successor_cannot_start() {
         let mut snapshot = stuck();
-        let obstruction = Obstruction {
-            kind: ObstructionKind::VolumeDeleted,
+        let restart_blocker = RestartBlocker {
+            kind: RestartBlockerKind::VolumeDeleted,
             message: String::new(),
         };
-        snapshot.state.observed.obstructed.insert(node("node-0"), obstruction);
+        snapshot
+            .state
+            .observed
+            .restart_blockers
+            .insert(node("node-0"), restart_blocker);
         assert!(is_kept(&snapshot));
     }
 

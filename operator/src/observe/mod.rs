@@ -91,7 +91,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         removals: input.poll.removals.clone(),
         evictions: pods.evictions(),
         evictable: opened(input.objects),
-        obstructed: pods.obstructed(),
+        restart_blockers: pods.restart_blockers(),
         restarts: pods.restarts(),
         queries_nodes: true,
         machines: pods.machines(),

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::StorePhase;
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::plan::{
-    Identity, ObservedProcess, Obstruction, ObstructionKind, PodProblem, PodProblemKind, Ports, ProcessGroup,
-    ProcessState, Run,
+    Identity, ObservedProcess, PodProblem, PodProblemKind, Ports, ProcessGroup, ProcessState, RestartBlocker,
+    RestartBlockerKind, Run,
 };
 use althing_planner::restarts::DisruptionReason;
 use althing_types::status::{GroupStatus, NodeStatus};
@@ -223,26 +223,26 @@ impl PodObserver<'_> {
     }
 
     /// Returns the nodes whose pod would not be recreated correctly if it were deleted now, each with the reason.
-    pub(super) fn obstructed(&self) -> BTreeMap<NodeName, Obstruction> {
-        self.each(|node| self.obstruction(node))
+    pub(super) fn restart_blockers(&self) -> BTreeMap<NodeName, RestartBlocker> {
+        self.each(|node| self.restart_blocker(node))
     }
 
-    fn obstruction(&self, node: &NodeName) -> Option<Obstruction> {
+    fn restart_blocker(&self, node: &NodeName) -> Option<RestartBlocker> {
         let pod = self.pod(node)?;
         let (kind, message) = if let Some(message) = self.volume_lost(node, pod) {
-            (ObstructionKind::VolumeDeleted, message)
+            (RestartBlockerKind::VolumeDeleted, message)
         } else if let Some(message) = self.stateful_set_deleted(node) {
-            (ObstructionKind::PodRefused, message)
+            (RestartBlockerKind::PodRefused, message)
         } else if let Some(why) = self.input.refused.get(node) {
-            (ObstructionKind::PodRefused, why.clone())
+            (RestartBlockerKind::PodRefused, why.clone())
         } else if let Some(message) = pod.machine.as_ref().and_then(|_| self.fits_no_machine(node)) {
-            (ObstructionKind::PodRefused, message)
+            (RestartBlockerKind::PodRefused, message)
         } else if let Some(incomplete) = self.input.incomplete.get(node) {
             let why = &incomplete.why;
             match self.unfit_successor(node, pod, incomplete) {
-                Some(fault) => (ObstructionKind::PodRefused, format!("{fault}: {why}")),
+                Some(fault) => (RestartBlockerKind::PodRefused, format!("{fault}: {why}")),
                 None => (
-                    ObstructionKind::NotAccepted,
+                    RestartBlockerKind::NotAccepted,
                     format!(
                         "a restart would apply only part of the change, because not all of the node's Kubernetes objects are up to \
                         date: {why}"
@@ -250,9 +250,9 @@ impl PodObserver<'_> {
                 ),
             }
         } else {
-            (ObstructionKind::MachineClosed, self.machine_closed(node, pod)?)
+            (RestartBlockerKind::MachineClosed, self.machine_closed(node, pod)?)
         };
-        Some(Obstruction { kind, message })
+        Some(RestartBlocker { kind, message })
     }
 
     /// Explains why a node's replacement pod might not start, given that one of the node's Kubernetes objects could not

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, NodeName};
-use althing_planner::plan::{Identity, Observed, ObstructionKind, PodProblemKind};
+use althing_planner::plan::{Identity, Observed, PodProblemKind, RestartBlockerKind};
 use althing_types::genesis::Cryptography;
 use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{B256, GroupId};
@@ -282,10 +282,10 @@ fn a_claim_made_anew_keeps_its_pod_from_being_restarted() {
             None,
         ));
         let observed = node_0.observed(&PollResult::default(), &BTreeMap::new(), AFTER);
-        observed.obstructed.get(&node("node-0")).map(|it| it.kind)
+        observed.restart_blockers.get(&node("node-0")).map(|it| it.kind)
     };
     assert_eq!(claim(BEFORE), None);
-    assert_eq!(claim(AFTER), Some(ObstructionKind::VolumeDeleted));
+    assert_eq!(claim(AFTER), Some(RestartBlockerKind::VolumeDeleted));
 }
 
 #[test]
@@ -301,13 +301,13 @@ fn eviction_is_obstructed_when_a_mounted_object_is_missing() {
     let kind = || {
         node_0
             .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
-            .obstructed[&node("node-0")]
+            .restart_blockers[&node("node-0")]
             .kind
     };
-    assert_eq!(kind(), ObstructionKind::PodRefused);
+    assert_eq!(kind(), RestartBlockerKind::PodRefused);
     let claim = Kind::Child(ChildKind::PersistentVolumeClaim);
     node_0.cache.remove("trade", claim, "node-0-data", Some("claim-1"));
-    assert_eq!(kind(), ObstructionKind::VolumeDeleted);
+    assert_eq!(kind(), RestartBlockerKind::VolumeDeleted);
 }
 
 #[test]
@@ -319,8 +319,8 @@ fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
     node_0.cache.remove("trade", set, "node-0", Some("set-1"));
     let found = &node_0
         .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
-        .obstructed[&node("node-0")];
-    assert_eq!(found.kind, ObstructionKind::PodRefused);
+        .restart_blockers[&node("node-0")];
+    assert_eq!(found.kind, RestartBlockerKind::PodRefused);
     assert!(found.message.contains("StatefulSet node-0"), "{}", found.message);
 }
 
@@ -357,7 +357,7 @@ fn eviction_is_obstructed_when_template_or_mount_is_stale() {
         node_0.incomplete.insert(node("node-0"), incomplete);
         node_0
             .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
-            .obstructed[&node("node-0")]
+            .restart_blockers[&node("node-0")]
             .kind
     };
     let incomplete = |has_wanted_template, stale_mount: Option<&str>| IncompleteNode {
@@ -365,12 +365,21 @@ fn eviction_is_obstructed_when_template_or_mount_is_stale() {
         stale_mount: stale_mount.map(str::to_owned),
         ..IncompleteNode::default()
     };
-    assert_eq!(kind("first", 2, incomplete(false, None)), ObstructionKind::NotAccepted);
-    assert_eq!(kind("second", 2, incomplete(false, None)), ObstructionKind::PodRefused);
-    assert_eq!(kind("second", 2, incomplete(true, None)), ObstructionKind::NotAccepted);
-    assert_eq!(kind("first", 1, incomplete(true, None)), ObstructionKind::PodRefused);
+    assert_eq!(
+        kind("first", 2, incomplete(false, None)),
+        RestartBlockerKind::NotAccepted
+    );
+    assert_eq!(
+        kind("second", 2, incomplete(false, None)),
+        RestartBlockerKind::PodRefused
+    );
+    assert_eq!(
+        kind("second", 2, incomplete(true, None)),
+        RestartBlockerKind::NotAccepted
+    );
+    assert_eq!(kind("first", 1, incomplete(true, None)), RestartBlockerKind::PodRefused);
     let stale = incomplete(true, Some("ConfigMap node-0-config"));
-    assert_eq!(kind("first", 2, stale), ObstructionKind::PodRefused);
+    assert_eq!(kind("first", 2, stale), RestartBlockerKind::PodRefused);
 }
 
 #[test]
@@ -389,8 +398,8 @@ fn pod_is_kept_when_its_stateful_set_is_being_deleted() {
     ));
     let found = &node_0
         .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
-        .obstructed[&node("node-0")];
-    assert_eq!(found.kind, ObstructionKind::PodRefused);
+        .restart_blockers[&node("node-0")];
+    assert_eq!(found.kind, RestartBlockerKind::PodRefused);
     let expected = &found.message;
     assert!(expected.contains("example.com/never"), "{expected}");
 }
@@ -409,8 +418,8 @@ fn a_tainted_machine_keeps_its_node_and_a_cordoned_one_not() {
         let machine = serde_json::from_value(json!({"metadata": {}, "spec": spec})).unwrap();
         let machines = BTreeMap::from([("m1".to_owned(), ObservedMachine::of(&machine))]);
         let observed = node_0.observed(&PollResult::default(), &machines, AFTER);
-        let obstruction = observed.obstructed.get(&node("node-0")).map(|it| it.kind);
-        assert_eq!(obstruction, Some(ObstructionKind::MachineClosed));
+        let restart_blocker = observed.restart_blockers.get(&node("node-0")).map(|it| it.kind);
+        assert_eq!(restart_blocker, Some(RestartBlockerKind::MachineClosed));
         assert_eq!(observed.evictions.contains_key(&node("node-0")), is_drained);
     }
 }

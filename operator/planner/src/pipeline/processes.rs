@@ -14,9 +14,9 @@ use crate::name::{GroupName, NodeName};
 use crate::pipeline::membership::{has_taken_number, own_nodes};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::runtimes::NodeRuntimes;
-use crate::plan::{ObservedProcess, ObstructionKind, Process, ProcessGroup, ProcessState, Step};
+use crate::plan::{ObservedProcess, Process, ProcessGroup, ProcessState, RestartBlockerKind, Step};
 use crate::restarts::{
-    Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, Rule, add_reported_obstruction, take_snapshot,
+    Candidate, DeclaredGroup, DesiredNode, NamespaceSnapshot, Rule, add_reported_restart_blocker, take_snapshot,
 };
 use crate::restarts::{Disruption, DisruptionReason, Verdict};
 
@@ -67,7 +67,7 @@ impl ProcessPlan {
         }
         for process in active {
             if let Some(node) = work.snapshot.nodes.get_mut(&process.node) {
-                add_reported_obstruction(node, ctx.observed, process);
+                add_reported_restart_blocker(node, ctx.observed, process);
             }
             work.compare(ctx, found(&process.node), process);
         }
@@ -122,9 +122,9 @@ impl ProcessPlan {
         let mut groups = self.snapshot.groups.values();
         let is_missed = groups.any(|group| group.involves(name) && !self.snapshot.suspends(group));
         let holds_volume = found
-            .obstruction
+            .restart_blocker
             .as_ref()
-            .is_some_and(|it| it.kind == ObstructionKind::VolumeDeleted);
+            .is_some_and(|it| it.kind == RestartBlockerKind::VolumeDeleted);
         let stop = Step::StopProcess(name.clone());
         if (is_missed || holds_volume) && !ctx.observed.stopping.contains(name) {
             self.disruptive

@@ -38,8 +38,8 @@ pub use identity::{
     RequestOrder,
 };
 pub use observed::{
-    ClusterIssuer, KeyState, Observed, ObservedIdentity, ObservedProcess, Obstruction, ObstructionKind, Placement,
-    ProcessState, Run, SavedKeys, SecretFaults,
+    ClusterIssuer, KeyState, Observed, ObservedIdentity, ObservedProcess, Placement, ProcessState, RestartBlocker,
+    RestartBlockerKind, Run, SavedKeys, SecretFaults,
 };
 pub use pod_problem::{PodProblem, PodProblemKind};
 pub use process::{

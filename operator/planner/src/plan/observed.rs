@@ -136,7 +136,7 @@ pub struct Observed {
     /// The nodes that others may evict at any moment, because an earlier plan opened their PodDisruptionBudget.
     pub evictable: BTreeSet<NodeName>,
     /// The nodes that could not start again properly if they were stopped now, each with the reason.
-    pub obstructed: BTreeMap<NodeName, Obstruction>,
+    pub restart_blockers: BTreeMap<NodeName, RestartBlocker>,
     /// The name of the machine that each node runs on. Empty outside a cluster.
     pub machines: BTreeMap<NodeName, String>,
     /// The problems outside the node program, such as a missing image, that keep each node's process from running.
@@ -168,15 +168,15 @@ pub struct SavedKeys {
 /// The reason why a running node could not start again properly if it were stopped.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Obstruction {
-    pub kind: ObstructionKind,
+pub struct RestartBlocker {
+    pub kind: RestartBlockerKind,
     /// A description of the problem and its remedy.
     pub message: String,
 }
 
 /// The causes that would keep a running node from restarting properly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub enum ObstructionKind {
+pub enum RestartBlockerKind {
     /// The node's volume is marked for deletion, so the ledger would be lost when the process stops.
     VolumeDeleted,
     /// The node's machine accepts no new process, as is intended during a drain.
@@ -190,7 +190,7 @@ pub enum ObstructionKind {
     ReportedByNode,
 }
 
-impl ObstructionKind {
+impl RestartBlockerKind {
     /// Returns whether the node could not start on another machine either, so that it must not be evicted.
     pub const fn prevents_eviction(self) -> bool {
         matches!(self, Self::VolumeDeleted | Self::PodRefused | Self::ReportedByNode)

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 
 use super::{Disruption, DisruptionReason, LeaseDecision, Leases, NamespaceSnapshot, Rule, Verdict};
 use crate::name::NodeName;
-use crate::plan::{Obstruction, ObstructionKind, ProcessState};
+use crate::plan::{ProcessState, RestartBlocker, RestartBlockerKind};
 
 /// A node that needs to be taken down, with the reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,11 +59,13 @@ impl Turn {
         let found = snapshot.nodes.get(node);
         let is_stopped = found.is_none_or(|found| found.state == ProcessState::Stopped);
         let blocked = |rule, why| Verdict::Blocked { rule, why };
-        let obstruction = found.and_then(|found| found.obstruction.as_ref());
+        let restart_blocker = found.and_then(|found| found.restart_blocker.as_ref());
         let frees_claim = is_drain || *reason == DisruptionReason::Suspended;
         // The pod of a stopped node still holds a claim that is being deleted: its eviction would destroy the ledger.
-        if let Some(obstruction) = obstruction.filter(|it| prevents(it, *reason) && (frees_claim || !is_stopped)) {
-            return blocked(Rule::SuccessorFirst, obstruction.message.clone());
+        if let Some(restart_blocker) =
+            restart_blocker.filter(|it| prevents(it, *reason) && (frees_claim || !is_stopped))
+        {
+            return blocked(Rule::SuccessorFirst, restart_blocker.message.clone());
         }
         // A node that is proven stopped contributes to no quorum, so it needs no turn.
         if is_stopped {
@@ -119,13 +121,13 @@ impl Turn {
     }
 }
 
-/// Returns whether `obstruction`, which would keep a node from starting again, forbids taking it down for `reason`. A
-/// suspension is prevented only by a deleted volume, and a removal by nothing.
-const fn prevents(obstruction: &Obstruction, reason: DisruptionReason) -> bool {
+/// Returns whether `restart_blocker`, which would keep a node from starting again, forbids taking it down for `reason`.
+/// A suspension is prevented only by a deleted volume, and a removal by nothing.
+const fn prevents(restart_blocker: &RestartBlocker, reason: DisruptionReason) -> bool {
     match reason {
         DisruptionReason::Removed => false,
-        DisruptionReason::Suspended => matches!(obstruction.kind, ObstructionKind::VolumeDeleted),
-        DisruptionReason::MachineDrained => obstruction.kind.prevents_eviction(),
+        DisruptionReason::Suspended => matches!(restart_blocker.kind, RestartBlockerKind::VolumeDeleted),
+        DisruptionReason::MachineDrained => restart_blocker.kind.prevents_eviction(),
         _ => true,
     }
 }

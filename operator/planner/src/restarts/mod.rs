@@ -29,7 +29,7 @@ pub use lease::{ChainLeases, GroupChain, HeldLease, LeaseContext, LeaseNode, Lea
 pub use reports::{DeclaredGroup, take_snapshot};
 pub use rule::{LeaseDecision, Leases, Rule};
 pub use snapshot::{DesiredNode, GroupSnapshot, NamespaceSnapshot, NodeSnapshot, NonParticipants, Sealer};
-pub(crate) use successor::{add_reported_obstruction, data_key_warning};
+pub(crate) use successor::{add_reported_restart_blocker, data_key_warning};
 
 use crate::name::NodeName;
 

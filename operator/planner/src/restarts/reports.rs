@@ -54,7 +54,7 @@ pub fn take_snapshot(
             wanted: wanted.remove(name),
             run: observed.runs.get(name).cloned().unwrap_or_default(),
             previous_image: images(observed, name).1,
-            obstruction: observed.obstructed.get(name).cloned(),
+            restart_blocker: observed.restart_blockers.get(name).cloned(),
         };
         (name.clone(), node)
     });

@@ -6,7 +6,7 @@ use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use crate::name::{GroupName, NodeName};
-use crate::plan::{Container, Obstruction, ProcessState, Run};
+use crate::plan::{Container, ProcessState, RestartBlocker, Run};
 
 /// The state of a namespace's nodes and groups. Together with the time, it is all that the local disruption rules
 /// depend on.
@@ -47,7 +47,7 @@ pub struct NodeSnapshot {
     /// The desired state; `None` while it cannot be determined, or when the node is no longer desired.
     pub wanted: Option<DesiredNode>,
     /// What would keep the node from starting again if it were taken down now, if anything.
-    pub obstruction: Option<Obstruction>,
+    pub restart_blocker: Option<RestartBlocker>,
 }
 
 /// The desired state of a node.

@@ -1,7 +1,7 @@
 //! Finds the faults that a running node reports and that would keep its next process from starting: a data key that it
 //! could not unwrap again, and an external database that it cannot use.
 //!
-//! They become the node's [`Obstruction`], like those that the edge finds in pods and volumes, so the rule
+//! They become the node's [`RestartBlocker`], like those that the edge finds in pods and volumes, so the rule
 //! [`SuccessorFirst`](super::Rule::SuccessorFirst) applies to all alike. A report describes the present process, so a
 //! fault does not count if the pending change replaces the setting that causes it.
 
@@ -12,15 +12,18 @@ use althing_types::store::StoreState;
 use super::NodeSnapshot;
 use crate::health::status::ObjectRef;
 use crate::name::NodeName;
-use crate::plan::{Observed, ObservedProcess, Obstruction, ObstructionKind, Process, ProcessState};
+use crate::plan::{Observed, ObservedProcess, Process, ProcessState, RestartBlocker, RestartBlockerKind};
 
 /// The start of every warning about a data key. A Node's conditions keep it while the node does not answer.
 const KEY_WARNING: &str = "it may not get its data key after a restart";
 
 /// Records in `node` a fault that it reports, if that would keep it from starting as `wanted`.
-pub(crate) fn add_reported_obstruction(node: &mut NodeSnapshot, observed: &Observed, wanted: &Process) {
-    // An obstruction that permits an eviction must give way, because every drain begins with one: the cordon.
-    let is_held = node.obstruction.as_ref().is_some_and(|it| it.kind.prevents_eviction());
+pub(crate) fn add_reported_restart_blocker(node: &mut NodeSnapshot, observed: &Observed, wanted: &Process) {
+    // A restart blocker that permits an eviction must give way, because every drain begins with one: the cordon.
+    let is_held = node
+        .restart_blocker
+        .as_ref()
+        .is_some_and(|it| it.kind.prevents_eviction());
     if is_held || node.state == ProcessState::Stopped {
         return;
     }
@@ -31,8 +34,8 @@ pub(crate) fn add_reported_obstruction(node: &mut NodeSnapshot, observed: &Obser
     let of_signer = observed.signer_problems.get(&wanted.node).cloned();
     let fault = of_signer.or_else(|| key_fault(observed, found, wanted));
     if let Some(fault) = fault.or_else(|| store_fault(observed, &found.process, wanted, node.is_outdated())) {
-        node.obstruction = Some(Obstruction {
-            kind: ObstructionKind::ReportedByNode,
+        node.restart_blocker = Some(RestartBlocker {
+            kind: RestartBlockerKind::ReportedByNode,
             message: format!("{fault}. To restart it regardless, set spec.suspend on the Node until it has stopped"),
         });
     }

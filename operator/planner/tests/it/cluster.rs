@@ -5,7 +5,8 @@ use althing_planner::manifest::Manifests;
 use althing_planner::name::GroupName;
 use althing_planner::pki::inspect;
 use althing_planner::plan::{
-    FileContent, Identity, NamespacePlan, Obstruction, ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step,
+    FileContent, Identity, NamespacePlan, PodProblem, PodProblemKind, ProcessState, RestartBlocker, RestartBlockerKind,
+    Step,
 };
 use althing_planner::restarts::Rule;
 use althing_planner::restarts::{DisruptionReason, Verdict};
@@ -491,12 +492,12 @@ fn a_node_is_dialled_at_the_port_that_it_listens_on() {
 #[test]
 fn drain_waits_when_a_stopped_node_would_lose_its_volume() {
     let (all, mut edge) = running_in_cluster();
-    let kind = ObstructionKind::VolumeDeleted;
+    let kind = RestartBlockerKind::VolumeDeleted;
     let message = "its claim is being deleted".to_owned();
     edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
     edge.observed
-        .obstructed
-        .insert(node("node-1"), Obstruction { kind, message });
+        .restart_blockers
+        .insert(node("node-1"), RestartBlocker { kind, message });
     edge.observed
         .evictions
         .insert(node("node-1"), DisruptionReason::MachineDrained);

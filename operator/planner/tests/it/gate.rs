@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_planner::health::status::{ConditionType, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::GroupName;
-use althing_planner::plan::{Obstruction, ObstructionKind, ProcessState};
+use althing_planner::plan::{ProcessState, RestartBlocker, RestartBlockerKind};
 use althing_planner::restarts::{DeclaredGroup, Rule, take_snapshot};
 use althing_planner::restarts::{DisruptionReason, Verdict};
 use althing_types::FaultModel;
@@ -170,15 +170,15 @@ fn drain_waits_when_another_sealer_has_no_present_answer() {
 #[test]
 fn stopped_node_names_the_obstruction_when_it_is_outdated() {
     for (kind, reason) in [
-        (ObstructionKind::MachineClosed, Reason::Unschedulable),
-        (ObstructionKind::PodRefused, Reason::PodRefused),
+        (RestartBlockerKind::MachineClosed, Reason::Unschedulable),
+        (RestartBlockerKind::PodRefused, Reason::PodRefused),
     ] {
         let (all, mut edge) = running_in_cluster();
         edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
         let message = "the cause".to_owned();
         edge.observed
-            .obstructed
-            .insert(node("node-1"), Obstruction { kind, message });
+            .restart_blockers
+            .insert(node("node-1"), RestartBlocker { kind, message });
         let plan = edge.plan(&with_image(&all, "node:2"), "trade", now());
         let ready = status(&plan, "node-1").condition(ConditionType::Ready).unwrap();
         assert_eq!((ready.reason, ready.message.as_str()), (reason, "the cause"));

@@ -2,7 +2,7 @@
 
 use althing_crds::v1alpha1::NodeSpec;
 use althing_planner::manifest::Manifests;
-use althing_planner::plan::{Obstruction, ObstructionKind};
+use althing_planner::plan::{RestartBlocker, RestartBlockerKind};
 use althing_planner::restarts::Rule;
 use althing_planner::restarts::{DisruptionReason, Verdict};
 use althing_types::encryption::EncryptionStatus;
@@ -91,11 +91,11 @@ fn changes_wait_while_the_key_in_an_hsm_cannot_sign() {
 #[test]
 fn drain_of_a_cordoned_machine_waits_while_the_data_key_fails() {
     let (all, mut edge) = with_sealed_vault();
-    let cordon = Obstruction {
-        kind: ObstructionKind::MachineClosed,
+    let cordon = RestartBlocker {
+        kind: RestartBlockerKind::MachineClosed,
         message: "it is cordoned".to_owned(),
     };
-    edge.observed.obstructed.insert(node(NODE), cordon);
+    edge.observed.restart_blockers.insert(node(NODE), cordon);
     edge.observed
         .evictions
         .insert(node(NODE), DisruptionReason::MachineDrained);
@@ -119,17 +119,17 @@ fn missed_answer_does_not_release_a_restart() {
 fn missed_answer_does_not_keep_a_hold_that_had_another_cause() {
     let (all, mut edge) = with_sealed_vault();
     encryption(&mut edge).problem = None;
-    let refusal = Obstruction {
-        kind: ObstructionKind::PodRefused,
+    let refusal = RestartBlocker {
+        kind: RestartBlockerKind::PodRefused,
         message: "the quota is exceeded".to_owned(),
     };
-    edge.observed.obstructed.insert(node(NODE), refusal);
+    edge.observed.restart_blockers.insert(node(NODE), refusal);
     edge.observed
         .restarts
         .insert(node(NODE), DisruptionReason::RestartRequested);
     assert!(held(&mut edge, &all).unwrap().contains("quota"));
     edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
-    edge.observed.obstructed.clear();
+    edge.observed.restart_blockers.clear();
     edge.observed.reports.remove(&node(NODE));
     let verdict = edge.plan(&all, "trade", now()).disruptions.remove(0).verdict;
     let is_held = matches!(verdict, Verdict::Blocked { rule, .. } if rule == Rule::SuccessorFirst);

@@ -14,7 +14,7 @@ use crate::kinds::node::NodeFacts;
 use crate::kinds::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::plan::file::is_checkpoint_record;
-use crate::plan::{ObstructionKind, PodProblem, PodProblemKind, ProcessState, Step};
+use crate::plan::{PodProblem, PodProblemKind, ProcessState, RestartBlockerKind, Step};
 use crate::restarts::{Disruption, Verdict};
 use crate::restarts::{NodeSnapshot, Rule, data_key_warning, images};
 
@@ -125,8 +125,8 @@ impl StatusContext<'_> {
         if let Some(refusal) = self.outcomes.refused_join(self.ctx, name) {
             return Progress::Stalled(refusal);
         }
-        let obstruction = self.ctx.observed.obstructed.get(name);
-        if let Some(lost) = obstruction.filter(|it| it.kind == ObstructionKind::VolumeDeleted) {
+        let restart_blocker = self.ctx.observed.restart_blockers.get(name);
+        if let Some(lost) = restart_blocker.filter(|it| it.kind == RestartBlockerKind::VolumeDeleted) {
             return Progress::Stalled(NotReadyCause::new(Reason::VolumeDeleted, lost.message.clone()));
         }
         let found = self.snapshot.nodes.get(name);
@@ -136,13 +136,13 @@ impl StatusContext<'_> {
         }
         let state = found.map(|node| node.state);
         if state == Some(ProcessState::Stopped)
-            && let Some(it) = obstruction
+            && let Some(it) = restart_blocker
         {
-            if it.kind == ObstructionKind::PodRefused {
+            if it.kind == RestartBlockerKind::PodRefused {
                 return Progress::Reconciling(NotReadyCause::new(Reason::PodRefused, it.message.clone()));
             }
             // The problem of its present pod may have been corrected in the manifest.
-            if it.kind == ObstructionKind::MachineClosed && found.is_some_and(NodeSnapshot::is_outdated) {
+            if it.kind == RestartBlockerKind::MachineClosed && found.is_some_and(NodeSnapshot::is_outdated) {
                 return Progress::Reconciling(NotReadyCause::new(Reason::Unschedulable, it.message.clone()));
             }
         }

@@ -5,7 +5,7 @@ mod world;
 
 use std::collections::BTreeSet;
 
-use althing_planner::plan::{Obstruction, ObstructionKind, ProcessState};
+use althing_planner::plan::{ProcessState, RestartBlocker, RestartBlockerKind};
 use althing_planner::restarts::{Budget, LeaseDecision, Leases, NamespaceSnapshot, Rule};
 use althing_planner::restarts::{Disruption, DisruptionReason, Verdict};
 use jiff::SignedDuration;
@@ -310,17 +310,17 @@ fn a_machine_that_stays_cordoned_holds_up_no_change_of_others() {
 fn obstructed_node_is_not_disrupted_and_takes_no_turn() {
     let world = World::rolling(4);
     for (kind, drain_is_allowed) in [
-        (ObstructionKind::NotAccepted, true),
-        (ObstructionKind::MachineClosed, true),
-        (ObstructionKind::VolumeDeleted, false),
-        (ObstructionKind::PodRefused, false),
-        (ObstructionKind::ReportedByNode, false),
+        (RestartBlockerKind::NotAccepted, true),
+        (RestartBlockerKind::MachineClosed, true),
+        (RestartBlockerKind::VolumeDeleted, false),
+        (RestartBlockerKind::PodRefused, false),
+        (RestartBlockerKind::ReportedByNode, false),
     ] {
-        let obstruct = |snapshot: &mut NamespaceSnapshot| {
+        let block_restart = |snapshot: &mut NamespaceSnapshot| {
             let message = "the cause".to_owned();
-            snapshot.nodes.get_mut(&name(1)).unwrap().obstruction = Some(Obstruction { kind, message });
+            snapshot.nodes.get_mut(&name(1)).unwrap().restart_blocker = Some(RestartBlocker { kind, message });
         };
-        let decided = world.decide_seeing(obstruct);
+        let decided = world.decide_seeing(block_restart);
         assert_eq!(blocked_by(&decided, 1), Some((Rule::SuccessorFirst, "the cause")));
         assert_eq!(world.chosen(&decided), Some(2), "{decided:#?}");
         let mut drained = World::rolling(4);
@@ -328,7 +328,7 @@ fn obstructed_node_is_not_disrupted_and_takes_no_turn() {
             member.wanted = member.image;
         }
         drained.members[1].drained = true;
-        let decided = drained.decide_seeing(obstruct);
+        let decided = drained.decide_seeing(block_restart);
         assert_eq!(drained.chosen(&decided) == Some(1), drain_is_allowed, "{kind:?}");
     }
 }
