@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use althing_local_edge::{LocalNode, LocalView};
-use althing_planner::governance::{Act, ChainView, by_account, keep_newest, rpc, sign_acts};
+use althing_planner::governance::{ChainView, GovernanceTransaction, by_account, keep_newest, rpc, sign_transactions};
 use althing_planner::name::{GroupName, Namespace, NodeName};
 use althing_planner::pki::PrivateKey;
 use althing_types::GroupId;
@@ -63,12 +63,16 @@ pub(crate) async fn fetch_all(
 }
 
 /// Submits the agencies' transactions to the first node of each group that accepts them. Does not wait for a block.
-pub(crate) async fn submit(view: &LocalView, namespace: &Namespace, acts: &[Act]) -> anyhow::Result<()> {
-    for ((_, agency), acts) in by_account(acts) {
+pub(crate) async fn submit(
+    view: &LocalView,
+    namespace: &Namespace,
+    transactions: &[GovernanceTransaction],
+) -> anyhow::Result<()> {
+    for ((_, agency), transactions) in by_account(transactions) {
         let key = view.governance_key(namespace, &agency)?;
         let mut refused = None;
         for node in running(view, namespace)? {
-            match submit_to(&node, &key, &acts).await {
+            match submit_to(&node, &key, &transactions).await {
                 Some(Ok(())) => {
                     refused = None;
                     break;
@@ -86,11 +90,15 @@ pub(crate) async fn submit(view: &LocalView, namespace: &Namespace, acts: &[Act]
 
 /// Signs the governance transactions of one account in one group, and submits them to `node`. Returns `None` if the
 /// node does not run that group.
-async fn submit_to(node: &LocalNode, key: &PrivateKey, acts: &[Act]) -> Option<anyhow::Result<()>> {
-    let group = acts.first()?.chain.group;
+async fn submit_to(
+    node: &LocalNode,
+    key: &PrivateKey,
+    transactions: &[GovernanceTransaction],
+) -> Option<anyhow::Result<()>> {
+    let group = transactions.first()?.chain.group;
     let runs = node.process.groups.iter().any(|member| member.id == group);
     let sent = async {
-        let signed = sign_acts(acts, key)?;
+        let signed = sign_transactions(transactions, key)?;
         let answer = post(node, group, &rpc::send(&signed)).await?;
         rpc::parse_submission(&answer, signed.len()).context("send a transaction")
     };

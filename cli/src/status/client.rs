@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use althing_planner::governance::{Act, ChainView, rpc, sign_acts};
+use althing_planner::governance::{ChainView, GovernanceTransaction, rpc, sign_transactions};
 use althing_planner::plan::Identity;
 use althing_types::{B256, GroupId};
 use anyhow::{Context, anyhow};
@@ -187,21 +187,25 @@ impl StatusClient {
     /// # Errors
     ///
     /// Fails if the key cannot be read or used, or if no node accepts the transaction.
-    pub async fn submit(&self, status: &NamespaceStatus, act: &Act) -> anyhow::Result<B256> {
-        let key = self.backend.key(Identity::Governance(act.agency.clone())).await?;
-        self.submit_with(status, act, &key).await
+    pub async fn submit(&self, status: &NamespaceStatus, transaction: &GovernanceTransaction) -> anyhow::Result<B256> {
+        let key = self
+            .backend
+            .key(Identity::Governance(transaction.agency.clone()))
+            .await?;
+        self.submit_with(status, transaction, &key).await
     }
 
     /// Does what [`Self::submit`] does, but signs with `key`.
     pub(crate) async fn submit_with(
         &self,
         status: &NamespaceStatus,
-        act: &Act,
+        transaction: &GovernanceTransaction,
         key: &althing_planner::pki::PrivateKey,
     ) -> anyhow::Result<B256> {
-        let signed = sign_acts(std::slice::from_ref(act), key).with_context(|| format!("sign as {}", act.agency))?;
+        let signed = sign_transactions(std::slice::from_ref(transaction), key)
+            .with_context(|| format!("sign as {}", transaction.agency))?;
         let hash = signed.first().context("nothing was signed")?.hash;
-        let group = act.chain.group;
+        let group = transaction.chain.group;
         let path = format!("/group/{group}");
         let request = rpc::send(&signed);
         let mut hosts: Vec<_> = status.hosts(group).filter(|(_, it)| it.height.is_some()).collect();

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use althing_governance::{Ballot, ChangeRequest, Governance};
-use althing_planner::governance::{Act, Call, Names, rpc};
+use althing_planner::governance::{Call, GovernanceTransaction, Names, rpc};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::PrivateKey;
 use althing_planner::transaction::ChainTarget;
@@ -88,7 +88,12 @@ impl Voter {
 ///
 /// Fails if the group's state or genesis is unknown, if the voter has no committee seat or has no
 /// vote to withdraw, if the vote is for an unverified key, or if the group lacks the quorum to record the transaction.
-pub fn act(status: &NamespaceStatus, approval: &Approval, voter: &Voter, withdraw: bool) -> anyhow::Result<Act> {
+pub fn build_transaction(
+    status: &NamespaceStatus,
+    approval: &Approval,
+    voter: &Voter,
+    withdraw: bool,
+) -> anyhow::Result<GovernanceTransaction> {
     let agency = &voter.name;
     let name = &approval.group;
     let program = status.platform.program();
@@ -135,7 +140,7 @@ pub fn act(status: &NamespaceStatus, approval: &Approval, voter: &Voter, withdra
             seen: view.now.height,
         }
     };
-    Ok(Act {
+    Ok(GovernanceTransaction {
         group: name.clone(),
         chain: ChainTarget::of(genesis, view),
         agency: agency.clone(),
@@ -148,8 +153,8 @@ pub fn act(status: &NamespaceStatus, approval: &Approval, voter: &Voter, withdra
 ///
 /// # Errors
 ///
-/// Fails if [`act`] cannot build the transaction, if it cannot be signed and submitted, or if no result appears within
-/// 30 seconds.
+/// Fails if [`build_transaction`] cannot build the transaction, if it cannot be signed and submitted, or if no result
+/// appears within 30 seconds.
 pub async fn cast(
     client: &StatusClient,
     status: &NamespaceStatus,
@@ -157,11 +162,11 @@ pub async fn cast(
     voter: &Voter,
     withdraw: bool,
 ) -> anyhow::Result<Outcome> {
-    let act = act(status, approval, voter, withdraw)?;
+    let transaction = build_transaction(status, approval, voter, withdraw)?;
     let account = voter.account;
     let hash = match &voter.key {
-        Some(key) => client.submit_with(status, &act, key).await?,
-        None => client.submit(status, &act).await?,
+        Some(key) => client.submit_with(status, &transaction, key).await?,
+        None => client.submit(status, &transaction).await?,
     };
     let receipt_request = rpc::receipt_request(approval.group_id, hash);
     let is_access = approval

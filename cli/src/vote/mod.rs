@@ -20,7 +20,7 @@ use crate::status::{Approval, Gap, GroupState, NamespaceStatus, StatusClient};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 
-pub use cast::{Outcome, Voter, act, cast, outcome};
+pub use cast::{Outcome, Voter, build_transaction, cast, outcome};
 pub use verification::Verification;
 pub(crate) use verification::{Unverified, check_verified};
 
@@ -114,8 +114,8 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
         Some(effect) if !args.withdraw => format!("; {effect}"),
         _ => String::new(),
     };
-    let act = act(&status, approval, &voter, args.withdraw)?;
-    output::line_to_stderr(&format!("{act}{effect}"));
+    let transaction = build_transaction(&status, approval, &voter, args.withdraw)?;
+    output::line_to_stderr(&format!("{transaction}{effect}"));
     if let Some(owner) = &approval.owner {
         output::line_to_stderr(&format!("{} belongs to {owner}", approval.subject));
     }

@@ -35,7 +35,7 @@ fn listing(seen: &Observation) -> String {
 /// Returns the description of the local agency's vote or withdrawal, or the reason why it is refused.
 fn vote(seen: &Observation, withdraw: bool) -> Result<String, String> {
     let status = NamespaceStatus::of(seen);
-    let planned = act(
+    let planned = build_transaction(
         &status,
         &status.approvals[0],
         &Voter::agency(&status, status.index.own.first().unwrap()).unwrap(),

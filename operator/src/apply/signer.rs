@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use althing_planner::edge::entropy::with_entropy;
 use althing_planner::exchange::attestation_record::AttestationOrder;
-use althing_planner::governance::{Act, sign_acts};
+use althing_planner::governance::{GovernanceTransaction, sign_transactions};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::SignerName;
 use althing_planner::pki::{self, IssuerMaterial, PrivateKey, issue, request};
@@ -149,11 +149,15 @@ impl<'a> Signer<'a> {
     }
 
     /// Signs the governance calls of one account.
-    pub(crate) async fn acts(&self, identity: &Identity, acts: &[Act]) -> Result<Vec<SignedTransaction>, WriteError> {
+    pub(crate) async fn governance_transactions(
+        &self,
+        identity: &Identity,
+        transactions: &[GovernanceTransaction],
+    ) -> Result<Vec<SignedTransaction>, WriteError> {
         let what = format!("sign for {identity}");
         let key = self.key(&what, identity).await?;
-        let (acts, used) = (acts.to_vec(), Arc::clone(&key));
-        sign_with(what, &[&key], move || Ok(sign_acts(&acts, &used)?)).await
+        let (transactions, used) = (transactions.to_vec(), Arc::clone(&key));
+        sign_with(what, &[&key], move || Ok(sign_transactions(&transactions, &used)?)).await
     }
 
     /// Issues the ordered certificate and returns it in PEM format.

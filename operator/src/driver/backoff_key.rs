@@ -2,7 +2,7 @@
 
 use alloy_primitives::B256;
 use althing_governance::{ChangeId, Subject};
-use althing_planner::governance::{Act, Call};
+use althing_planner::governance::{Call, GovernanceTransaction};
 use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::plan::{Identity, Step};
 use althing_types::NodeId;
@@ -68,8 +68,8 @@ impl BackoffKey {
         })
     }
 
-    pub(super) fn of_act(act: &Act) -> Self {
-        let call = match &act.call {
+    pub(super) fn of_transaction(transaction: &GovernanceTransaction) -> Self {
+        let call = match &transaction.call {
             Call::Vote { ballot, .. } => CallKey::Vote {
                 subject: ballot.request.subject(),
                 number: ballot.number,
@@ -79,7 +79,7 @@ impl BackoffKey {
             Call::RequestLease(request) => CallKey::RequestLease(request.node),
             Call::ReturnLease { node, .. } => CallKey::ReturnLease(*node),
         };
-        Self::Call(act.group.clone(), act.agency.clone(), call)
+        Self::Call(transaction.group.clone(), transaction.agency.clone(), call)
     }
 }
 
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn key_of_a_call_ignores_its_description_and_height() {
         let key = |node, height, subject: &str| {
-            BackoffKey::of_act(&Act {
+            BackoffKey::of_transaction(&GovernanceTransaction {
                 group: GroupName::new("group-1").unwrap(),
                 chain: ChainTarget {
                     chain_id: 1,

@@ -116,7 +116,7 @@ pub(super) fn poll_rate(snapshot: &NamespaceSnapshot) -> PollRate {
     let has_new_pods = !observed.unconfirmed.is_subset(&observed.unresponsive);
     if plan.statuses.iter().any(is_starting) {
         PollRate::Starting
-    } else if snapshot.awaits_first_poll || has_new_pods || !plan.acts.is_empty() || !plan.leases.is_empty() {
+    } else if snapshot.awaits_first_poll || has_new_pods || !plan.transactions.is_empty() || !plan.leases.is_empty() {
         PollRate::Waiting
     } else {
         PollRate::Idle

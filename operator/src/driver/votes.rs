@@ -1,9 +1,9 @@
-//! Signs the planned governance calls (*acts*, such as votes) with the keys of this namespace's agencies, and submits
+//! Signs the planned governance transactions, such as votes, with the keys of this namespace's agencies, and submits
 //! them to its nodes in the group.
 
 use std::collections::BTreeSet;
 
-use althing_planner::governance::{Act, by_account, sources};
+use althing_planner::governance::{GovernanceTransaction, by_account, sources};
 use althing_planner::name::{AgencyName, NodeName};
 use althing_planner::plan::Identity;
 use althing_types::status::GroupRole;
@@ -21,29 +21,29 @@ use crate::node_client::{RequestError, send};
 /// Signs and submits the plan's governance calls, such as votes and requests for a restart lease (permission to take a
 /// node down). They are idempotent, and are submitted again until a poll finds them on the chain.
 pub(super) async fn cast(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
-    if snapshot.plan.acts.is_empty() {
+    if snapshot.plan.transactions.is_empty() {
         return;
     }
     let node_endpoints = node_endpoints(&snapshot.cached.manifests, &snapshot.objects);
-    for ((_, agency), acts) in by_account(&snapshot.plan.acts) {
-        let due = |act: &&Act| {
+    for ((_, agency), transactions) in by_account(&snapshot.plan.transactions) {
+        let due = |transaction: &&GovernanceTransaction| {
             reconciliation
                 .backoff
-                .is_due(&BackoffKey::of_act(act), "", snapshot.now)
+                .is_due(&BackoffKey::of_transaction(transaction), "", snapshot.now)
         };
-        let Some(first) = acts.first().filter(due) else {
+        let Some(first) = transactions.first().filter(due) else {
             continue;
         };
-        match submit(reconciliation, snapshot, &node_endpoints, &agency, &acts).await {
-            Ok(()) => acts
+        match submit(reconciliation, snapshot, &node_endpoints, &agency, &transactions).await {
+            Ok(()) => transactions
                 .iter()
-                .for_each(|act| info!(namespace = %reconciliation.namespace, "sent: {act}")),
+                .for_each(|transaction| info!(namespace = %reconciliation.namespace, "sent: {transaction}")),
             Err(error) => {
                 warn!(namespace = %reconciliation.namespace, "{first} is not sent yet: {error}");
                 reconciliation.context.metrics.count_failure(Failure::UnsentVote);
                 reconciliation
                     .backoff
-                    .record_failure(BackoffKey::of_act(first), "", snapshot.now, None);
+                    .record_failure(BackoffKey::of_transaction(first), "", snapshot.now, None);
             }
         }
     }
@@ -54,10 +54,10 @@ async fn submit(
     snapshot: &NamespaceSnapshot,
     node_endpoints: &NodeEndpoints,
     agency: &AgencyName,
-    acts: &[Act],
+    transactions: &[GovernanceTransaction],
 ) -> Result<(), RequestError> {
     let refused = |error: &dyn std::fmt::Display| RequestError::Answer(error.to_string());
-    let Some(group) = acts.first().map(|act| act.chain.group) else {
+    let Some(group) = transactions.first().map(|transaction| transaction.chain.group) else {
         return Ok(());
     };
     let reports = &snapshot.state.observed.reports;
@@ -87,7 +87,9 @@ async fn submit(
     let state = &snapshot.state;
     let writer = &reconciliation.context.writer;
     let signer = Signer::new(writer, &snapshot.cached.manifests, &state.observed, &state.locations);
-    let signed = signer.acts(&Identity::Governance(agency.clone()), acts).await?;
+    let signed = signer
+        .governance_transactions(&Identity::Governance(agency.clone()), transactions)
+        .await?;
     let signed = &signed;
     let mut requests = vec![];
     for node in nodes {

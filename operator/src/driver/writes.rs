@@ -66,13 +66,13 @@ impl Reconciliation<'_> {
     /// data or a genesis. Steps in back-off are skipped. Returns the number of successful steps.
     async fn write_steps(&mut self, snapshot: &NamespaceSnapshot, lowering: &LoweringContext<'_>) -> usize {
         // Prune the back-off entries in every round, because a tenant can keep a reconciliation from reaching its end.
-        let acts = snapshot.plan.acts.iter().map(BackoffKey::of_act);
+        let transactions = snapshot.plan.transactions.iter().map(BackoffKey::of_transaction);
         let pending: BTreeSet<_> = snapshot
             .plan
             .steps
             .iter()
             .filter_map(BackoffKey::of_step)
-            .chain(acts)
+            .chain(transactions)
             .collect();
         self.backoff.retain(|key| key.is_child() || pending.contains(key));
         // A step depends on several manifests, so a change to any manifest ends its back-off. So does one of a signer.

@@ -275,14 +275,14 @@ async fn vote(
 ) -> Vec<String> {
     let mut waits = vec![];
     for plan in plans {
-        for act in &plan.acts {
-            if voted.insert(act.to_string()) {
-                progress.done(&act.to_string());
+        for transaction in &plan.transactions {
+            if voted.insert(transaction.to_string()) {
+                progress.done(&transaction.to_string());
             }
         }
-        waits.extend(plan.acts.iter().map(ToString::to_string));
+        waits.extend(plan.transactions.iter().map(ToString::to_string));
         // A failed submission is retried; its error is reported on timeout.
-        if let Err(error) = chain::submit(view, &plan.namespace, &plan.acts).await {
+        if let Err(error) = chain::submit(view, &plan.namespace, &plan.transactions).await {
             waits.push(format!("{error:#}"));
         }
     }

@@ -160,13 +160,16 @@ fn processes(plan: &NamespacePlan) -> impl Iterator<Item = Action> {
 
 /// Lists the votes that the local agencies would cast, and the declared changes that wait for a vote by hand.
 fn votes(plan: &NamespacePlan) -> impl Iterator<Item = Action> {
-    let cast = plan.acts.iter().filter_map(|act| {
-        let action = match act.call {
+    let cast = plan.transactions.iter().filter_map(|transaction| {
+        let action = match transaction.call {
             Call::Vote { .. } => "vote",
             Call::Withdraw { .. } => "withdraw",
             _ => return None,
         };
-        let what = format!("as {} in {}: {}", act.agency, act.group, act.subject);
+        let what = format!(
+            "as {} in {}: {}",
+            transaction.agency, transaction.group, transaction.subject
+        );
         Some(Action { action, what })
     });
     let groups = plan

@@ -164,8 +164,8 @@ pub(crate) async fn post(cx: &Context, backend: &Backend, form: &Fields) -> anyh
     // The call names the block that was just read, so the chain rejects it if the vote or the committee changes before
     // it is executed (ADR 0030).
     let voter = althing_cli::vote::Voter::agency(&cx.status, offer.agency)?;
-    let act = althing_cli::vote::act(&cx.status, open.approval, &voter, offer.is_withdrawal)?;
-    let hash = backend.client().submit(&cx.status, &act).await?;
+    let transaction = althing_cli::vote::build_transaction(&cx.status, open.approval, &voter, offer.is_withdrawal)?;
+    let hash = backend.client().submit(&cx.status, &transaction).await?;
     let receipt = tokio::time::timeout(TIMEOUT, receipt(cx, backend, &open, hash))
         .await
         .ok();

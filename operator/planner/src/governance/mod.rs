@@ -1,14 +1,14 @@
 //! Decides how local agencies vote, by comparing a Group's `spec.agreed` with the governance state on its chain
 //! (spec/governance.md 1).
 //!
-//! The result is a list of transactions to send (`Act`), and an explanation for each change that is still waiting. The
-//! module performs no I/O.
+//! The result is a list of transactions to send (`GovernanceTransaction`), and an explanation for each change that is
+//! still waiting. The module performs no I/O.
 //!
 //! ```text
 //! Group.spec.agreed ─▶ Entry (node, agency or key; its number) ─┐
-//! own nodes' answers ─▶ ChainView ──────────────────────────────┼─▶ plan_votes ─▶ VotePlan { acts, changes, differences }
+//! own nodes' answers ─▶ ChainView ──────────────────────────────┼─▶ plan_votes ─▶ VotePlan { transactions, … }
 //! own agencies with a seat ─▶ Voter ────────────────────────────┘
-//! Act ─▶ crate::transaction, signed with the agency's governance key
+//! GovernanceTransaction ─▶ crate::transaction, signed with the agency's governance key
 //! ```
 //!
 //! # Invariants
@@ -20,7 +20,6 @@
 //! - A transaction is planned again until the chain reflects it. This is safe: at the same block it is the identical
 //!   transaction, and at a later block the chain refuses the duplicate.
 
-mod act;
 mod approval;
 mod change;
 mod effect;
@@ -29,17 +28,18 @@ mod names;
 mod owners;
 pub mod rpc;
 pub mod tolerance;
+mod transaction;
 mod version;
 mod view;
 mod votes;
 mod witnesses;
 
-pub use act::{Act, Call, RETURNING, by_account, sign_acts};
 pub use approval::{OpenChange, open};
 pub use change::{Change, Stage};
 pub use effect::{Deployment, Effect, Majority, SealerTolerance};
 pub use entry::{Entry, Unresolved, entries, requested_entries};
 pub use names::{Names, UnverifiedKey, role_text, short};
+pub use transaction::{Call, GovernanceTransaction, RETURNING, by_account, sign_transactions};
 pub use version::{AwaitedSealer, awaited_sealers};
 pub use view::{ChainView, ResponseError, keep_newest, sources};
 pub use votes::{AgencyRequest, VotePlan, Voter, VotingContext, plan_votes};

@@ -13,7 +13,7 @@ use althing_governance::{
 use althing_types::Address;
 
 use super::change::status_text;
-use super::{Act, Call, ChainView, Change, Entry, Names, Stage, awaited_sealers, short};
+use super::{Call, ChainView, Change, Entry, GovernanceTransaction, Names, Stage, awaited_sealers, short};
 use crate::health::status::abridge_list;
 use crate::name::{AgencyName, GroupName};
 use crate::transaction::ChainTarget;
@@ -58,7 +58,7 @@ pub struct VotingContext<'a> {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct VotePlan {
     /// The governance transactions that local agencies must submit now.
-    pub acts: Vec<Act>,
+    pub transactions: Vec<GovernanceTransaction>,
     /// The changes to list in the Group's status: those open on the chain, and those declared or requested but not
     /// open.
     pub changes: Vec<Change>,
@@ -75,7 +75,7 @@ pub fn plan_votes(context: &VotingContext<'_>, chain: &ChainView) -> VotePlan {
         context,
         chain,
         simulated: chain.governance.clone(),
-        acts: vec![],
+        transactions: vec![],
         changes: BTreeMap::new(),
         differences: vec![],
         permission_differs: false,
@@ -89,7 +89,7 @@ pub fn plan_votes(context: &VotingContext<'_>, chain: &ChainView) -> VotePlan {
         .iter()
         .for_each(|request| comparison.record_request(request));
     VotePlan {
-        acts: comparison.acts,
+        transactions: comparison.transactions,
         changes: comparison.changes.into_values().collect(),
         differences: comparison.differences,
         permission_differs: comparison.permission_differs,
@@ -101,7 +101,7 @@ struct Comparison<'a> {
     chain: &'a ChainView,
     /// A copy of the governance state with the calls planned so far applied. A call that it refuses is not sent.
     simulated: Governance,
-    acts: Vec<Act>,
+    transactions: Vec<GovernanceTransaction>,
     changes: BTreeMap<ChangeId, Change>,
     differences: Vec<String>,
     permission_differs: bool,
@@ -221,8 +221,8 @@ impl Comparison<'_> {
         if pending.is_deferred && pending.blocked_by.is_none() {
             let voter = self.eligible_voters().next().cloned();
             if let Some(voter) = voter {
-                // An act planned earlier may have invalidated this one; it is reconsidered at the next block.
-                drop(self.act(&voter, subject, Call::Advance(pending.id)));
+                // A transaction planned earlier may have invalidated this one; it is reconsidered at the next block.
+                drop(self.plan_transaction(&voter, subject, Call::Advance(pending.id)));
             }
         }
         let why = pending.blocked_by.map_or_else(
@@ -261,7 +261,7 @@ impl Comparison<'_> {
             voted_in: found.at.height,
         };
         // A refusal is harmless: an earlier call in this plan has passed a change that discards the vote.
-        drop(self.act(voter, subject, call));
+        drop(self.plan_transaction(voter, subject, call));
     }
 
     /// Lists a governance change that another agency has requested in the Group's status, without voting for it. Skips
@@ -314,7 +314,7 @@ impl Comparison<'_> {
                 ballot: ballot.clone(),
                 seen: self.chain.now.height,
             };
-            match self.act(voter, subject, vote) {
+            match self.plan_transaction(voter, subject, vote) {
                 Ok(GovernanceOutcome::Passed) => break,
                 Ok(GovernanceOutcome::Recorded) => {}
                 Err(refusal) => {
@@ -358,10 +358,15 @@ impl Comparison<'_> {
     }
 
     /// Simulates `call` after the calls already planned, and adds it to the plan unless the chain would refuse it.
-    fn act(&mut self, voter: &Voter, subject: &Subject, call: Call) -> Result<GovernanceOutcome, GovernanceRefusal> {
-        // Later acts of this plan are checked against the effect of this one.
+    fn plan_transaction(
+        &mut self,
+        voter: &Voter,
+        subject: &Subject,
+        call: Call,
+    ) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        // Later transactions of this plan are checked against the effect of this one.
         let outcome = call.simulate(&mut self.simulated, self.chain.now, voter.account)?;
-        self.acts.push(Act {
+        self.transactions.push(GovernanceTransaction {
             group: self.context.group.clone(),
             chain: self.context.chain,
             agency: voter.agency.clone(),

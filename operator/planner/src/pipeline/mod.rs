@@ -120,10 +120,10 @@ pub fn plan(
         steps,
         disruptions,
         // Lease transactions come before votes.
-        acts: lease_plan
-            .acts
+        transactions: lease_plan
+            .transactions
             .into_iter()
-            .chain(vote_plans.into_values().flat_map(|group| group.acts))
+            .chain(vote_plans.into_values().flat_map(|group| group.transactions))
             .collect(),
         leases: lease_plan.held,
         statuses,

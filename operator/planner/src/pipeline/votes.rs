@@ -15,7 +15,7 @@ use crate::transaction::ChainTarget;
 
 /// The maximum number of vote transactions in one plan, divided equally among the groups. Each seat votes on each entry
 /// in each group, so there can be many. Later plans contain the rest.
-const ACTS_MAX: usize = 4096;
+const TRANSACTIONS_MAX: usize = 4096;
 
 impl Outcomes {
     /// Iterates over the planned groups whose on-chain governance state has been observed, each with that state.
@@ -37,7 +37,7 @@ impl Outcomes {
 
     /// Plans the votes for each group, by comparing its observed on-chain state with `spec.agreed`.
     pub(super) fn vote_plans(&self, ctx: &Context<'_>, voters: &[Voter]) -> BTreeMap<GroupName, VotePlan> {
-        let share = ACTS_MAX.div_ceil(self.groups.len().max(1));
+        let share = TRANSACTIONS_MAX.div_ceil(self.groups.len().max(1));
         let vote_plans = self.chains(ctx).map(|(group, GroupChain { chain, view })| {
             let name = &group.group.name;
             let requests = self.requests(name);
@@ -50,8 +50,8 @@ impl Outcomes {
                 names: self.names(),
             };
             let mut plan = plan_votes(&context, view);
-            plan.acts.truncate(share);
-            plan.acts.shrink_to_fit();
+            plan.transactions.truncate(share);
+            plan.transactions.shrink_to_fit();
             (name.clone(), plan)
         });
         vote_plans.collect()

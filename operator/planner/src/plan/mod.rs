@@ -47,7 +47,7 @@ pub use process::{
 };
 pub use step::Step;
 
-use crate::governance::Act;
+use crate::governance::GovernanceTransaction;
 use crate::health::status::{ObjectRef, ObjectStatus};
 use crate::name::{ConsortiumName, GroupName, Namespace, NodeName};
 use crate::restarts::{Disruption, HeldLease};
@@ -64,7 +64,7 @@ pub struct NamespacePlan {
     pub disruptions: Vec<Disruption>,
     /// The governance transactions, such as votes, that local agencies should send. Each plan repeats them until the
     /// chain reflects them.
-    pub acts: Vec<Act>,
+    pub transactions: Vec<GovernanceTransaction>,
     /// The on-chain restart leases that local agencies hold or wait for. A lease is returned when its node is in sync
     /// again.
     pub leases: Vec<HeldLease>,

@@ -207,11 +207,16 @@ fn request_is_shown_but_gets_no_vote_unless_declared() {
         why,
         "agency-d asks for it; to vote for it, add an entry spec.agreed.members[node-5] with change 1"
     );
-    assert!(plan.acts.is_empty(), "a request is no vote");
+    assert!(plan.transactions.is_empty(), "a request is no vote");
     fixture.declare(json!({"members": joins(1)}));
     let plan = fixture.plan();
     assert_eq!(stages(&plan), [("node-5".to_owned(), Stage::Voting)]);
-    assert!(plan.acts.iter().all(|act| matches!(act.call, Call::Vote { .. })) && plan.acts.len() == 2);
+    assert!(
+        plan.transactions
+            .iter()
+            .all(|transaction| matches!(transaction.call, Call::Vote { .. }))
+            && plan.transactions.len() == 2
+    );
 }
 
 #[test]

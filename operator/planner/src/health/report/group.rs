@@ -42,12 +42,14 @@ impl StatusContext<'_> {
         };
         let [mut ready, mut reconciling, stalled] = progress_conditions(&progress);
         // Clients can use a group while this namespace's votes are on their way.
-        if let (Progress::Ready, Some(act)) = (progress, vote_plan.and_then(|vote_plan| vote_plan.acts.first())) {
+        if let (Progress::Ready, Some(transaction)) =
+            (progress, vote_plan.and_then(|vote_plan| vote_plan.transactions.first()))
+        {
             ready = ConditionUpdate::new(
                 ConditionType::Ready,
                 ConditionStatus::True,
                 Reason::Progressing,
-                act.to_string(),
+                transaction.to_string(),
             );
             reconciling = ConditionUpdate {
                 kind: ConditionType::Reconciling,

@@ -7,7 +7,7 @@
 //! ```text
 //! Budget ─ refuses ─▶ its rule
 //!   └ grants ─▶ each group shared with other agencies, ascending ─┬─ own lease, granted, long enough ─▶ the next group
-//!                                                                 └─ else: an act that requests it, or the reason to wait
+//!                                                                 └─ else: a request for it, or the reason to wait
 //! leases that nothing needs any more ─▶ marked ─▶ returned, while their node is in sync
 //! ```
 //!
@@ -33,7 +33,7 @@ use jiff::Timestamp;
 
 use self::terms::LeaseTerms;
 use super::{Budget, DisruptionReason, GroupSnapshot, LeaseDecision, Leases, NamespaceSnapshot, Rule};
-use crate::governance::{Act, Call, ChainView, Names, RETURNING, Voter};
+use crate::governance::{Call, ChainView, GovernanceTransaction, Names, RETURNING, Voter};
 use crate::name::{AgencyName, GroupName, NodeName};
 use crate::transaction::ChainTarget;
 
@@ -83,7 +83,7 @@ pub struct HeldLease {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LeasePlan {
     /// The transactions with which local agencies request or give back restart leases, at most one per group.
-    pub acts: Vec<Act>,
+    pub transactions: Vec<GovernanceTransaction>,
     /// The on-chain restart leases that local agencies hold or wait for.
     pub held: Vec<HeldLease>,
 }
@@ -93,7 +93,7 @@ pub struct LeasePlan {
 #[derive(Debug)]
 pub struct ChainLeases<'a> {
     context: &'a LeaseContext<'a>,
-    acts: BTreeMap<GroupName, Act>,
+    transactions: BTreeMap<GroupName, GovernanceTransaction>,
     /// The on-chain restart leases that this plan uses or waits for, by group and node. They must not be returned.
     needed: BTreeSet<(GroupName, NodeName)>,
 }
@@ -151,7 +151,7 @@ impl<'a> ChainLeases<'a> {
     pub const fn new(context: &'a LeaseContext<'a>) -> Self {
         Self {
             context,
-            acts: BTreeMap::new(),
+            transactions: BTreeMap::new(),
             needed: BTreeSet::new(),
         }
     }
@@ -244,11 +244,11 @@ impl<'a> ChainLeases<'a> {
             return Err(LeaseWait::blocked(why));
         }
         // A group has one lease, and an earlier candidate of this plan has requested it.
-        if let Some(act) = self.acts.get(shared.name) {
+        if let Some(transaction) = self.transactions.get(shared.name) {
             return Err(LeaseWait::blocked(messages::requested_for_another(
                 shared.name,
                 node,
-                &act.subject,
+                &transaction.subject,
             )));
         }
         let request = LeaseRequest {
@@ -268,10 +268,10 @@ impl<'a> ChainLeases<'a> {
             }
             Ok(GovernanceOutcome::Recorded | GovernanceOutcome::Passed) => {}
         }
-        let act = self
-            .context
-            .act(shared.name, shared.chain, requester, node, Call::RequestLease(request));
-        self.acts.insert(shared.name.clone(), act);
+        let transaction =
+            self.context
+                .transaction(shared.name, shared.chain, requester, node, Call::RequestLease(request));
+        self.transactions.insert(shared.name.clone(), transaction);
         let why = in_line.unwrap_or_else(|| messages::requested(shared.name, node, &requester.agency));
         Err(LeaseWait::blocked(why))
     }
@@ -330,8 +330,15 @@ impl<'a> LeaseContext<'a> {
         }
     }
 
-    fn act(&self, group: &GroupName, chain: GroupChain<'_>, voter: &Voter, node: &NodeName, call: Call) -> Act {
-        Act {
+    fn transaction(
+        &self,
+        group: &GroupName,
+        chain: GroupChain<'_>,
+        voter: &Voter,
+        node: &NodeName,
+        call: Call,
+    ) -> GovernanceTransaction {
+        GovernanceTransaction {
             group: group.clone(),
             chain: chain.chain,
             agency: voter.agency.clone(),

@@ -4,7 +4,7 @@
 use althing_governance::{Lease, LeaseRequest};
 
 use super::{ChainLeases, GroupChain, HeldLease, LeaseContext, LeasePlan, LeaseState};
-use crate::governance::{Act, Call, RETURNING, Voter};
+use crate::governance::{Call, GovernanceTransaction, RETURNING, Voter};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 
@@ -13,7 +13,7 @@ use crate::plan::ProcessState;
 pub(super) fn finish(leases: ChainLeases<'_>) -> LeasePlan {
     let ChainLeases {
         context,
-        mut acts,
+        mut transactions,
         needed,
     } = leases;
     let mut held = vec![];
@@ -33,12 +33,16 @@ pub(super) fn finish(leases: ChainLeases<'_>) -> LeasePlan {
             granted: found.lease.granted,
         });
         let is_needed = needed.contains(&(name.clone(), found.node.clone()));
-        if !is_needed && !has_unanswered_node && !acts.contains_key(name) && has_recovered(context, name, found.node) {
-            acts.insert(name.clone(), release(context, name, *chain, &found));
+        if !is_needed
+            && !has_unanswered_node
+            && !transactions.contains_key(name)
+            && has_recovered(context, name, found.node)
+        {
+            transactions.insert(name.clone(), release(context, name, *chain, &found));
         }
     }
     LeasePlan {
-        acts: acts.into_values().collect(),
+        transactions: transactions.into_values().collect(),
         held,
     }
 }
@@ -83,7 +87,12 @@ fn has_recovered(context: &LeaseContext<'_>, group: &GroupName, node: &NodeName)
     is_ready && in_sync(group) && !snapshot.evictable.contains(node)
 }
 
-fn release(context: &LeaseContext<'_>, group: &GroupName, chain: GroupChain<'_>, found: &OwnLease<'_>) -> Act {
+fn release(
+    context: &LeaseContext<'_>,
+    group: &GroupName,
+    chain: GroupChain<'_>,
+    found: &OwnLease<'_>,
+) -> GovernanceTransaction {
     let Lease {
         node,
         until_ms,
@@ -103,5 +112,5 @@ fn release(context: &LeaseContext<'_>, group: &GroupName, chain: GroupChain<'_>,
             asked_in,
         })
     };
-    context.act(group, chain, found.holder, found.node, call)
+    context.transaction(group, chain, found.holder, found.node, call)
 }

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use althing_governance::{Governance, Subject, Value};
-use althing_planner::governance::{Act, Call, ChainView, Entry, Names, VotePlan, Voter, VotingContext, plan_votes};
+use althing_planner::governance::{
+    Call, ChainView, Entry, GovernanceTransaction, Names, VotePlan, Voter, VotingContext, plan_votes,
+};
 use althing_planner::name::GroupName;
 use althing_planner::transaction::ChainTarget;
 use althing_types::{Address, GroupId};
@@ -79,49 +81,55 @@ impl Agency {
         plan_votes(&context, &self.seen)
     }
 
-    /// The agency's acts. Checks that the manifest justifies each and that the observed chain refuses none.
-    pub(super) fn acts(&self, passed: &Passed) -> Checked<Vec<Act>> {
-        let acts = self.vote_plan().acts;
+    /// The agency's transactions. Checks that the manifest justifies each and that the observed chain refuses none.
+    pub(super) fn transactions(&self, passed: &Passed) -> Checked<Vec<GovernanceTransaction>> {
+        let transactions = self.vote_plan().transactions;
         let state = &self.seen.governance;
         let now = self.seen.now;
         let mut simulated = state.clone();
-        for act in &acts {
-            let subject = match &act.call {
+        for transaction in &transactions {
+            let subject = match &transaction.call {
                 Call::Vote { ballot, .. } => ballot.request.subject(),
                 Call::Withdraw { subject, .. } => subject.clone(),
                 Call::Advance(id) => {
                     let pending = state.pending(now).into_iter().find(|found| found.id == *id);
-                    Subject::Node(pending.ok_or_else(|| TestCaseError::fail(format!("{act}")))?.node)
+                    Subject::Node(
+                        pending
+                            .ok_or_else(|| TestCaseError::fail(format!("{transaction}")))?
+                            .node,
+                    )
                 }
                 Call::RequestLease { .. } | Call::ReturnLease { .. } => {
-                    return Err(TestCaseError::fail(format!("{act}: nobody disturbs anything")));
+                    return Err(TestCaseError::fail(format!("{transaction}: nobody disturbs anything")));
                 }
             };
             let entry = self.entry(&subject);
-            let entry = entry.ok_or_else(|| TestCaseError::fail(format!("{act}: nothing says so")))?;
+            let entry = entry.ok_or_else(|| TestCaseError::fail(format!("{transaction}: nothing says so")))?;
             let intent = intent(entry, passed, state);
             let is_next = intent.0 == state.next_number(&subject);
-            match &act.call {
+            match &transaction.call {
                 Call::Vote { ballot, .. } => {
                     let voted = (ballot.number, ballot.request.to(), ballot.force);
-                    prop_assert_eq!(voted, intent, "{}", act);
-                    prop_assert!(is_next && !self.needs_person(entry), "{act}: {entry:?}");
+                    prop_assert_eq!(voted, intent, "{}", transaction);
+                    prop_assert!(is_next && !self.needs_person(entry), "{transaction}: {entry:?}");
                 }
                 Call::Withdraw { .. } => {
                     let vote = state.vote_of(&subject, &self.account).cloned().unwrap();
-                    prop_assert!(is_next, "{act}: {entry:?}");
+                    prop_assert!(is_next, "{transaction}: {entry:?}");
                     prop_assert!(
                         (vote.to, vote.force) != (entry.request.to(), entry.force),
-                        "{act}: {entry:?}"
+                        "{transaction}: {entry:?}"
                     );
                 }
-                Call::Advance(_) => prop_assert_eq!(state.target_value(&subject), entry.request.to(), "{}", act),
+                Call::Advance(_) => {
+                    prop_assert_eq!(state.target_value(&subject), entry.request.to(), "{}", transaction)
+                }
                 Call::RequestLease { .. } | Call::ReturnLease { .. } => {}
             }
-            let outcome = act.call.simulate(&mut simulated, now, self.account);
-            prop_assert!(outcome.is_ok(), "{act}: {outcome:?}");
+            let outcome = transaction.call.simulate(&mut simulated, now, self.account);
+            prop_assert!(outcome.is_ok(), "{transaction}: {outcome:?}");
         }
-        Ok(acts)
+        Ok(transactions)
     }
 
     /// It has acted on the newest block: what its manifest asks is on the chain now, but for what the chain refused meanwhile.

@@ -187,7 +187,8 @@ proptest! {
     }
 }
 
-/// An agency's acts account for its earlier ones: after removing one of two sealers, it does not vote out the second in the same block.
+/// An agency's transactions account for its earlier ones: after removing one of two sealers, it does not vote out the
+/// second in the same block.
 #[test]
 fn acts_that_are_planned_together_are_played_together() {
     let seated = |weight, is_manual| SeatConfig {

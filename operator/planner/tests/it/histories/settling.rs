@@ -70,7 +70,7 @@ impl World {
                 "no end: {:?}",
                 self.agencies
                     .iter()
-                    .map(|agency| agency.acts(&self.passed))
+                    .map(|agency| agency.transactions(&self.passed))
                     .collect::<Vec<_>>()
             );
             let before = self.facts();
@@ -96,7 +96,7 @@ impl World {
         for expected in &expected {
             self.is_not_lost(expected)?;
         }
-        self.nothing_waits_for_an_act()
+        self.nothing_waits_for_a_transaction()
     }
 
     /// People vote for what their manifests declare, where that needs them and they want it; how many votes the chain took.
@@ -171,7 +171,7 @@ impl World {
     }
 
     /// Checks that every approved and declared change still pending is blocked by something that no agency can provide.
-    fn nothing_waits_for_an_act(&self) -> Checked {
+    fn nothing_waits_for_a_transaction(&self) -> Checked {
         let next = BlockTime {
             height: self.now.height + 1,
             ..self.now
@@ -187,7 +187,7 @@ impl World {
         Ok(())
     }
 
-    /// All that acts can change.
+    /// All that transactions can change.
     fn facts(&self) -> String {
         let pending = self.chain.pending(self.now);
         let pending: Vec<_> = pending.iter().map(|found| (found.id, found.is_deferred)).collect();

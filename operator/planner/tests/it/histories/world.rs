@@ -167,23 +167,23 @@ impl World {
         let count = self.agencies.len();
         let turns = (first..first + count).map(|who| who % count);
         let turns = turns.filter(|who| self.agencies[*who].freshness != Freshness::Away);
-        let turns = turns.map(|who| Ok((who, self.agencies[who].acts(&self.passed)?)));
+        let turns = turns.map(|who| Ok((who, self.agencies[who].transactions(&self.passed)?)));
         let turns = turns.collect::<Checked<Vec<_>>>()?;
         // Before the block, as everybody who sends a transaction sees it.
         let passed = self.passed.clone();
         self.now.height += 1;
         self.now.unix_ms += ms;
         let mut made = 0;
-        for (who, acts) in turns {
+        for (who, transactions) in turns {
             let mut refused = vec![];
-            for act in &acts {
+            for transaction in &transactions {
                 made += 1;
-                let subject = match &act.call {
+                let subject = match &transaction.call {
                     Call::Vote { ballot, .. } => ballot.request.subject(),
                     Call::Withdraw { subject, .. } => subject.clone(),
                     Call::Advance(_) | Call::RequestLease { .. } | Call::ReturnLease { .. } => Subject::Threshold,
                 };
-                if !self.call(who, &act.call)? {
+                if !self.call(who, &transaction.call)? {
                     refused.push(subject);
                 }
             }

@@ -32,8 +32,8 @@ fn waits(decided: &[Disruption], i: usize) -> String {
     why
 }
 
-fn describe_acts(taken: &LeasePlan) -> Vec<String> {
-    taken.acts.iter().map(ToString::to_string).collect()
+fn describe_transactions(taken: &LeasePlan) -> Vec<String> {
+    taken.transactions.iter().map(ToString::to_string).collect()
 }
 
 fn minutes(minutes: i64) -> Timestamp {
@@ -67,12 +67,12 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     let why = waits(&decided, 0);
     assert!(why.contains("agency-0 asks for the lease of group group-1"), "{why}");
     assert_eq!(
-        describe_acts(&taken),
+        describe_transactions(&taken),
         ["agency-0 asks for the lease of group-1 for node-0: ConfigurationChanged"]
     );
     world.block(5_000, |_| true);
     let (decided, taken) = world.turn(0, 0, 3);
-    assert!(taken.acts.is_empty(), "it is asked already: {taken:?}");
+    assert!(taken.transactions.is_empty(), "it is asked already: {taken:?}");
     let why = waits(&decided, 0);
     assert!(
         why.contains("when 3 other sealers of the group have proved their liveness"),
@@ -85,19 +85,22 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
 
     for _ in 0..4 {
         let (decided, taken) = world.turn(0, 0, 3);
-        assert!(decided.is_empty() && taken.acts.is_empty(), "it is away: {taken:?}");
+        assert!(
+            decided.is_empty() && taken.transactions.is_empty(),
+            "it is away: {taken:?}"
+        );
         assert!(taken.held[0].granted && taken.held[0].node == name(0));
         world.block(5_000, |_| true);
     }
     let (_, taken) = world.turn(0, 0, 3);
     assert_eq!(
-        describe_acts(&taken),
+        describe_transactions(&taken),
         ["agency-0 announces that it will give back the restart lease of group-1 for node-0"]
     );
     world.block(5_000, |_| true);
     let (_, taken) = world.turn(0, 0, 3);
     assert_eq!(
-        describe_acts(&taken),
+        describe_transactions(&taken),
         ["agency-0 gives the lease of group-1 for node-0 back"]
     );
     world.block(5_000, |_| true);
@@ -113,7 +116,7 @@ fn second_agency_waits_and_names_holder_when_lease_is_contended() {
     world.turn(1, 0, 9);
     world.blocks();
     let (decided, taken) = world.turn(1, 0, 9);
-    assert!(taken.acts.is_empty(), "{taken:?}");
+    assert!(taken.transactions.is_empty(), "{taken:?}");
     let why = waits(&decided, 3);
     assert!(
         why.contains("node-0 has its lease (agency-0, until ") || why.contains("node-0 waits for its lease"),
@@ -149,7 +152,7 @@ fn short_lease_is_released_when_another_agency_is_in_line() {
     let mut world = two_agencies();
     world.lease(0, 0);
     world.members[3].outdated = true;
-    assert_eq!(world.turn(1, 0, 9).1.acts.len(), 1);
+    assert_eq!(world.turn(1, 0, 9).1.transactions.len(), 1);
     let until = world.groups[0].chain().lease().unwrap().until_ms;
     world.block(until - 19 * 60_000 - world.groups[0].newest().view.now.unix_ms, |_| {
         true
@@ -180,7 +183,7 @@ fn non_voting_node_needs_no_lease() {
     (world.members[1].outdated, world.members[1].is) = (true, MemberState::Crashed);
     world.operators[0].lacks_chain_view = true;
     let (decided, taken) = world.turn(0, 0, 3);
-    assert_eq!((verdict(&decided, 1), taken.acts.len()), (Ok(()), 0));
+    assert_eq!((verdict(&decided, 1), taken.transactions.len()), (Ok(()), 0));
 }
 
 #[test]
@@ -199,7 +202,7 @@ fn live_node_is_blocked_when_chain_is_unreported() {
     world.members[0].outdated = true;
     world.operators[0].lacks_chain_view = true;
     let (decided, taken) = world.turn(0, 0, 3);
-    assert!(taken.acts.is_empty());
+    assert!(taken.transactions.is_empty());
     let why = waits(&decided, 0);
     assert!(why.contains("too few own nodes that are in sync there report"), "{why}");
 }
@@ -209,7 +212,7 @@ fn agency_cannot_take_lease_when_it_has_no_seat() {
     let mut world = World::with_seats(&[0, 0, 1, 1], &[&[0, 1, 2, 3]], &[0]);
     world.members[3].outdated = true;
     let (decided, taken) = world.turn(1, 0, 3);
-    assert!(taken.acts.is_empty());
+    assert!(taken.transactions.is_empty());
     let why = waits(&decided, 3);
     assert!(
         why.contains("neither agency-1 nor") && why.contains("spec.agreed.committee"),
@@ -229,14 +232,17 @@ fn leases_are_taken_one_by_one_in_group_order() {
     let mut world = World::new(&[0, 0, 1, 1], &[&[0, 1, 2, 3], &[0, 1, 2, 3]]);
     world.members[0].outdated = true;
     let (_, taken) = world.turn(0, 0, 9);
-    assert_eq!(taken.acts.len(), 1);
-    assert_eq!(taken.acts[0].group.as_str(), "group-1");
+    assert_eq!(taken.transactions.len(), 1);
+    assert_eq!(taken.transactions[0].group.as_str(), "group-1");
     world.block(5_000, |_| true);
-    assert!(world.turn(0, 0, 9).1.acts.is_empty(), "it is not granted yet");
+    assert!(world.turn(0, 0, 9).1.transactions.is_empty(), "it is not granted yet");
     world.blocks();
     let (decided, taken) = world.turn(0, 0, 9);
     assert!(waits(&decided, 0).contains("group-2"));
-    assert_eq!((taken.acts.len(), taken.acts[0].group.as_str()), (1, "group-2"));
+    assert_eq!(
+        (taken.transactions.len(), taken.transactions[0].group.as_str()),
+        (1, "group-2")
+    );
     world.blocks();
     world.blocks();
     assert_eq!(verdict(&world.turn(0, 0, 9).0, 0), Ok(()));
@@ -263,7 +269,7 @@ fn higher_lease_is_released_when_a_lower_one_is_missing() {
     let (decided, taken) = world.turn(0, 0, 9);
     assert!(waits(&decided, 0).contains("node-2"));
     assert_eq!(
-        describe_acts(&taken),
+        describe_transactions(&taken),
         [
             "agency-0 asks for the lease of group-1 for node-0: ConfigurationChanged",
             "agency-0 announces that it will give back the restart lease of group-2 for node-0"
@@ -278,14 +284,14 @@ fn lease_is_released_and_retaken_when_request_ends_and_returns() {
     world.members[0].outdated = false;
     let (_, taken) = world.turn(0, 0, 9);
     assert!(
-        matches!(&taken.acts[..], [act] if matches!(&act.call, Call::RequestLease(request) if request.reason == "Returning")),
+        matches!(&taken.transactions[..], [only] if matches!(&only.call, Call::RequestLease(request) if request.reason == "Returning")),
         "{taken:?}"
     );
     world.block(5_000, |_| true);
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 9);
     assert!(waits(&decided, 0).contains("agency-0 asks"), "a marked lease is none");
-    assert_eq!(taken.acts.len(), 1);
+    assert_eq!(taken.transactions.len(), 1);
     world.block(5_000, |_| true);
     assert_eq!(verdict(&world.turn(0, 0, 9).0, 0), Ok(()));
 }
@@ -300,8 +306,12 @@ fn expiring_lease_is_renewed_before_disruption() {
     });
     let (decided, taken) = world.turn(0, 0, 9);
     waits(&decided, 0);
-    assert_eq!(taken.acts.len(), 1);
-    assert_eq!(world.turn(0, 0, 9).1, taken, "the same act until the chain shows it");
+    assert_eq!(taken.transactions.len(), 1);
+    assert_eq!(
+        world.turn(0, 0, 9).1,
+        taken,
+        "the same transaction until the chain shows it"
+    );
     world.block(5_000, |_| true);
     let lease = world.groups[0].chain().lease().unwrap();
     assert!(lease.granted && lease.until_ms > until);
@@ -328,7 +338,7 @@ fn lease_is_neither_used_nor_released_when_taken_by_hand() {
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 9);
     assert!(waits(&decided, 0).contains("\"a new disk\""));
-    assert!(taken.acts.is_empty());
+    assert!(taken.transactions.is_empty());
 }
 
 /// Node 0's.
@@ -342,18 +352,20 @@ fn lease_is_limited_to_pause_when_group_tolerates_no_fault() {
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 9);
     assert_eq!(verdict(&decided, 0).unwrap_err().0, Rule::AnnouncedPauseOnly);
-    assert!(taken.acts.is_empty());
+    assert!(taken.transactions.is_empty());
     world.groups[0].pause_until = Some(minutes(7));
     let (_, taken) = world.turn(0, 0, 9);
-    let [act] = &taken.acts[..] else { panic!("{taken:?}") };
-    let Call::RequestLease(request) = &act.call else {
-        panic!("{act}")
+    let [transaction] = &taken.transactions[..] else {
+        panic!("{taken:?}")
+    };
+    let Call::RequestLease(request) = &transaction.call else {
+        panic!("{transaction}")
     };
     assert_eq!((request.until_ms, request.pause), (FIRST_MS + 7 * 60_000, true));
     world.blocks();
     world.blocks();
     let (decided, taken) = world.turn(0, 0, 9);
-    assert_eq!((verdict(&decided, 0), taken.acts.len()), (Ok(()), 0));
+    assert_eq!((verdict(&decided, 0), taken.transactions.len()), (Ok(()), 0));
 }
 
 #[test]
@@ -366,7 +378,7 @@ fn lease_is_kept_while_node_may_be_evicted() {
     assert_eq!(verdict(&world.turn(0, 0, 9).0, 0), Ok(()));
     assert!(world.operators[0].evictable.contains(&0));
     world.members[0].drained = false;
-    assert!(world.plan(0).1.acts.is_empty(), "the budget is still open");
+    assert!(world.plan(0).1.transactions.is_empty(), "the budget is still open");
     world.turn(0, 0, 9);
-    assert_eq!(world.turn(0, 0, 9).1.acts.len(), 1, "it is closed now");
+    assert_eq!(world.turn(0, 0, 9).1.transactions.len(), 1, "it is closed now");
 }

@@ -27,8 +27,8 @@ fn vote_gives_a_note_and_only_a_conflicting_edit_is_refused() {
     let mut fixture = Fixture::new();
     set_expiration(&mut fixture, "20");
     fixture.declare(json!({"systemConfig": [{"key": "consensus_timeout", "value": "30", "change": 1}]}));
-    let acts = fixture.plan().acts;
-    fixture.block(&acts);
+    let transactions = fixture.plan().transactions;
+    fixture.block(&transactions);
     let plan = fixture.plan();
     let ready = condition(&plan, "Node/node-0", ConditionType::Ready);
     assert_eq!(ready.status, ConditionStatus::True);
@@ -88,10 +88,10 @@ fn request_gets_no_vote_while_its_sealer_lacks_peer_slots() {
     let plan = fixture.plan();
     let words = "Node node-4: p2p.max_nodes_limit is 1";
     assert_says(&plan, "Group/group-1", ConditionType::Stalled, words);
-    assert!(plan.acts.is_empty());
+    assert!(plan.transactions.is_empty());
 
     set_peer_limit(&mut fixture, "node-4", "4");
-    assert!(!fixture.plan().acts.is_empty());
+    assert!(!fixture.plan().transactions.is_empty());
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance, GovernanceRefusal, Proof, Role, VOTE_MS};
 use althing_planner::genesis::GenesisDocument;
-use althing_planner::governance::{Act, Call, ChainView, Stage};
+use althing_planner::governance::{Call, ChainView, GovernanceTransaction, Stage};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::GroupName;
@@ -84,17 +84,19 @@ impl Fixture {
         self.edge.observed.processes[&node(name)].process.node_id
     }
 
-    /// One block with these acts and a proof of life of every sealer.
-    fn block(&mut self, acts: &[Act]) {
+    /// One block with these transactions and a proof of life of every sealer.
+    fn block(&mut self, transactions: &[GovernanceTransaction]) {
         self.now.height += 1;
         self.now.unix_ms += 1_000;
-        for act in acts {
-            let account = self.account(act.agency.as_str());
-            match &act.call {
+        for transaction in transactions {
+            let account = self.account(transaction.agency.as_str());
+            match &transaction.call {
                 Call::Vote { .. } | Call::Withdraw { .. } | Call::Advance(_) => {
-                    act.call.simulate(&mut self.chain, self.now, account).unwrap();
+                    transaction.call.simulate(&mut self.chain, self.now, account).unwrap();
                 }
-                Call::RequestLease { .. } | Call::ReturnLease { .. } => panic!("{act}: nobody disturbs anything"),
+                Call::RequestLease { .. } | Call::ReturnLease { .. } => {
+                    panic!("{transaction}: nobody disturbs anything")
+                }
             }
         }
         self.publish_reports();
@@ -156,9 +158,15 @@ fn acts_are_spread_over_plans_when_groups_are_many() {
             .extend((0..4096).map(|n| (GroupName::new(format!("other-{n}")).unwrap(), other.clone())));
     });
     for agency in ["agency-a", "agency-b"] {
-        let acts = fixture.plan().acts;
-        assert_eq!(acts.iter().map(|act| act.agency.as_str()).collect::<Vec<_>>(), [agency]);
-        fixture.block(&acts);
+        let transactions = fixture.plan().transactions;
+        assert_eq!(
+            transactions
+                .iter()
+                .map(|transaction| transaction.agency.as_str())
+                .collect::<Vec<_>>(),
+            [agency]
+        );
+        fixture.block(&transactions);
     }
 }
 
@@ -167,7 +175,7 @@ fn voted_protocol_version_names_the_sealers_that_lack_it() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"systemConfig": [{"key": "protocol_version", "value": "2", "change": 1}]}));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     let prove = |fixture: &mut Fixture, versions: &[(&str, u32)]| {
         let held = fixture.now;
         fixture.block(&[]);
@@ -184,7 +192,7 @@ fn voted_protocol_version_names_the_sealers_that_lack_it() {
         fixture.plan()
     };
     let plan = prove(&mut fixture, &[("node-0", 2), ("node-2", 2), ("node-3", 1)]);
-    assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::Approved]));
+    assert_eq!((plan.transactions.len(), stages(&plan)), (0, vec![Stage::Approved]));
     let why = "it waits for sealers: node-3 supports only up to 1 and needs an upgrade; node-1 has no current liveness attestation";
     assert_eq!(status(&plan).facts.changes[0].blocked_by.as_deref(), Some(why));
     assert!(in_sync(&plan).2.contains(why));
@@ -195,10 +203,10 @@ fn voted_protocol_version_names_the_sealers_that_lack_it() {
 #[test]
 fn declared_role_gets_all_local_votes_and_is_applied() {
     let mut fixture = Fixture::new();
-    assert!(fixture.plan().acts.is_empty());
+    assert!(fixture.plan().transactions.is_empty());
     fixture.declare(member("node-1", "Observer", 1));
     let plan = fixture.plan();
-    let sentences: Vec<_> = plan.acts.iter().map(ToString::to_string).collect();
+    let sentences: Vec<_> = plan.transactions.iter().map(ToString::to_string).collect();
     let expected =
         ["agency-a", "agency-b"].map(|of| format!("{of} votes in group-1: node-1 is to be Observer (change 1)"));
     assert_eq!(sentences, expected);
@@ -207,9 +215,9 @@ fn declared_role_gets_all_local_votes_and_is_applied() {
         Reason::Progressing
     );
     assert!(status(&plan).is(ConditionType::Ready) && status(&plan).is(ConditionType::Reconciling));
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     let plan = fixture.plan();
-    assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::Approved]));
+    assert_eq!((plan.transactions.len(), stages(&plan)), (0, vec![Stage::Approved]));
     let (truth, reason, why) = in_sync(&plan);
     assert_eq!((truth, reason), (ConditionStatus::False, Reason::ChainDiffers));
     assert!(
@@ -251,10 +259,10 @@ fn a_seat_of_somebody_else_is_waited_for_and_said() {
     fixture.set_approval("agency-b", "Manual");
     fixture.declare(member("node-2", "Free", 1));
     let plan = fixture.plan();
-    assert_eq!(plan.acts.len(), 1);
-    fixture.block(&plan.acts);
+    assert_eq!(plan.transactions.len(), 1);
+    fixture.block(&plan.transactions);
     let plan = fixture.plan();
-    assert!(plan.acts.is_empty());
+    assert!(plan.transactions.is_empty());
     let change = &status(&plan).facts.changes[0];
     assert_eq!(
         (change.stage, change.votes, change.needed),
@@ -274,10 +282,10 @@ fn rule_11_a_missing_entry_neither_votes_nor_withdraws() {
     fixture.set_approval("agency-b", "Manual");
     fixture.declare(member("node-2", "Free", 1));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     fixture.declare(json!({}));
     let plan = fixture.plan();
-    assert!(plan.acts.is_empty());
+    assert!(plan.transactions.is_empty());
     assert_eq!(stages(&plan), [Stage::Voting], "it is still open on the chain");
     assert_eq!(
         in_sync(&plan).0,
@@ -292,33 +300,33 @@ fn a_changed_entry_takes_its_vote_back_or_votes_anew() {
     fixture.set_approval("agency-b", "Manual");
     fixture.declare(member("node-2", "Free", 1));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     fixture.declare(member("node-2", "Observer", 1));
     let plan = fixture.plan();
     assert!(
-        matches!(&plan.acts[..], [Act { call: Call::Vote { ballot, .. }, .. }] if ballot.number == 1),
+        matches!(&plan.transactions[..], [GovernanceTransaction { call: Call::Vote { ballot, .. }, .. }] if ballot.number == 1),
         "{:?}",
-        plan.acts
+        plan.transactions
     );
-    fixture.block(&plan.acts);
-    assert!(fixture.plan().acts.is_empty());
+    fixture.block(&plan.transactions);
+    assert!(fixture.plan().transactions.is_empty());
     fixture.declare(member("node-2", "Sealer", 1));
     let plan = fixture.plan();
     assert!(
         matches!(
-            &plan.acts[..],
-            [Act {
+            &plan.transactions[..],
+            [GovernanceTransaction {
                 call: Call::Withdraw { .. },
                 ..
             }]
         ),
         "{:?}",
-        plan.acts
+        plan.transactions
     );
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     let plan = fixture.plan();
     assert_eq!(
-        (plan.acts.len(), stages(&plan).len(), in_sync(&plan).0),
+        (plan.transactions.len(), stages(&plan).len(), in_sync(&plan).0),
         (0, 0, ConditionStatus::True)
     );
 }
@@ -335,18 +343,18 @@ fn earlier_vote_is_withdrawn_when_entry_becomes_unvotable() {
         fixture.set_approval("agency-b", "Manual");
         fixture.declare(before);
         let plan = fixture.plan();
-        assert_eq!(plan.acts.len(), 1);
-        fixture.block(&plan.acts);
+        assert_eq!(plan.transactions.len(), 1);
+        fixture.block(&plan.transactions);
         fixture.declare(after);
         let plan = fixture.plan();
-        let sentences: Vec<_> = plan.acts.iter().map(ToString::to_string).collect();
+        let sentences: Vec<_> = plan.transactions.iter().map(ToString::to_string).collect();
         assert!(
             matches!(&sentences[..], [only] if only.starts_with("agency-a takes its vote on")),
             "{sentences:?}"
         );
-        fixture.block(&plan.acts);
+        fixture.block(&plan.transactions);
         let plan = fixture.plan();
-        assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![stage]));
+        assert_eq!((plan.transactions.len(), stages(&plan)), (0, vec![stage]));
         assert!(fixture.chain.votes().is_empty());
     }
 }
@@ -357,13 +365,13 @@ fn an_older_number_is_inert_and_shown_as_a_stale_manifest() {
     for (role, change) in [("Observer", 1), ("Sealer", 2)] {
         fixture.declare(member("node-1", role, change));
         let plan = fixture.plan();
-        fixture.block(&plan.acts);
+        fixture.block(&plan.transactions);
         fixture.prove_all_live();
     }
     // Somebody reverts to the commit before, or works on an old clone.
     fixture.declare(member("node-1", "Observer", 1));
     let plan = fixture.plan();
-    assert!(plan.acts.is_empty());
+    assert!(plan.transactions.is_empty());
     assert_eq!(stages(&plan)[0], Stage::StaleManifest);
     let (truth, _, why) = in_sync(&plan);
     assert!(truth == ConditionStatus::False && why.contains("number 3"), "{why}");
@@ -374,7 +382,7 @@ fn a_number_that_comes_too_early_votes_for_nothing() {
     let mut fixture = Fixture::new();
     fixture.declare(member("node-1", "Observer", 2));
     let plan = fixture.plan();
-    assert!(plan.acts.is_empty());
+    assert!(plan.transactions.is_empty());
     assert_eq!(stages(&plan), [Stage::TooEarly]);
     assert!(
         in_sync(&plan)
@@ -390,10 +398,16 @@ fn committee_and_forced_changes_need_manual_approval() {
     let mut fixture = Fixture::new();
     fixture.declare(json!({"committee": [{"agency": "agency-d", "weight": 1, "change": 1}]}));
     let plan = fixture.plan();
-    assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::AwaitingApproval]));
+    assert_eq!(
+        (plan.transactions.len(), stages(&plan)),
+        (0, vec![Stage::AwaitingApproval])
+    );
     fixture.declare(json!({"members": [{"node": "node-1", "role": "Free", "change": 1, "force": true}]}));
     let plan = fixture.plan();
-    assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::AwaitingApproval]));
+    assert_eq!(
+        (plan.transactions.len(), stages(&plan)),
+        (0, vec![Stage::AwaitingApproval])
+    );
     assert!(in_sync(&plan).2.contains("althing vote"), "{}", in_sync(&plan).2);
 }
 
@@ -403,10 +417,10 @@ fn vote_is_reported_and_not_sent_when_chain_would_refuse_it() {
     fixture.declare(json!({"systemConfig": [{"key": "tx_count_limit", "value": "0", "change": 1}]}));
     let plan = fixture.plan();
     assert_eq!(
-        (plan.acts.len(), stages(&plan)),
+        (plan.transactions.len(), stages(&plan)),
         (0, vec![Stage::Refused]),
         "{:?}",
-        plan.acts
+        plan.transactions
     );
     assert!(in_sync(&plan).2.contains("tx_count_limit"), "{}", in_sync(&plan).2);
 }
@@ -419,7 +433,7 @@ fn another_chain_under_the_same_number_causes_no_vote() {
     fixture.chain = Governance::new(&document.genesis, althing_types::B256::repeat_byte(7));
     fixture.publish_reports();
     let plan = fixture.plan();
-    assert!(plan.acts.is_empty());
+    assert!(plan.transactions.is_empty());
     assert_eq!(in_sync(&plan).0, ConditionStatus::Unknown);
     fixture.edge.observed.chains = BTreeMap::new();
     assert_eq!(
@@ -434,7 +448,7 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
     let mut fixture = Fixture::new();
     fixture.declare(member("node-1", "Observer", 1));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     fixture.now.unix_ms += althing_governance::WAIT_MS_MAX + 1;
     fixture.now.height += 10;
     // Only one sealer proves that it lives, which is a look at what waits.
@@ -452,7 +466,7 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
     fixture.publish_reports();
     let plan = fixture.plan();
     assert_eq!(
-        (plan.acts.len(), stages(&plan)),
+        (plan.transactions.len(), stages(&plan)),
         (0, vec![Stage::GaveWay]),
         "{:?}",
         fixture.chain
@@ -461,16 +475,16 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
     let plan = fixture.plan();
     assert!(
         matches!(
-            &plan.acts[..],
-            [Act {
+            &plan.transactions[..],
+            [GovernanceTransaction {
                 call: Call::Advance(_),
                 ..
             }]
         ),
         "{:?}",
-        plan.acts
+        plan.transactions
     );
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     assert_eq!(fixture.role("node-1"), Role::Observer);
 }
 
@@ -479,27 +493,30 @@ fn lapsed_entry_is_voted_for_again_unless_outdated() {
     let mut fixture = Fixture::new();
     fixture.declare(member("node-1", "Observer", 1));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     // A week passes without liveness proofs.
     fixture.now.unix_ms += VOTE_MS;
     fixture.block(&[]);
     let plan = fixture.plan();
-    let sentences: Vec<_> = plan.acts.iter().map(ToString::to_string).collect();
+    let sentences: Vec<_> = plan.transactions.iter().map(ToString::to_string).collect();
     let expected =
         ["agency-a", "agency-b"].map(|of| format!("{of} votes in group-1: node-1 is to be Observer (change 2)"));
     assert_eq!((sentences, stages(&plan)), (expected.to_vec(), vec![Stage::Voting]));
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     fixture.prove_all_live();
     assert_eq!(fixture.role("node-1"), Role::Observer);
     assert_eq!(in_sync(&fixture.plan()).0, ConditionStatus::True);
     // Another change is decided, and the entry is an older one from then on.
     fixture.declare(member("node-1", "Sealer", 3));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     fixture.prove_all_live();
     fixture.declare(member("node-1", "Observer", 1));
     let plan = fixture.plan();
-    assert_eq!((plan.acts.len(), stages(&plan)), (0, vec![Stage::StaleManifest]));
+    assert_eq!(
+        (plan.transactions.len(), stages(&plan)),
+        (0, vec![Stage::StaleManifest])
+    );
 }
 
 #[test]
@@ -508,11 +525,11 @@ fn manual_vote_is_not_withdrawn_when_view_is_stale() {
     fixture.set_approval("agency-b", "Manual");
     fixture.declare(member("node-2", "Free", 1));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     fixture.declare(json!({"members": [{"node": "node-2", "role": "Free", "change": 1, "force": true}]}));
     let plan = fixture.plan();
-    let [withdrawal] = &plan.acts[..] else {
-        panic!("{:?}", plan.acts);
+    let [withdrawal] = &plan.transactions[..] else {
+        panic!("{:?}", plan.transactions);
     };
     let account = fixture.account("agency-a");
     let ballot = Ballot {
@@ -533,7 +550,10 @@ fn manual_vote_is_not_withdrawn_when_view_is_stale() {
         matches!(late, Err(GovernanceRefusal::VersionMismatch { .. })),
         "{late:?}"
     );
-    assert!(fixture.plan().acts.is_empty(), "and the newest view asks for none");
+    assert!(
+        fixture.plan().transactions.is_empty(),
+        "and the newest view asks for none"
+    );
 }
 
 #[test]
@@ -542,12 +562,12 @@ fn rule_11_undeclared_group_neither_votes_nor_withdraws() {
     fixture.set_approval("agency-b", "Manual");
     fixture.declare(member("node-2", "Free", 1));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     let votes = fixture.chain.votes().clone();
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         namespace.groups.remove(&group());
     });
-    assert!(fixture.plan().acts.is_empty());
+    assert!(fixture.plan().transactions.is_empty());
     assert_eq!((votes.len(), fixture.chain.votes()), (1, &votes));
 }
 
@@ -558,7 +578,7 @@ fn entry_for_missing_node_waits_without_blocking_others() {
         {"node": "node-77", "role": "Observer", "change": 1}, {"node": "node-2", "role": "Free", "change": 1},
     ]}));
     let plan = fixture.plan();
-    let sentences: Vec<_> = plan.acts.iter().map(ToString::to_string).collect();
+    let sentences: Vec<_> = plan.transactions.iter().map(ToString::to_string).collect();
     assert!(
         sentences.len() == 2 && sentences.iter().all(|said| said.contains("node-2 is to be Free")),
         "{sentences:?}"
@@ -601,7 +621,12 @@ fn entry_gets_no_vote_when_node_facts_are_unsigned() {
         "committee": [{"agency": "agency-x", "weight": 1, "change": 1}],
     }));
     let plan = fixture.plan();
-    assert_eq!((plan.acts.len(), stages(&plan).len()), (0, 0), "{:?}", plan.acts);
+    assert_eq!(
+        (plan.transactions.len(), stages(&plan).len()),
+        (0, 0),
+        "{:?}",
+        plan.transactions
+    );
     let why = in_sync(&plan).2;
     assert!(
         why.contains("the nodeID of Node node-x is not known yet")
@@ -626,7 +651,7 @@ fn change_for_an_unnamed_key_is_marked_and_gets_no_automatic_vote() {
     fixture.block(&[]);
     let plan = fixture.plan();
     let why = status(&plan).facts.changes[0].blocked_by.as_deref().unwrap();
-    assert!(plan.acts.is_empty() && why.starts_with("unverified"), "{why}");
+    assert!(plan.transactions.is_empty() && why.starts_with("unverified"), "{why}");
 }
 
 #[test]
@@ -637,7 +662,11 @@ fn declared_permission_names_its_agency_and_has_its_own_reason() {
     let plan = fixture.plan();
     let (_, reason, why) = in_sync(&plan);
     assert_eq!(reason, Reason::PermissionDiffers);
-    for text in [&why, &plan.acts[0].to_string(), &status(&plan).facts.changes[0].to] {
+    for text in [
+        &why,
+        &plan.transactions[0].to_string(),
+        &status(&plan).facts.changes[0].to,
+    ] {
         assert!(text.contains("agency/agency-c"), "{text}");
     }
     fixture.declare(send("agency/unknown"));

@@ -19,7 +19,7 @@ fn voted_out_founder_stays_out_when_chain_is_unreported() {
     fixture.declare(member("node-2", "Free", 1));
     let plan = fixture.plan();
     assert!(has_files_of_group_1(&plan, "node-2"), "leaving happens on the chain");
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     fixture.prove_all_live();
     assert_eq!(fixture.role("node-2"), Role::Free);
     let plan = fixture.plan();
@@ -41,7 +41,7 @@ fn node_report_of_membership_wins_when_newer_than_chain_view() {
     let mut fixture = Fixture::new();
     fixture.declare(member("node-2", "Free", 1));
     let plan = fixture.plan();
-    fixture.block(&plan.acts);
+    fixture.block(&plan.transactions);
     fixture.prove_all_live();
     let mut says = |height: u64| {
         let own = GroupStatus {
@@ -83,8 +83,8 @@ fn group_reports_a_removal_unless_it_is_declared() {
     let untrusting = fixture.edge.observed.statuses.clone();
     fixture.declare(member("node-2", "Free", 1));
     for _ in 0..6 {
-        let acts = fixture.plan().acts;
-        fixture.block(&acts);
+        let transactions = fixture.plan().transactions;
+        fixture.block(&transactions);
         fixture.prove_all_live();
     }
     assert_eq!(fixture.role("node-2"), Role::Free);

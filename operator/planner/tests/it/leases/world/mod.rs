@@ -6,7 +6,7 @@ mod observe;
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_governance::{BlockTime, Governance, Proof};
-use althing_planner::governance::{Act, Call, ChainView};
+use althing_planner::governance::{Call, ChainView, GovernanceTransaction};
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::restarts::LeasePlan;
 use althing_planner::restarts::{Disruption, DisruptionReason, Verdict};
@@ -288,8 +288,8 @@ impl World {
                 _ => self.disturb(i, away_for),
             }
         }
-        for act in &taken.acts {
-            self.send(operator, act);
+        for transaction in &taken.transactions {
+            self.send(operator, transaction);
         }
         (decided, taken)
     }
@@ -338,13 +338,15 @@ impl World {
     }
 
     /// It may wait as long as a transaction may, and others pass it by.
-    fn send(&mut self, operator: usize, act: &Act) {
-        let g = (0..self.groups.len()).find(|g| group_name(*g) == act.group).unwrap();
+    fn send(&mut self, operator: usize, transaction: &GovernanceTransaction) {
+        let g = (0..self.groups.len())
+            .find(|g| group_name(*g) == transaction.group)
+            .unwrap();
         let group = &mut self.groups[g];
         let sent = Transaction {
             operator,
-            height: act.chain.height,
-            call: act.call.clone(),
+            height: transaction.chain.height,
+            call: transaction.call.clone(),
         };
         if !group.pool.contains(&sent) && !group.used.contains(&sent) {
             group.pool.push(sent);

@@ -1,5 +1,5 @@
-//! The governance transactions that the operator sends for an agency: votes and disruption leases. An `Act` describes
-//! one planned transaction, which can be simulated, shown to users and signed.
+//! The governance transactions that the operator sends for an agency: votes and disruption leases. A
+//! `GovernanceTransaction` describes one planned transaction, which can be simulated, shown to users and signed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,7 +23,7 @@ pub const RETURNING: &str = "Returning";
 
 /// A planned governance transaction, to be signed by one agency's governance account.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Act {
+pub struct GovernanceTransaction {
     /// The group to which the transaction is sent.
     pub group: GroupName,
     /// The chain id, group id and block height for which the transaction was planned.
@@ -46,22 +46,27 @@ impl ChainTarget {
 }
 
 /// Groups planned transactions by their group and sending agency, preserving their order.
-pub fn by_account(acts: &[Act]) -> BTreeMap<(GroupName, AgencyName), Vec<Act>> {
+pub fn by_account(
+    transactions: &[GovernanceTransaction],
+) -> BTreeMap<(GroupName, AgencyName), Vec<GovernanceTransaction>> {
     let mut grouped: BTreeMap<_, Vec<_>> = BTreeMap::new();
-    for act in acts {
-        let account = (act.group.clone(), act.agency.clone());
-        grouped.entry(account).or_default().push(act.clone());
+    for transaction in transactions {
+        let account = (transaction.group.clone(), transaction.agency.clone());
+        grouped.entry(account).or_default().push(transaction.clone());
     }
     grouped
 }
 
 /// Signs one account's planned transactions for one group with `key`. A group includes the same call, planned
 /// at the same block, only once.
-pub fn sign_acts(acts: &[Act], key: &PrivateKey) -> Result<Vec<SignedTransaction>, SignError> {
-    let messages = acts.iter().map(|act| UnsignedTransaction {
-        chain: act.chain,
+pub fn sign_transactions(
+    transactions: &[GovernanceTransaction],
+    key: &PrivateKey,
+) -> Result<Vec<SignedTransaction>, SignError> {
+    let messages = transactions.iter().map(|transaction| UnsignedTransaction {
+        chain: transaction.chain,
         to: abi::ADDRESS,
-        input: act.call.input(),
+        input: transaction.call.input(),
     });
     messages.map(|message| sign(key, &message)).collect()
 }
@@ -142,7 +147,7 @@ impl Call {
     }
 }
 
-impl fmt::Display for Act {
+impl fmt::Display for GovernanceTransaction {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             group, agency, subject, ..
@@ -170,7 +175,7 @@ impl fmt::Display for Act {
 }
 
 /// Serialises the planned transaction as its human-readable description.
-impl Serialize for Act {
+impl Serialize for GovernanceTransaction {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
