@@ -20,7 +20,7 @@ use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::core::ObjectMeta;
 
 use crate::child::ChildBuilder;
-use crate::lower::given::{backup_token, is_given, projection};
+use crate::lower::user_secrets::{backup_token, mounts_secret, projection};
 use crate::lower::{
     CONFIG_FOLDER, CONTAINER, DATA_FOLDER, base_container, base_pod, default_resources, disk_size, mount,
     with_ephemeral_storage,
@@ -281,7 +281,7 @@ fn one_off(manifests: &NamespaceManifests, owner: &ObjectRef, name: &str, spec: 
 
 /// Returns whether a node's StatefulSet mounts all Secrets of `access`, which shows that the operator has allowed their use.
 pub fn is_applied(access: &BackupAccess, set: &serde_json::Value) -> bool {
-    access.secrets.iter().all(|secret| is_given(set, secret))
+    access.secrets.iter().all(|secret| mounts_secret(set, secret))
 }
 
 /// Removes a pod's user and group IDs, for a platform such as OpenShift that assigns them and rejects others.

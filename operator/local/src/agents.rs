@@ -11,11 +11,11 @@ use althing_types::config::ADMIN_TOKEN_FILE;
 use super::process::{ProcessId, health};
 use super::stateless::{Record, Stateless};
 use super::supervise::{Children, Supervisor};
-use super::{LocalError, apply, durable, given};
+use super::{LocalError, apply, durable, user_secrets};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgentName, Namespace};
 use althing_planner::plan::agent::{Agent, KEY_FILE, ObservedAgent, token_file};
-use althing_planner::plan::{GivenSecret, Identity, NamespacePlan, PodProblem, PodProblemKind};
+use althing_planner::plan::{Identity, NamespacePlan, PodProblem, PodProblemKind, UserSecret};
 
 /// A bridge agent that was started from this state directory and has not been deliberately stopped. It may have
 /// crashed.
@@ -138,10 +138,10 @@ impl Supervisor {
         let key = apply::private_key(&self.layout, namespace, &Identity::Agent(name.clone()))?;
         let config = agent.config.render();
         let folder = self.layout.agent(namespace, name);
-        let endpoints = agent.endpoints_secret.as_deref().map(GivenSecret::endpoints);
-        let mut has_changed = given::update_private_file(&folder.join(KEY_FILE), Some(&key))?;
-        has_changed |= given::update_private_file(&folder.join(CONFIG_FILE), Some(config.as_bytes()))?;
-        has_changed |= given::write_files(&folder, all, namespace, endpoints.as_slice())?;
+        let endpoints = agent.endpoints_secret.as_deref().map(UserSecret::endpoints);
+        let mut has_changed = user_secrets::update_private_file(&folder.join(KEY_FILE), Some(&key))?;
+        has_changed |= user_secrets::update_private_file(&folder.join(CONFIG_FILE), Some(config.as_bytes()))?;
+        has_changed |= user_secrets::write_files(&folder, all, namespace, endpoints.as_slice())?;
         // Link instead of copying, because a node generates a new token at each start.
         for node in &agent.nodes {
             let token = self.layout.data(namespace, node).join(ADMIN_TOKEN_FILE);

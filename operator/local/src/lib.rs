@@ -21,7 +21,7 @@
 //! - `observe` reads the state for planning, and `view` reads it for other commands.
 //! - `place` and `ports` assign addresses and ports to nodes.
 //! - `apply` executes a plan's steps, using `keys` and `certificates`.
-//! - `brought` imports private keys from Secrets, and `given` writes other Secrets as files.
+//! - `brought` imports private keys from Secrets, and `user_secrets` writes other Secrets as files.
 //! - `supervise` starts and stops nodes, and `agents` does so for bridge agents. They build on `process` (operating
 //!   system calls), `record` (pid files) and `program` (digests of executables).
 //! - `dry_run` plans on a copy of the state directory.
@@ -35,7 +35,6 @@ mod clock;
 mod dry_run;
 mod durable;
 mod error;
-mod given;
 mod keys;
 mod layout;
 mod lock;
@@ -50,6 +49,7 @@ mod stateless;
 mod supervise;
 #[cfg(test)]
 mod tests;
+mod user_secrets;
 mod view;
 
 use std::collections::BTreeMap;
@@ -380,7 +380,7 @@ impl Observe for LocalEdge {
 
 impl PlaceNodes for LocalEdge {
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, LocalError> {
-        self.secret_faults = given::faults(all, namespace);
+        self.secret_faults = user_secrets::faults(all, namespace);
         let mut placement = place::place(&self.supervisor.layout, self.first, all, namespace)?;
         for endpoint in placement.values_mut() {
             if self.program.is_none() {
@@ -427,7 +427,7 @@ impl Apply for LocalEdge {
     }
 
     fn write_secrets(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
-        given::write(self.layout(), all, plan)
+        user_secrets::write(self.layout(), all, plan)
     }
 
     fn run_signers(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<bool, LocalError> {

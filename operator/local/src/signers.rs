@@ -10,7 +10,7 @@ use super::durable::{self, Mode};
 use super::process::ProcessId;
 use super::stateless::Stateless;
 use super::supervise::{Children, Supervisor};
-use super::{LocalError, apply, given, keys};
+use super::{LocalError, apply, keys, user_secrets};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{Namespace, SignerName};
 use althing_planner::pki::hsm;
@@ -134,9 +134,9 @@ impl Supervisor {
         let key = apply::private_key(&self.layout, namespace, &Identity::Signer(name.clone()))?;
         let folder = self.signer_process(namespace, name).folder;
         let token = signer.token.to_string();
-        let mut has_changed = given::update_private_file(&folder.join(KEY_FILE), Some(&key))?;
-        has_changed |= given::update_private_file(&folder.join(TOKEN_FILE), Some(token.as_bytes()))?;
-        has_changed |= given::write_files(&folder, all, namespace, std::slice::from_ref(&signer.secret))?;
+        let mut has_changed = user_secrets::update_private_file(&folder.join(KEY_FILE), Some(&key))?;
+        has_changed |= user_secrets::update_private_file(&folder.join(TOKEN_FILE), Some(token.as_bytes()))?;
+        has_changed |= user_secrets::write_files(&folder, all, namespace, std::slice::from_ref(&signer.secret))?;
         Ok(has_changed)
     }
 

@@ -14,7 +14,7 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
 use super::snapshot::NamespaceSnapshot;
-use super::{given, quota};
+use super::{quota, user_secrets};
 use crate::apply::{CONCURRENCY, WriteError, Writer};
 use crate::child::ChildKind;
 use crate::json::digest;
@@ -100,7 +100,7 @@ impl DryRuns {
                 let run = match valid {
                     Some(run) => run,
                     None => DryRun {
-                        refusal: match given::lacking(writer, snapshot, &node).await {
+                        refusal: match user_secrets::lacking(writer, snapshot, &node).await {
                             Some(why) => Some(why),
                             // Built again, so that only the pods in flight take memory.
                             None => refusal(writer, namespace, &node, &successor(snapshot, &node)?).await,

@@ -20,7 +20,6 @@ mod cluster_issuer;
 mod context;
 mod endpoints;
 mod failures;
-mod given;
 mod growth;
 mod history;
 mod key_backups;
@@ -38,6 +37,7 @@ mod statuses;
 mod stores;
 #[cfg(test)]
 mod testing;
+mod user_secrets;
 mod verification;
 mod votes;
 mod writes;

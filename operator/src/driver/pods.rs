@@ -117,7 +117,7 @@ mod tests {
     use std::sync::{Arc, mpsc};
 
     use althing_crds::v1alpha1::StoreConnection;
-    use althing_planner::plan::{GivenSecret, ObservedProcess, ProcessState};
+    use althing_planner::plan::{ObservedProcess, ProcessState, UserSecret};
     use althing_planner::restarts::{Disruption, DisruptionReason, Verdict};
     use http_body_util::BodyExt;
     use hyper::{Method, Request, Response};
@@ -245,7 +245,7 @@ mod tests {
             secret_name: "database".to_owned(),
             ca_secret_name: None,
         };
-        let secrets = GivenSecret::of_connection(&connection, "store");
+        let secrets = UserSecret::of_connection(&connection, "store");
         snapshot.plan.desired.secrets.insert(node("node-0"), secrets);
         let running = ObservedProcess {
             process: snapshot.process("node-0"),

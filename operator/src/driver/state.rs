@@ -142,8 +142,8 @@ impl Reconciliation<'_> {
         });
         observed.canary_period = context.settings.canary_period;
         observed.genesis_budget = Some(context.cache.budget.genesis_budget(objects));
-        observed.secret_faults = super::given::secret_faults(&context.writer, objects, manifests).await?;
-        observed.account_faults = super::given::account_faults(&context.writer, objects, manifests).await?;
+        observed.secret_faults = super::user_secrets::secret_faults(&context.writer, objects, manifests).await?;
+        observed.account_faults = super::user_secrets::account_faults(&context.writer, objects, manifests).await?;
         observed.cluster_issuer = context.cluster_issuer.get(&context.writer, manifests).await?;
         observed.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
         observed.saved_keys = declared(manifests).map(|_| saved_keys(objects, &locations, &observed));

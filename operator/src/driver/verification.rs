@@ -17,7 +17,7 @@ use tracing::warn;
 
 use super::context::Context;
 use super::snapshot::NamespaceSnapshot;
-use super::{backup_pods, given};
+use super::{backup_pods, user_secrets};
 use crate::apply::WriteError;
 use crate::backup_pod::{BackupPod, PodOutcome, Scratch};
 use crate::cache::{Item, Kind, ObservedPod};
@@ -131,7 +131,7 @@ async fn verify(context: &Context, snapshot: &NamespaceSnapshot, next: &Candidat
     let live = live_pod(snapshot);
     let user = ObjectRef::Node(next.node.clone());
     if live.is_none()
-        && let Some(fault) = Box::pin(given::backup_fault(&context.writer, manifests, &user, &access)).await?
+        && let Some(fault) = Box::pin(user_secrets::backup_fault(&context.writer, manifests, &user, &access)).await?
     {
         return Ok(PodOutcome::Failed(fault));
     }

@@ -29,7 +29,7 @@ use crate::secrets::{SecretKeyError, key_locations, private_key};
 const FORMAT: u32 = 1;
 
 /// The entries of a user's Secret that hold the key of a node's disk or of its ledger backups.
-const GIVEN_KEY_FILES: [&str; 3] = [backup::KEY_FILE, encryption::KEY_FILE, encryption::PREVIOUS_FILE];
+const USER_KEY_FILES: [&str; 3] = [backup::KEY_FILE, encryption::KEY_FILE, encryption::PREVIOUS_FILE];
 
 /// The annotation by which cert-manager names the Certificate that a Secret or a CertificateRequest belongs to.
 pub const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
@@ -90,12 +90,12 @@ pub struct Metadata {
 }
 
 /// Returns the names of the users' Secrets with keys for the disks or ledger backups of nodes.
-pub(crate) fn given_secrets(manifests: &NamespaceManifests) -> BTreeSet<String> {
+pub(crate) fn user_key_secrets(manifests: &NamespaceManifests) -> BTreeSet<String> {
     let secrets = manifests
         .nodes
         .keys()
         .flat_map(|node| node_secrets(manifests, node, true));
-    let with_keys = secrets.filter(|it| it.files.iter().any(|file| GIVEN_KEY_FILES.contains(file)));
+    let with_keys = secrets.filter(|it| it.files.iter().any(|file| USER_KEY_FILES.contains(file)));
     with_keys
         .map(|it| it.name)
         .filter(|name| name != BACKUP_SECRET)
@@ -213,7 +213,7 @@ impl Item {
 
     /// Returns a short hash of the key for ledger backups, if this is a user's Secret that has one.
     pub(super) fn ledger_key_fingerprint(&self) -> Option<String> {
-        if !self.is_given() {
+        if !self.is_user_secret() {
             return None;
         }
         let key = self.data.get(backup::KEY_FILE)?;
@@ -230,8 +230,8 @@ impl Item {
     pub(super) fn significant_data(&self) -> [BTreeMap<String, String>; 2] {
         let mut item = self.clone();
         item.keep_only_membership();
-        if self.is_given() {
-            item.data.retain(|file, _| GIVEN_KEY_FILES.contains(&file.as_str()));
+        if self.is_user_secret() {
+            item.data.retain(|file, _| USER_KEY_FILES.contains(&file.as_str()));
         }
         item.data.retain(|file, text| {
             if file.ends_with(".checkpoint") {
@@ -318,7 +318,7 @@ impl Item {
         let is_plain = matches!(self.r#type.as_deref(), None | Some("Opaque" | "kubernetes.io/tls"));
         let has = |label| self.metadata.labels.contains_key(label);
         let is_own = has(label::OWNER) && (self.kind == Kind::Secret || is_record || self.is_node_config());
-        is_plain && (self.is_given() || is_own)
+        is_plain && (self.is_user_secret() || is_own)
     }
 
     /// Returns whether the object is a user's Secret with the key of a node's ledger backups or disk. A Secret that has only
@@ -326,10 +326,10 @@ impl Item {
     ///
     /// The label alone does not tell. A database's operator puts it on all its Secrets, including its private keys, and
     /// creates them anew in a restored namespace, where they would conflict with the backup.
-    pub(super) fn is_given(&self) -> bool {
+    pub(super) fn is_user_secret(&self) -> bool {
         self.kind == Kind::Secret
             && self.metadata.labels.contains_key(label::SECRET_OF)
-            && GIVEN_KEY_FILES.iter().any(|file| self.data.contains_key(*file))
+            && USER_KEY_FILES.iter().any(|file| self.data.contains_key(*file))
     }
 }
 
@@ -462,9 +462,9 @@ impl Archive {
     /// Removes from `live` the users' Secrets that no Node names and that are not in this backup. The operator does not read
     /// those, so no newer backup in the target would have them.
     pub fn ignore_unused(&self, manifests: &NamespaceManifests, live: &mut Vec<Item>) {
-        let used = given_secrets(manifests);
+        let used = user_key_secrets(manifests);
         live.retain(|item| {
-            !item.is_given()
+            !item.is_user_secret()
                 || used.contains(&item.metadata.name)
                 || self.items.iter().any(|it| it.title() == item.title())
         });
@@ -475,11 +475,11 @@ impl Archive {
     pub fn lacks(&self, live: &[Item]) -> Vec<String> {
         let needed = live
             .iter()
-            .filter(|it| it.is_irreplaceable() || (it.is_given() && it.is_kept()));
+            .filter(|it| it.is_irreplaceable() || (it.is_user_secret() && it.is_kept()));
         let lacking = needed.filter_map(|live| match self.items.iter().find(|it| it.title() == live.title()) {
             None => Some(live.title()),
             Some(saved) => {
-                let differs = GIVEN_KEY_FILES
+                let differs = USER_KEY_FILES
                     .into_iter()
                     .any(|file| saved.data.get(file) != live.data.get(file));
                 differs.then(|| format!("the present content of {}", live.title()))
@@ -614,25 +614,28 @@ mod tests {
 
     #[test]
     fn backup_lacks_a_given_secret_that_is_new_or_changed() {
-        let given = |key: &str| -> Item {
+        let user_secret = |key: &str| -> Item {
             let metadata = json!({"name": "given", "labels": {label::SECRET_OF: "a"}});
             let data = json!({"encryption-key": key});
             serde_json::from_value(json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": data}))
                 .unwrap()
         };
         let mut archive = archive("a-key", "Opaque").unwrap();
-        assert_eq!(archive.lacks(&[given("old")]), ["Secret/given"]);
-        archive.items.push(given("old"));
+        assert_eq!(archive.lacks(&[user_secret("old")]), ["Secret/given"]);
+        archive.items.push(user_secret("old"));
         assert!(archive.lacks(&archive.items).is_empty());
-        assert_eq!(archive.lacks(&[given("new")]), ["the present content of Secret/given"]);
-        let mut rotated = given("old");
+        assert_eq!(
+            archive.lacks(&[user_secret("new")]),
+            ["the present content of Secret/given"]
+        );
+        let mut rotated = user_secret("old");
         rotated.data.insert("secret-access-key".to_owned(), "new".to_owned());
         assert!(archive.lacks(&[rotated]).is_empty());
     }
 
     #[test]
     fn backup_in_the_target_needs_no_secret_that_is_unused() {
-        let given = |name: &str, key: &str| -> Item {
+        let user_secret = |name: &str, key: &str| -> Item {
             let metadata = json!({"name": name, "labels": {label::SECRET_OF: "agency.a"}});
             let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "data": {"key": key}});
             serde_json::from_value(secret).unwrap()
@@ -644,8 +647,8 @@ mod tests {
             .nodes
             .insert(NodeName::new("node-0").unwrap(), serde_json::from_value(node).unwrap());
         let mut archive = archive("a-key", "Opaque").unwrap();
-        archive.items.push(given("saved", "old"));
-        let mut live = Vec::from(["used", "unused", "saved"].map(|name| given(name, "new")));
+        archive.items.push(user_secret("saved", "old"));
+        let mut live = Vec::from(["used", "unused", "saved"].map(|name| user_secret(name, "new")));
         archive.ignore_unused(&manifests, &mut live);
         assert_eq!(
             archive.lacks(&live),

@@ -112,7 +112,7 @@ pub(crate) fn summarise(
         let hasher = if item.is_gossip() { &mut gossip } else { &mut digest };
         hasher.update(json!([title, fingerprint, item.significant_data()]).to_string());
         // The label that protects a key from deletion may have been removed.
-        if item.is_irreplaceable() || item.is_given() || present.contains_key(title) {
+        if item.is_irreplaceable() || item.is_user_secret() || present.contains_key(title) {
             keys.insert(title.clone(), fingerprint);
         }
     }

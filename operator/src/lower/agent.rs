@@ -10,7 +10,7 @@ use althing_bridge_types::{CONFIG_FILE, PORT};
 use althing_planner::health::status::ObjectRef;
 use althing_planner::name::AgentName;
 use althing_planner::plan::agent::{Agent, KEY_FILE};
-use althing_planner::plan::{GivenSecret, Identity};
+use althing_planner::plan::{Identity, UserSecret};
 use althing_planner::sdk;
 use serde_json::{Map, Value, json};
 
@@ -19,7 +19,7 @@ use super::network::{clients, matching, operators, tcp};
 use super::node::spec;
 use super::pod::{self, port};
 use super::stateless::Stateless;
-use super::{egress, given};
+use super::{egress, user_secrets};
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names::{self, label};
 
@@ -167,8 +167,8 @@ impl AgentContext<'_> {
             json!({"secret": {"name": client, "items": ([sdk::KEY, sdk::CERTIFICATE].map(|it| item(it, it)))}}),
             json!({"secret": {"name": trust, "items": [item(names::TRUST_FILE, sdk::TRUST)]}}),
         ];
-        let endpoints = self.agent.endpoints_secret.as_deref().map(GivenSecret::endpoints);
-        sources.extend(endpoints.map(|secret| json!(given::projection(&secret))));
+        let endpoints = self.agent.endpoints_secret.as_deref().map(UserSecret::endpoints);
+        sources.extend(endpoints.map(|secret| json!(user_secrets::projection(&secret))));
         sources
     }
 }

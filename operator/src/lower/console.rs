@@ -16,7 +16,7 @@ use super::context::LoweringContext;
 use super::network::{matching, tcp};
 use super::node::spec;
 use super::stateless::Stateless;
-use super::{egress, given, identity, pod};
+use super::{egress, identity, pod, user_secrets};
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names::label;
 
@@ -115,13 +115,10 @@ fn stateful_set(lowering: &LoweringContext<'_>, builder: &ChildBuilder<'_>, cons
         probe["httpGet"]["port"] = json!(HTTP);
         probe
     };
-    let mut files: Vec<_> = console.client_secret.iter().map(given::projection).collect();
-    files.extend(
-        console
-            .agencies
-            .iter()
-            .map(|agency| given::token_projection(&audience(builder.namespace, agency), &token_file(agency.as_str()))),
-    );
+    let mut files: Vec<_> = console.client_secret.iter().map(user_secrets::projection).collect();
+    files.extend(console.agencies.iter().map(|agency| {
+        user_secrets::token_projection(&audience(builder.namespace, agency), &token_file(agency.as_str()))
+    }));
     let mut labels = selector();
     // The pod's API token ends with its ServiceAccount, so a recreated account needs a new pod.
     labels.extend(

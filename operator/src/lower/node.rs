@@ -7,7 +7,7 @@ use althing_planner::backup::access::BackupAccess;
 use althing_planner::backup::target;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::name::NodeName;
-use althing_planner::plan::{DesiredStore, File, FileContent, GivenAccount, Process};
+use althing_planner::plan::{DesiredStore, File, FileContent, Process, UserServiceAccount};
 use althing_planner::quantity;
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -64,7 +64,7 @@ impl<'a> NodeContext<'a> {
     }
 
     /// Returns the user's ServiceAccount that the node names or inherits, if any.
-    pub(super) fn account(&self) -> Option<GivenAccount> {
+    pub(super) fn account(&self) -> Option<UserServiceAccount> {
         target::account_of(self.lowering.manifests, &self.process.node)
     }
 

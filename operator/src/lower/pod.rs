@@ -20,7 +20,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::node::{NodeContext, json};
-use super::{given, security, store};
+use super::{security, store, user_secrets};
 use crate::names::{self, MountedIdentity, label};
 use crate::settings::Settings;
 
@@ -405,8 +405,8 @@ fn volumes(node: &NodeContext<'_>) -> Vec<Volume> {
     let sources = iter::once(public)
         .chain(super::vault::tokens(node.process))
         .chain(node.mounted.iter().flat_map(|mounted| secrets(mounted, mode)))
-        .chain(node.backup().as_ref().and_then(given::backup_token))
-        .chain(of_people.map(given::projection))
+        .chain(node.backup().as_ref().and_then(user_secrets::backup_token))
+        .chain(of_people.map(user_secrets::projection))
         .collect();
     let empty_dir = store::disposable_disk(node.store(), node.disk_size());
     vec![

@@ -17,7 +17,7 @@ use super::network::{matching, operators, tcp};
 use super::node::spec;
 use super::pod::{self, CONFIG_FOLDER, DATA_FOLDER};
 use super::stateless::Stateless;
-use super::{egress, given, identity};
+use super::{egress, identity, user_secrets};
 use crate::child::{Child, ChildBuilder, ChildKind, Retention};
 use crate::names::{self, label};
 
@@ -154,7 +154,7 @@ fn stateful_set(
         folder: CONFIG_FOLDER,
         files: vec![
             json!({"secret": {"name": key_secret, "items": [{"key": names::KEY_FILE, "path": KEY_FILE}]}}),
-            json!(given::projection(&signer.secret)),
+            json!(user_secrets::projection(&signer.secret)),
         ],
     };
     let mut set = workload.stateful_set(builder, lowering.settings);

@@ -5,7 +5,7 @@ use althing_types::backup::endpoint_port;
 use althing_types::encryption::{JWT_FILE, KEY_FOLDERS, vault_audience};
 use k8s_openapi::api::core::v1::VolumeProjection;
 
-use super::given::token_projection;
+use super::user_secrets::token_projection;
 
 /// The port of Vault's pods, which a NetworkPolicy sees even if a Service offers another.
 const POD_PORT: u16 = 8200;

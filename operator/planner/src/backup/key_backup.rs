@@ -11,7 +11,7 @@ use crate::kinds::certificate::Certificate;
 use crate::kinds::group::inventory;
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{GroupName, NodeName};
-use crate::plan::{GivenSecret, Identity, PublicKey, SavedKeys};
+use crate::plan::{Identity, PublicKey, SavedKeys, UserSecret};
 
 /// Fails unless the missing key of `identity` may be generated now.
 pub(crate) fn check_new_key(ctx: &Context<'_>, identity: &Identity) -> Outcome<()> {
@@ -50,7 +50,7 @@ pub(crate) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey,
 }
 
 /// Fails if `secret` has a user's key for a disk or for ledger backups, which is new to `node` and not backed up.
-pub(crate) fn check_secret(ctx: &Context<'_>, node: &NodeName, secret: &GivenSecret) -> Outcome<()> {
+pub(crate) fn check_secret(ctx: &Context<'_>, node: &NodeName, secret: &UserSecret) -> Outcome<()> {
     let Some(saved) = &ctx.observed.saved_keys else {
         return Ok(());
     };

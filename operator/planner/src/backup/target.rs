@@ -14,7 +14,7 @@ use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::{Context, Outcome, PlanError, duration};
 use crate::manifest::{NamespaceManifests, read_spec};
 use crate::name::{ConsortiumName, NodeName};
-use crate::plan::{GivenAccount, GivenSecret, SecretLabel};
+use crate::plan::{SecretLabel, UserSecret, UserServiceAccount};
 
 /// The folder for the files of the Consortium's Secrets. It differs from that of a Node's own Secrets, because a
 /// container that restarts in place reads the next pod's target, and must not find the Consortium's credentials for it.
@@ -52,10 +52,10 @@ pub fn verify_interval(manifests: &NamespaceManifests, node: &NodeName) -> Resul
 
 /// Returns the user's ServiceAccount that a node's pod runs as: the one that the Node names, or else the Consortium's if
 /// the node uses the Consortium's target.
-pub fn account_of(manifests: &NamespaceManifests, node: &NodeName) -> Option<GivenAccount> {
+pub fn account_of(manifests: &NamespaceManifests, node: &NodeName) -> Option<UserServiceAccount> {
     let spec = &manifests.nodes.get(node)?.spec;
     if let Some(name) = &spec.service_account_name {
-        return Some(GivenAccount {
+        return Some(UserServiceAccount {
             name: name.clone(),
             label: SecretLabel::UserOrAgency,
         });
@@ -69,16 +69,16 @@ pub fn account_of(manifests: &NamespaceManifests, node: &NodeName) -> Option<Giv
         return None;
     }
     let (_, backup) = declared(manifests)?;
-    Some(GivenAccount {
+    Some(UserServiceAccount {
         name: backup.service_account_name.clone()?,
         label: SecretLabel::Consortium,
     })
 }
 
 /// Lists all Secrets whose files a node gets: those of its database and disk encryption, and then those of its backups.
-pub fn node_secrets(manifests: &NamespaceManifests, node: &NodeName, is_in_container: bool) -> Vec<GivenSecret> {
+pub fn node_secrets(manifests: &NamespaceManifests, node: &NodeName, is_in_container: bool) -> Vec<UserSecret> {
     let object = manifests.nodes.get(node);
-    let mut secrets = object.map_or_else(Vec::new, |it| GivenSecret::of_node(&it.spec, is_in_container));
+    let mut secrets = object.map_or_else(Vec::new, |it| UserSecret::of_node(&it.spec, is_in_container));
     if let Ok(Some(access)) = node_access(manifests, node) {
         secrets.extend(access.secrets);
     }
@@ -247,8 +247,8 @@ fn inherited_access(backup: &ConsortiumBackup) -> Outcome<BackupAccess> {
 }
 
 /// Describes the Secret with the key that the operator generates for the ledgers in a Consortium's target.
-pub fn generated_key() -> GivenSecret {
-    GivenSecret {
+pub fn generated_key() -> UserSecret {
+    UserSecret {
         field: "the Consortium's spec.backup",
         name: BACKUP_SECRET.to_owned(),
         label: None,
@@ -270,7 +270,7 @@ fn own_access(backup: &NodeBackup) -> Outcome<Option<BackupAccess>> {
         }
     };
     let mut access = target_access(target, SECRET_FOLDER, SecretLabel::UserOrAgency)?;
-    access.secrets.push(GivenSecret {
+    access.secrets.push(UserSecret {
         field: "spec.backup.encryptionKeySecretName",
         name: key.clone(),
         label: Some(SecretLabel::UserOrAgency),
@@ -291,7 +291,7 @@ fn target_access(target: &BackupTarget, folder: &'static str, label: SecretLabel
         let found = "credentialsSecretName together with s3.roleArn or azure.clientId";
         return Err(PlanError::field("spec.backup.target", found, "only one of them"));
     }
-    let credentials = target.credentials_secret_name.iter().map(|name| GivenSecret {
+    let credentials = target.credentials_secret_name.iter().map(|name| UserSecret {
         field: "spec.backup.target.credentialsSecretName",
         name: name.clone(),
         label: Some(label),
@@ -300,8 +300,8 @@ fn target_access(target: &BackupTarget, folder: &'static str, label: SecretLabel
         required_key: None,
         blocks_start: false,
     });
-    let authority = target.ca_secret_name.iter().map(|name| GivenSecret {
-        field: GivenSecret::BACKUP_CA_FIELD,
+    let authority = target.ca_secret_name.iter().map(|name| UserSecret {
+        field: UserSecret::BACKUP_CA_FIELD,
         name: name.clone(),
         label: None,
         folder,

@@ -11,7 +11,7 @@ use super::{Context, Outcome, PlanError, template};
 use crate::health::status::{ObjectRef, Reason};
 use crate::manifest::NamespaceManifests;
 use crate::name::ConsortiumName;
-use crate::plan::GivenSecret;
+use crate::plan::UserSecret;
 use crate::plan::console::{Config, Console};
 
 /// Returns the namespace's `spec.console` and the Consortium that has it. If there are several, the first by name counts.
@@ -53,7 +53,7 @@ fn plan(ctx: &Context<'_>, consortium: &ConsortiumName, spec: &v1alpha1::Console
     if let Some(ingress) = &spec.ingress {
         template::check_annotations("spec.console.ingress.annotations", &ingress.annotations)?;
     }
-    let client_secret = provider.client_secret_name.as_deref().map(GivenSecret::client_secret);
+    let client_secret = provider.client_secret_name.as_deref().map(UserSecret::client_secret);
     if let Some(secret) = &client_secret {
         let user = (ObjectRef::Consortium(consortium.clone()), secret.clone());
         if let Some(fault) = ctx.observed.secret_faults.get(&user) {

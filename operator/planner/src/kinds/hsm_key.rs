@@ -6,7 +6,7 @@ use super::{Context, Outcome, PlanError, consortium};
 use crate::health::status::{ObjectRef, Reason};
 use crate::name::{ConsortiumName, SignerName};
 use crate::plan::signer::ObservedSigner;
-use crate::plan::{GivenSecret, HsmKeyOrder, Identity, KeyOrder, PublicKey};
+use crate::plan::{HsmKeyOrder, Identity, KeyOrder, PublicKey, UserSecret};
 
 /// The HSM in which the manifests want a key.
 pub(super) struct Place {
@@ -91,7 +91,7 @@ impl Place {
     /// Returns whether the signer runs, or on a single machine, whether it can be started.
     fn can_be_asked(&self, ctx: &Context<'_>) -> bool {
         let lacks_secret = ctx.manifests.hsm(&self.signer).is_none_or(|hsm| {
-            let secret = ((&self.signer).into(), GivenSecret::hsm(&hsm.secret_name));
+            let secret = ((&self.signer).into(), UserSecret::hsm(&hsm.secret_name));
             ctx.observed.secret_faults.contains_key(&secret)
         });
         let is_stopped = matches!(ctx.observed.signers.get(&self.signer), Some(ObservedSigner::Stopped(_)));

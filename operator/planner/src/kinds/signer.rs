@@ -16,7 +16,7 @@ use crate::health::status::{ObjectRef, Reason};
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, SignerName, SignerOwner};
 use crate::plan::signer::{Signer, Signers};
-use crate::plan::{GivenSecret, Identity, KeyOrder};
+use crate::plan::{Identity, KeyOrder, UserSecret};
 
 const REPLICAS: i32 = 2;
 /// The maximum length of a URI in `spec.hsm.keys`, and the maximum number of entries in `status.keys`.
@@ -203,7 +203,7 @@ fn plan_one(ctx: &Context<'_>, name: &SignerName, hsm: &Hsm, orders: &mut Vec<Ke
         let accepted = "an image with althing-signer and the vendor's library (docs/guides/hsm.md)";
         return Err(PlanError::field("spec.hsm.image", "nothing", accepted));
     }
-    let secret = GivenSecret::hsm(&hsm.secret_name);
+    let secret = UserSecret::hsm(&hsm.secret_name);
     if let Some(fault) = ctx.observed.secret_faults.get(&(name.into(), secret.clone())) {
         let text = format!("{}: {fault}", secret.field);
         // On a cluster, another controller may still create the Secret. On one machine, only the user can.

@@ -82,7 +82,7 @@ impl Outcomes {
         }
     }
 
-    fn secrets(&self, node: &NodeName) -> Option<(NodeName, Vec<crate::plan::GivenSecret>)> {
+    fn secrets(&self, node: &NodeName) -> Option<(NodeName, Vec<crate::plan::UserSecret>)> {
         let secrets = &self.nodes.get(node)?.as_ref().ok()?.own.as_ref()?.secrets;
         (!secrets.is_empty()).then(|| (node.clone(), secrets.clone()))
     }

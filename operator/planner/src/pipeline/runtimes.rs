@@ -23,7 +23,7 @@ use crate::pipeline::membership;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::peer_limits::{GroupSealers, peer_limit_fault};
 use crate::pipeline::revocations::{self, RevocationsByConsortium};
-use crate::plan::{FileContent, GivenSecret, NodeNetwork, Peer, Process, ProcessGroup, ProcessState};
+use crate::plan::{FileContent, NodeNetwork, Peer, Process, ProcessGroup, ProcessState, UserSecret};
 
 /// How long after a Group's creation a node delays its start while that group cannot be planned yet.
 const NEW_GROUP_GRACE: SignedDuration = SignedDuration::from_secs(30);
@@ -208,7 +208,7 @@ impl Outcomes {
                 .collect(),
             container: own.endpoint.container_for(&own.spec.container),
             restart_digest: files.restart_digest,
-            secrets: own.secrets.iter().map(GivenSecret::mount).collect(),
+            secrets: own.secrets.iter().map(UserSecret::mount).collect(),
             key_providers: encryption.map(|it| it.providers()).unwrap_or_default(),
             backup_place: backup.is_set().then(|| backup.place().map(str::to_owned)),
         };

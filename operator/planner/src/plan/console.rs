@@ -4,7 +4,7 @@ use althing_crds::v1alpha1::{ConsoleIngress, ConsoleRoute};
 use althing_types::tokens::{Issuer, Rights, Role, groups_of};
 use serde::{Deserialize, Serialize};
 
-use super::GivenSecret;
+use super::UserSecret;
 use crate::name::{AgencyName, ConsortiumName};
 
 /// The name of the console's ServiceAccount, and of all its other Kubernetes objects.
@@ -31,7 +31,7 @@ pub struct Console {
     /// The Consortium that declares the console, and owns its objects.
     pub consortium: ConsortiumName,
     pub config: Config,
-    pub client_secret: Option<GivenSecret>,
+    pub client_secret: Option<UserSecret>,
     /// The namespace's local agencies, whose nodes the console reads from.
     pub agencies: Vec<AgencyName>,
     pub ingress: Option<ConsoleIngress>,

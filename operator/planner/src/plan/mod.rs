@@ -17,13 +17,13 @@ pub mod agent;
 pub mod console;
 pub mod cost;
 pub mod file;
-pub mod given;
 pub mod identity;
 mod observed;
 mod pod_problem;
 pub mod process;
 pub mod signer;
 pub mod step;
+pub mod user_secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -32,7 +32,6 @@ use althing_types::{B256, GroupId};
 use serde::{Serialize, Serializer};
 
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
-pub use given::{GivenAccount, GivenSecret, SecretLabel, connection_folder};
 pub use identity::{
     CertificateOrder, HsmKeyOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey,
     RequestOrder,
@@ -46,6 +45,7 @@ pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,
 };
 pub use step::Step;
+pub use user_secrets::{SecretLabel, UserSecret, UserServiceAccount, connection_folder};
 
 use crate::governance::GovernanceTransaction;
 use crate::health::status::{ObjectRef, ObjectStatus};
@@ -107,7 +107,7 @@ pub struct Desired {
     pub stores: BTreeMap<NodeName, DesiredStore>,
     /// The user-provided Secrets whose contents each node receives as files.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub secrets: BTreeMap<NodeName, Vec<GivenSecret>>,
+    pub secrets: BTreeMap<NodeName, Vec<UserSecret>>,
     /// The addresses and peers of each node in `processes`.
     pub network: Vec<NodeNetwork>,
     /// The desired bridge agents (relayers). They are stateless and need no rolling restart, so they are applied

@@ -19,11 +19,11 @@ use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::pod_problem::PodProblem;
 use crate::plan::process::{Endpoint, Process};
 use crate::plan::signer::{ObservedReference, ObservedSigner};
-use crate::plan::{GivenAccount, GivenSecret, Identity, PublicKey};
+use crate::plan::{Identity, PublicKey, UserSecret, UserServiceAccount};
 use crate::restarts::DisruptionReason;
 
 /// For each Node or Bridge that cannot use a Secret that it names, a message with the cause and the remedy.
-pub type SecretFaults = BTreeMap<(ObjectRef, GivenSecret), String>;
+pub type SecretFaults = BTreeMap<(ObjectRef, UserSecret), String>;
 
 /// A Kubernetes API server as the issuer of ServiceAccount tokens.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,7 +78,7 @@ pub struct Observed {
     /// The Secrets that manifests name, but that cannot be used.
     pub secret_faults: SecretFaults,
     /// For each Node and the ServiceAccount that it names or inherits but cannot use, a message with the cause and the remedy.
-    pub account_faults: BTreeMap<(NodeName, GivenAccount), String>,
+    pub account_faults: BTreeMap<(NodeName, UserServiceAccount), String>,
     /// The issuer of the cluster's ServiceAccount tokens, or why it cannot be read. It is `None` outside a cluster, and if no
     /// Agency lists ServiceAccounts and there is no shared web console.
     pub cluster_issuer: Option<Result<ClusterIssuer, String>>,

@@ -8,7 +8,7 @@ use althing_signer_types::{KeyReference, KeyUri, TokenUri};
 use althing_types::NodeId;
 use serde::Serialize;
 
-use super::{GivenSecret, PodProblem};
+use super::{PodProblem, UserSecret};
 use crate::name::SignerName;
 
 /// The signers that a namespace needs. A signer that cannot be planned at present is `None`, and keeps running as it is.
@@ -19,7 +19,7 @@ pub type Signers = BTreeMap<SignerName, Option<Signer>>;
 pub struct Signer {
     pub token: TokenUri,
     /// The user's Secret with the PIN.
-    pub secret: GivenSecret,
+    pub secret: UserSecret,
     /// The signer's own public key. The signer is restarted when it changes.
     pub key: NodeId,
     /// The container image. It is `None` only on a single machine.

@@ -3,7 +3,7 @@
 use althing_crds::v1alpha1::{NodeStorage, StorageEngine, StoreConnection, StorePhase};
 use althing_planner::health::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
-use althing_planner::plan::{FileContent, GivenSecret, NamespacePlan};
+use althing_planner::plan::{FileContent, NamespacePlan, UserSecret};
 use althing_types::store::{StoreState, StoreStatus};
 
 use crate::support::{MemoryEdge, changed, node, now, running_in_cluster, sample};
@@ -129,7 +129,7 @@ fn move_in_is_taken_back_only_by_a_move_out() {
 }
 
 fn report_missing_secret(edge: &mut MemoryEdge) {
-    let secret = GivenSecret::of_connection(&connection(), "store").remove(0);
+    let secret = UserSecret::of_connection(&connection(), "store").remove(0);
     let key = (ObjectRef::Node(node("node-3")), secret);
     edge.observed.secret_faults.insert(key, "it is missing".to_owned());
 }

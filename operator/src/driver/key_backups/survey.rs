@@ -17,7 +17,7 @@ use zeroize::Zeroizing;
 use crate::apply::{WriteError, Writer};
 use crate::child::ChildKind;
 use crate::driver::snapshot::NamespaceSnapshot;
-use crate::key_backup::archive::{Archive, Item, Kind, given_secrets};
+use crate::key_backup::archive::{Archive, Item, Kind, user_key_secrets};
 use crate::key_backup::contents::{fingerprints, genesis_title, saved_ledger_keys, stored, summarise};
 use crate::key_backup::decide::Situation;
 use crate::key_backup::recipients;
@@ -47,8 +47,8 @@ impl Survey {
     ) -> anyhow::Result<Self> {
         let state = &snapshot.state;
         let mut items = cached_items(snapshot);
-        let given = given_secrets(&snapshot.cached.manifests);
-        let unwatched = unwatched_secrets(snapshot, record, &items, &given);
+        let user_secrets = user_key_secrets(&snapshot.cached.manifests);
+        let unwatched = unwatched_secrets(snapshot, record, &items, &user_secrets);
         let mut bytes = 0;
         for name in &unwatched {
             if let Some(secret) = writer.secret(snapshot.plan.namespace.as_str(), name).await? {
@@ -59,7 +59,7 @@ impl Survey {
 
         let groups = snapshot.cached.manifests.groups.keys();
         let mut needed: BTreeSet<_> = groups.map(genesis_title).collect();
-        needed.extend(given.iter().map(|name| Kind::Secret.title(name)));
+        needed.extend(user_secrets.iter().map(|name| Kind::Secret.title(name)));
         let mut suspect = saved_ledger_keys(&snapshot.cached.manifests, record);
         let statuses = &snapshot.plan.statuses;
         let mismatched: BTreeSet<_> = statuses
@@ -173,9 +173,9 @@ fn unwatched_secrets(
     snapshot: &NamespaceSnapshot,
     record: &Record,
     cached: &BTreeMap<String, Item>,
-    given: &BTreeSet<String>,
+    user_secrets: &BTreeSet<String>,
 ) -> BTreeSet<String> {
-    let mut all = given.clone();
+    let mut all = user_secrets.clone();
     for (identity, location) in &snapshot.state.locations {
         let is_cached = cached.contains_key(&Kind::Secret.title(&location.secret));
         if snapshot.state.contents.keys.contains_key(identity) && (location.is_provided || !is_cached) {

@@ -25,7 +25,7 @@ use crate::cache::Kind;
 use crate::child::{ChildBuilder, ChildKind, Retention};
 use crate::driver::context::Context;
 use crate::driver::snapshot::NamespaceSnapshot;
-use crate::driver::{backup_pods, given};
+use crate::driver::{backup_pods, user_secrets};
 use crate::key_backup::archive::Item;
 use crate::key_backup::contents::stored;
 use crate::key_backup::decide::{SUPERSEDED_MAX, Situation};
@@ -221,7 +221,14 @@ impl Transfer<'_> {
         let manifests = &self.snapshot.cached.manifests;
         let owner = &self.builder.owner.object;
         let access = of_keys(self.spec).map_err(anyhow::Error::msg)?;
-        if let Some(fault) = Box::pin(given::backup_fault(&self.context.writer, manifests, owner, &access)).await? {
+        if let Some(fault) = Box::pin(user_secrets::backup_fault(
+            &self.context.writer,
+            manifests,
+            owner,
+            &access,
+        ))
+        .await?
+        {
             return Ok(PodOutcome::Running { obstacle: Some(fault) });
         }
         let name = upload.map(|it| self.record.file_name(it.backup.number));

@@ -3,12 +3,12 @@
 use althing_crds::v1alpha1::{Bridge, BridgeSpec};
 use althing_planner::health::status::ObjectRef;
 use althing_planner::name::BridgeName;
-use althing_planner::plan::GivenSecret;
+use althing_planner::plan::UserSecret;
 use serde_json::json;
 
 use crate::child::{Child, ChildKind};
 use crate::diff::{Writes, writes};
-use crate::lower::is_given;
+use crate::lower::mounts_secret;
 use crate::testing::{Fixture, applied};
 
 const AGENT: &str = "rlc-agency-a-agent";
@@ -54,7 +54,7 @@ fn bridge_adds_children_and_changes_no_other() {
     assert_eq!(others(fixture.children()), Fixture::four_agencies().children());
     let set = fixture.child(ChildKind::StatefulSet, AGENT).body;
     serde_json::from_value::<k8s_openapi::api::apps::v1::StatefulSet>(set.clone()).unwrap();
-    let mounts = |name| is_given(&set, &GivenSecret::endpoints(name));
+    let mounts = |name| mounts_secret(&set, &UserSecret::endpoints(name));
     assert!(mounts("ethereum") && !mounts("own") && !mounts("agency-a-sdk-key"));
     assert!(
         !set.to_string().contains("agency-b"),
@@ -79,7 +79,7 @@ fn agent_is_kept_while_held_and_deleted_when_unwanted() {
     let unlabelled = writes_after(|it| {
         let secret = (
             ObjectRef::Bridge(BridgeName::new("rlc").unwrap()),
-            GivenSecret::endpoints("other"),
+            UserSecret::endpoints("other"),
         );
         it.observed.secret_faults.insert(secret, String::new());
         spec(it).foreign.endpoints_secret_name = Some("other".to_owned());

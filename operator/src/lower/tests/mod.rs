@@ -2,13 +2,13 @@
 
 mod agents;
 mod console;
-mod given;
 mod hostile;
 mod inherited_backups;
 mod issuers;
 mod platform;
 mod pods;
 mod stores;
+mod user_secrets;
 
 use std::collections::{BTreeMap, BTreeSet};
 

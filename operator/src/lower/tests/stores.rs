@@ -1,12 +1,12 @@
 //! The pod and the claim of a node in each phase of a move.
 
 use althing_crds::v1alpha1::{NodeStorage, StorageEngine, StoreConnection, StorePhase};
-use althing_planner::plan::GivenSecret;
+use althing_planner::plan::UserSecret;
 use serde_json::{Value, json};
 
 use crate::child::ChildKind;
 use crate::diff::writes;
-use crate::lower::{LiveFacts, Volume, is_given};
+use crate::lower::{LiveFacts, Volume, mounts_secret};
 use crate::names::{annotation, label};
 use crate::testing::{Fixture, applied, node};
 
@@ -70,8 +70,8 @@ fn pod_mounts_only_the_keys_of_a_connection() {
             ]
         );
         let is_mounted = |name, folder| {
-            let secrets = GivenSecret::of_connection(&connection(name), folder);
-            secrets.iter().all(|secret| is_given(&set, secret))
+            let secrets = UserSecret::of_connection(&connection(name), folder);
+            secrets.iter().all(|secret| mounts_secret(&set, secret))
         };
         assert!(is_mounted("database", folder));
         assert!(!is_mounted("node-0-key", folder));

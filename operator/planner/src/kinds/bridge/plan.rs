@@ -16,7 +16,7 @@ use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
-use crate::plan::{Endpoint, GivenSecret, Identity, KeyOrder, RpcSecurity};
+use crate::plan::{Endpoint, Identity, KeyOrder, RpcSecurity, UserSecret};
 use crate::sdk;
 
 /// The maximum number of nodes per group that a bridge agent (relayer) uses as RPC endpoints.
@@ -335,7 +335,7 @@ impl Planner<'_> {
         let contracts = bridge.contracts.unwrap_or_default();
         let spec = self.ctx.manifests.bridges.get(&bridge.name).map(|it| &it.spec);
         let secret = spec.and_then(|spec| spec.endpoints_secret(agency.as_str())).cloned();
-        let key = |name| (ObjectRef::Bridge(bridge.name.clone()), GivenSecret::endpoints(name));
+        let key = |name| (ObjectRef::Bridge(bridge.name.clone()), UserSecret::endpoints(name));
         let faults = &self.ctx.observed.secret_faults;
         if let Some(fault) = secret.as_deref().and_then(|name| faults.get(&key(name))) {
             return Err(PlanError::pending(Reason::WrongEndpoints, fault));

@@ -15,7 +15,7 @@ use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError, edition, inherited};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
-use crate::plan::{Endpoint, GivenSecret, Identity, SecretLabel};
+use crate::plan::{Endpoint, Identity, SecretLabel, UserSecret};
 
 /// The result of planning a node: its nodeID and, for a local node, what is needed to run it.
 #[derive(Clone, Debug, PartialEq)]
@@ -47,7 +47,7 @@ pub struct OwnNode {
     /// database.
     pub store: Option<NodeStoreStatus>,
     /// The user's Secrets whose files the node gets.
-    pub secrets: Vec<GivenSecret>,
+    pub secrets: Vec<UserSecret>,
 }
 
 /// The TLS certificates of a node's RPC port that does not use the certificate that peers see
@@ -234,7 +234,7 @@ fn account_error(ctx: &Context<'_>, node: &NodeName) -> Option<PlanError> {
 }
 
 /// Returns the Secrets that a Node names or inherits. Fails if one of them was observed to be unusable.
-fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> Outcome<Vec<GivenSecret>> {
+fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> Outcome<Vec<UserSecret>> {
     let secrets = target::node_secrets(ctx.manifests, node, is_in_container);
     for secret in &secrets {
         let key = (ObjectRef::Node(node.clone()), secret.clone());

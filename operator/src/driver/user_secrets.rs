@@ -10,14 +10,14 @@ use althing_planner::kinds::bridge::recorded_agents;
 use althing_planner::kinds::console;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
-use althing_planner::plan::{self, GivenAccount, GivenSecret, SecretFaults, SecretLabel};
+use althing_planner::plan::{self, SecretFaults, SecretLabel, UserSecret, UserServiceAccount};
 use serde_json::Value;
 
 use super::snapshot::NamespaceSnapshot;
 use crate::apply::{WriteError, Writer};
 use crate::cache::NamespaceObjects;
 use crate::child::ChildKind;
-use crate::lower::is_given;
+use crate::lower::mounts_secret;
 use crate::names::{self, annotation, label};
 use crate::observe::child;
 
@@ -51,10 +51,10 @@ pub(super) async fn secret_faults(
 /// Lists the user-provided Secrets that the StatefulSet of a node, bridge agent or signer should mount and does not,
 /// each with the manifest that uses it. Those of a Consortium's `spec.backup` are also listed for the Consortium, until any
 /// node mounts them.
-fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTreeSet<(ObjectRef, GivenSecret)> {
+fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTreeSet<(ObjectRef, UserSecret)> {
     let mut unmounted = BTreeSet::new();
-    let is_mounted = |set: &str, secret: &GivenSecret| {
-        child(objects, ChildKind::StatefulSet, set).is_some_and(|set| is_given(&set, secret))
+    let is_mounted = |set: &str, secret: &UserSecret| {
+        child(objects, ChildKind::StatefulSet, set).is_some_and(|set| mounts_secret(&set, secret))
     };
     if let Some((name, declared)) = target::declared(manifests) {
         for secret in target::of_keys(declared).into_iter().flat_map(|access| access.secrets) {
@@ -67,7 +67,7 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
             }
         }
     }
-    let mut add = |user, set: String, secret: GivenSecret| {
+    let mut add = |user, set: String, secret: UserSecret| {
         if !is_mounted(&set, &secret) {
             unmounted.insert((user, secret));
         }
@@ -76,10 +76,10 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
         && let Some(secret) = &declared.provider.client_secret_name
     {
         let user = ObjectRef::Consortium(name.clone());
-        add(user, plan::console::NAME.to_owned(), GivenSecret::client_secret(secret));
+        add(user, plan::console::NAME.to_owned(), UserSecret::client_secret(secret));
     }
     for (name, hsm) in manifests.signers() {
-        add((&name).into(), names::signer(&name), GivenSecret::hsm(&hsm.secret_name));
+        add((&name).into(), names::signer(&name), UserSecret::hsm(&hsm.secret_name));
     }
     // The operator generates this key only after it has read the target. Until then, `lacking` holds back restarts.
     let generated = target::generated_key();
@@ -98,7 +98,7 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
                 add(
                     ObjectRef::Bridge(name.clone()),
                     names::agent(&agent),
-                    GivenSecret::endpoints(secret),
+                    UserSecret::endpoints(secret),
                 );
             }
         }
@@ -112,7 +112,7 @@ pub(super) async fn account_faults(
     writer: &Writer,
     objects: &NamespaceObjects,
     manifests: &NamespaceManifests,
-) -> Result<BTreeMap<(NodeName, GivenAccount), String>, WriteError> {
+) -> Result<BTreeMap<(NodeName, UserServiceAccount), String>, WriteError> {
     let mut faults = BTreeMap::new();
     for name in manifests.nodes.keys() {
         let Some(account) = target::account_of(manifests, name) else {
@@ -130,7 +130,7 @@ pub(super) async fn account_faults(
 
 /// Returns whether the StatefulSet `set` already has this account, by the same label. A Node that has inherited an account
 /// must not keep it for a target of its own by naming it.
-fn runs_as(set: &Value, account: &GivenAccount) -> bool {
+fn runs_as(set: &Value, account: &UserServiceAccount) -> bool {
     let pod = &set["spec"]["template"];
     let is_inherited = pod["metadata"]["annotations"][annotation::INHERITED_ACCOUNT].is_string();
     pod["spec"]["serviceAccountName"] == account.name && is_inherited == (account.label == SecretLabel::Consortium)
@@ -157,7 +157,7 @@ pub(super) async fn backup_fault(
         ObjectRef::Node(node) => target::account_of(manifests, node).map_or(SecretLabel::UserOrAgency, |it| it.label),
         _ => SecretLabel::Consortium,
     };
-    let account = GivenAccount { name, label };
+    let account = UserServiceAccount { name, label };
     let fault = check_account(writer, manifests, user, &account).await?;
     Ok(fault.map(|fault| format!("{}: {fault}", account.field())))
 }
@@ -167,7 +167,7 @@ async fn check_account(
     writer: &Writer,
     manifests: &NamespaceManifests,
     user: &ObjectRef,
-    account: &GivenAccount,
+    account: &UserServiceAccount,
 ) -> Result<Option<String>, WriteError> {
     let labels = writer
         .account_labels(manifests.namespace.as_str(), &account.name)
@@ -179,7 +179,7 @@ async fn check_account(
 fn account_fault(
     manifests: &NamespaceManifests,
     user: &ObjectRef,
-    account: &GivenAccount,
+    account: &UserServiceAccount,
     labels: Option<&BTreeMap<String, String>>,
 ) -> Option<String> {
     let name = account.name.as_str();
@@ -226,7 +226,7 @@ pub(super) async fn lacking(writer: &Writer, snapshot: &NamespaceSnapshot, node:
 fn label_fault(
     manifests: &NamespaceManifests,
     user: &ObjectRef,
-    secret: &GivenSecret,
+    secret: &UserSecret,
     labels: Option<&BTreeMap<String, String>>,
 ) -> Option<String> {
     let name = &secret.name;
@@ -304,7 +304,7 @@ mod tests {
             "agency": "agency-a", "encryption": {"secretName": "keys"},
             "storage": {"connection": {"secretName": "database", "caSecretName": "authority"}},
         });
-        let secrets = GivenSecret::of_node(&from_value(spec).unwrap(), true);
+        let secrets = UserSecret::of_node(&from_value(spec).unwrap(), true);
         let usable = |labels: Option<BTreeMap<String, String>>| {
             let user = ObjectRef::Node(node("node-0"));
             let usable = secrets
@@ -345,7 +345,7 @@ mod tests {
         let granted = |manifests: &NamespaceManifests| {
             let mut granted = vec![];
             for secret in target::node_secrets(manifests, &name, true) {
-                granted.push(is_given(&set, &secret));
+                granted.push(mounts_secret(&set, &secret));
                 granted.push(label_fault(manifests, &user, &secret, Some(&labels)).is_none());
             }
             let account = target::account_of(manifests, &name).unwrap();
@@ -371,7 +371,7 @@ mod tests {
         let user = ObjectRef::Bridge(BridgeName::new("node-0").unwrap());
         let fault = |value: &str| {
             let labels = BTreeMap::from([(label::SECRET_OF.to_owned(), value.to_owned())]);
-            label_fault(&manifests, &user, &GivenSecret::endpoints("foreign"), Some(&labels))
+            label_fault(&manifests, &user, &UserSecret::endpoints("foreign"), Some(&labels))
         };
         assert_eq!(fault("bridge.node-0"), None);
         for other in ["node.node-0", "agency.agency-a", "bridge.rlc"] {
@@ -397,7 +397,7 @@ mod tests {
             ),
         ] {
             let labels: Option<BTreeMap<String, String>> = from_value(labels).unwrap();
-            let account = GivenAccount {
+            let account = UserServiceAccount {
                 name: "cloud".to_owned(),
                 label: SecretLabel::UserOrAgency,
             };

@@ -6,7 +6,7 @@ use althing_planner::backup::target::node_secrets;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::Manifests;
 use althing_planner::name::Namespace;
-use althing_planner::plan::{GivenSecret, NamespacePlan, SecretFaults};
+use althing_planner::plan::{NamespacePlan, SecretFaults, UserSecret};
 use zeroize::Zeroizing;
 
 use super::durable::{self, Mode};
@@ -24,10 +24,10 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
     let of_bridges = manifests.bridges.iter().flat_map(|(name, bridge)| {
         let of_signers = bridge.spec.signers.iter().flat_map(|it| &it.endpoints_secret_name);
         let secrets = of_signers.chain(&bridge.spec.foreign.endpoints_secret_name);
-        secrets.map(|secret| (ObjectRef::Bridge(name.clone()), GivenSecret::endpoints(secret)))
+        secrets.map(|secret| (ObjectRef::Bridge(name.clone()), UserSecret::endpoints(secret)))
     });
     let of_signers = manifests.signers();
-    let of_signers = of_signers.map(|(name, hsm)| (ObjectRef::from(&name), GivenSecret::hsm(&hsm.secret_name)));
+    let of_signers = of_signers.map(|(name, hsm)| (ObjectRef::from(&name), UserSecret::hsm(&hsm.secret_name)));
     of_nodes
         .chain(of_bridges)
         .chain(of_signers)
@@ -36,7 +36,7 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
 }
 
 /// Explains why a Secret cannot be used, or returns `None` if it can.
-fn fault(all: &Manifests, namespace: &Namespace, secret: &GivenSecret) -> Option<String> {
+fn fault(all: &Manifests, namespace: &Namespace, secret: &UserSecret) -> Option<String> {
     let name = &secret.name;
     let Some(found) = all.secrets.get(&(namespace.clone(), name.clone())) else {
         let hint = secret.required_key.map(|key| format!(", with {key} in its stringData"));
@@ -62,7 +62,7 @@ fn fault(all: &Manifests, namespace: &Namespace, secret: &GivenSecret) -> Option
 pub(super) fn write(layout: &Layout, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
     for process in &plan.desired.processes {
         let home = layout.node(&plan.namespace, &process.node);
-        for (folder, files) in GivenSecret::NODE_FOLDERS {
+        for (folder, files) in UserSecret::NODE_FOLDERS {
             let secrets = plan.desired.secrets.get(&process.node).into_iter().flatten();
             let secrets: Vec<_> = secrets.filter(|it| it.folder == folder).cloned().collect();
             write_files(&home, all, &plan.namespace, &secrets)?;
@@ -85,7 +85,7 @@ pub(super) fn write_files(
     home: &Path,
     all: &Manifests,
     namespace: &Namespace,
-    secrets: &[GivenSecret],
+    secrets: &[UserSecret],
 ) -> Result<bool, LocalError> {
     if secrets.iter().any(|secret| fault(all, namespace, secret).is_some()) {
         return Ok(false);
@@ -196,7 +196,7 @@ spec: {agency: bank, storage: {engine: PostgreSQL, connection: {secretName: data
             secret_name: "database".to_owned(),
             ca_secret_name: Some("database".to_owned()),
         };
-        let secrets = GivenSecret::of_connection(&connection, "store");
+        let secrets = UserSecret::of_connection(&connection, "store");
         for (fields, has_changed) in [
             ("stringData: {uri: old, ca.crt: pem}", true),
             ("stringData: {uri: new}", false),

@@ -1,10 +1,10 @@
 //! The Secret of a node that encrypts its disk.
 
-use althing_planner::plan::GivenSecret;
+use althing_planner::plan::UserSecret;
 use serde_json::{Value, json};
 
 use crate::child::ChildKind;
-use crate::lower::is_given;
+use crate::lower::mounts_secret;
 use crate::testing::Fixture;
 
 fn encrypted_by(encryption: Value) -> (Fixture, Value) {
@@ -38,8 +38,8 @@ fn token_for_vault_never_has_the_audience_of_the_api_server() {
 fn pod_gets_only_the_listed_keys_of_the_named_secret() {
     let (fixture, set) = encrypted_by(json!({"secretName": "disk"}));
     let (_, other) = encrypted_by(json!({"secretName": "other"}));
-    let secret = GivenSecret::of_node(&fixture.manifests.nodes["node-0"].spec, true).remove(0);
-    assert!(is_given(&set, &secret) && !is_given(&other, &secret));
+    let secret = UserSecret::of_node(&fixture.manifests.nodes["node-0"].spec, true).remove(0);
+    assert!(mounts_secret(&set, &secret) && !mounts_secret(&other, &secret));
     let sources = &set["spec"]["template"]["spec"]["volumes"][0]["projected"]["sources"];
     let items = ["key", "previous"];
     let items = items.map(|key| json!({"key": key, "path": format!("encryption/{key}")}));

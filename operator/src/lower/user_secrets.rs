@@ -1,7 +1,7 @@
 //! Mounts the Secrets that manifests name into the pods of nodes and bridge agents (relayers).
 
 use althing_planner::backup::access::BackupAccess;
-use althing_planner::plan::GivenSecret;
+use althing_planner::plan::UserSecret;
 use althing_types::backup::TOKEN_FILE;
 use k8s_openapi::api::core::v1::{KeyToPath, SecretProjection, ServiceAccountTokenProjection, VolumeProjection};
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 const TOKEN_SECONDS: i64 = 3600;
 
 /// Returns the source of a projected volume that delivers the Secret's listed keys.
-pub(crate) fn projection(secret: &GivenSecret) -> VolumeProjection {
+pub(crate) fn projection(secret: &UserSecret) -> VolumeProjection {
     let item = |key: &&str| KeyToPath {
         key: (*key).to_owned(),
         path: match secret.folder {
@@ -49,7 +49,7 @@ pub(crate) fn backup_token(access: &BackupAccess) -> Option<VolumeProjection> {
 }
 
 /// Returns whether the pod template of the StatefulSet `set` already mounts the files of this user-provided Secret.
-pub(crate) fn is_given(set: &Value, secret: &GivenSecret) -> bool {
+pub(crate) fn mounts_secret(set: &Value, secret: &UserSecret) -> bool {
     let sources = set.pointer("/spec/template/spec/volumes/0/projected/sources");
     let mut sources = sources.and_then(Value::as_array).into_iter().flatten();
     let wanted = json!(projection(secret).secret);

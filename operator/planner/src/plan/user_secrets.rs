@@ -1,8 +1,8 @@
 //! Secrets that users create and name in their manifests, such as database credentials.
 //!
 //! A plan holds only the names of these Secrets. The edge checks each one, reports problems in the next observation, and delivers the
-//! listed keys to the node or agent as files. The constructors of [`GivenSecret`] and [`crate::backup::target`] list every kind of
-//! such a Secret.
+//! listed keys to the node or agent as files. The constructors of [`UserSecret`] and [`crate::backup::target`] list
+//! every kind of such a Secret.
 
 use althing_crds::v1alpha1::{KeyProvider, NodeEncryption, NodeSpec, NodeStorage, StorageEngine, StoreConnection};
 use althing_types::store::{CA_FILE, CLIENT_FILE, URI_FILE};
@@ -31,12 +31,12 @@ pub enum SecretLabel {
 
 /// A user's ServiceAccount that a pod runs as. It needs the same label as a Secret.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct GivenAccount {
+pub struct UserServiceAccount {
     pub name: String,
     pub label: SecretLabel,
 }
 
-impl GivenAccount {
+impl UserServiceAccount {
     /// Returns the manifest's field that names the account, for messages.
     pub fn field(&self) -> &'static str {
         match self.label {
@@ -48,7 +48,7 @@ impl GivenAccount {
 
 /// A user's Secret that a manifest names, with the rules for checking and delivering it.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-pub struct GivenSecret {
+pub struct UserSecret {
     /// The manifest's field that names the Secret, for messages.
     pub field: &'static str,
     /// The Secret's name.
@@ -67,7 +67,7 @@ pub struct GivenSecret {
     pub blocks_start: bool,
 }
 
-impl GivenSecret {
+impl UserSecret {
     /// The field that names the certificate authority of a backup target.
     pub(crate) const BACKUP_CA_FIELD: &str = "spec.backup.target.caSecretName";
 
