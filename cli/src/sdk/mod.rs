@@ -71,9 +71,9 @@ impl SdkFolder {
                 .with_context(|| format!("{agency} has no {file} yet; try again when it is Ready"))
         };
         text(sdk::TRUST)?;
-        let facts = inspect::first(text(sdk::CERTIFICATE)?).context(sdk::CERTIFICATE)?;
+        let info = inspect::first(text(sdk::CERTIFICATE)?).context(sdk::CERTIFICATE)?;
         let key = PrivateKey::from_pem(KeyPurpose::Identity, text(sdk::KEY)?).context(sdk::KEY)?;
-        let public_key = key.public().node_id().filter(|key| Some(*key) == facts.public_key);
+        let public_key = key.public().node_id().filter(|key| Some(*key) == info.public_key);
         let public_key = public_key
             .with_context(|| format!("the new key of {agency} has no certificate yet; try again when it is Ready"))?;
         let peers = if args.peers.is_empty() {
@@ -90,7 +90,7 @@ impl SdkFolder {
             credentials: found,
             peers,
             public_key: public_key.to_string(),
-            not_after: facts.not_after,
+            not_after: info.not_after,
         })
     }
 

@@ -32,27 +32,27 @@ pub struct Certificate {
     pub renewal_due: Timestamp,
 }
 
-fn revocable_as(facts: &inspect::CertificateFacts) -> Vec<String> {
-    let mut entries = vec![facts.key_hash.to_string()];
-    entries.extend(facts.public_key.map(|key| key.to_string()));
-    entries.extend(facts.governance_account.map(|account| format!("{account:#x}")));
+fn revocable_as(info: &inspect::CertificateInfo) -> Vec<String> {
+    let mut entries = vec![info.key_hash.to_string()];
+    entries.extend(info.public_key.map(|key| key.to_string()));
+    entries.extend(info.governance_account.map(|account| format!("{account:#x}")));
     entries
 }
 
 pub(super) fn all(observation: &Observation) -> Vec<Certificate> {
     let mut all = vec![];
     let mut add = |kind, holder: &str, is_own, pem: &String| {
-        all.extend(inspect::first(pem).ok().map(|facts| Certificate {
-            renewal_due: renewal::moment(&facts, renewal::seed(&facts)),
-            revocable_as: revocable_as(&facts),
+        all.extend(inspect::first(pem).ok().map(|info| Certificate {
+            renewal_due: renewal::moment(&info, renewal::seed(&info)),
+            revocable_as: revocable_as(&info),
             kind,
             holder: holder.to_owned(),
             is_own,
-            issuer: facts.issuer_common_name,
-            serial: facts.serial,
-            fingerprint: facts.fingerprint,
-            not_before: facts.not_before,
-            not_after: facts.not_after,
+            issuer: info.issuer_common_name,
+            serial: info.serial,
+            fingerprint: info.fingerprint,
+            not_before: info.not_before,
+            not_after: info.not_after,
         }));
     };
     for status in &observation.statuses {

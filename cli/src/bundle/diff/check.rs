@@ -13,7 +13,7 @@ use althing_planner::kinds::PlanError;
 use althing_planner::kinds::node::external_id;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, NodeName};
-use althing_planner::pki::inspect::{CertificateFacts, first, verify_issued_by};
+use althing_planner::pki::inspect::{CertificateInfo, first, verify_issued_by};
 use althing_planner::pki::request;
 use althing_planner::plan::PublicKey;
 use althing_types::NodeId;
@@ -55,7 +55,7 @@ impl Refusals {
 
     /// Parses a certificate, and records an error if it is malformed, expired or not yet valid. Returns `None` only if
     /// it is malformed.
-    fn certificate(&mut self, pem: &str, context: ImportContext<'_>) -> Option<CertificateFacts> {
+    fn certificate(&mut self, pem: &str, context: ImportContext<'_>) -> Option<CertificateInfo> {
         const CERTIFICATE: &str = "spec.external.certificate";
         let found = match first(pem) {
             Ok(found) => found,
@@ -108,8 +108,8 @@ impl Checks<'_> {
         }
         let certificate = external.certificate.as_deref();
         let certificate = certificate.and_then(|pem| Some((pem, found.certificate(pem, self.context)?)));
-        if let Some((pem, facts)) = &certificate {
-            if !facts.is_ca {
+        if let Some((pem, info)) = &certificate {
+            if !info.is_ca {
                 found.refuse(
                     "spec.external.certificate",
                     "a certificate that may not issue certificates (not a CA)",
@@ -117,10 +117,10 @@ impl Checks<'_> {
                 );
             }
             self.check_trusted(&agency.spec.consortium, pem, &mut found);
-            check_same_account(external, facts, &mut found);
+            check_same_account(external, info, &mut found);
         }
-        let certified = certificate.as_ref().and_then(|(_, facts)| facts.governance_account);
-        let key = certificate.and_then(|(_, facts)| facts.key());
+        let certified = certificate.as_ref().and_then(|(_, info)| info.governance_account);
+        let key = certificate.and_then(|(_, info)| info.key());
         check_same_key(known, key, &mut found);
         // A mere applicant may apply again with new keys, which then need their own phrase.
         let before = known.and_then(|known| known.spec.external.as_ref());
@@ -175,7 +175,7 @@ impl Checks<'_> {
             return found.all;
         };
         if let Some(pem) = &external.certificate {
-            let facts = found.certificate(pem, self.context);
+            let info = found.certificate(pem, self.context);
             if let Err(error) = verify_issued_by(pem, issuer) {
                 let accepted = format!("a certificate issued by Agency/{}", node.spec.agency);
                 found.refuse(
@@ -184,10 +184,10 @@ impl Checks<'_> {
                     &accepted,
                 );
             }
-            check_same_id(external, facts.and_then(|facts| facts.public_key), &mut found);
+            check_same_id(external, info.and_then(|info| info.public_key), &mut found);
         }
         self.known_id(name, external, &mut found);
-        let key = first(issuer).ok().and_then(|facts| facts.key());
+        let key = first(issuer).ok().and_then(|info| info.key());
         let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
         let before = Baseline { key, newest };
         let statement = Statement::node(name.as_str(), &node.spec.agency, external);
@@ -323,7 +323,7 @@ impl Checks<'_> {
 }
 
 /// Records an error in `found` if the agency declares a different governance account from the one in its certificate.
-fn check_same_account(external: &ExternalAgency, certificate: &CertificateFacts, found: &mut Refusals) {
+fn check_same_account(external: &ExternalAgency, certificate: &CertificateInfo, found: &mut Refusals) {
     let (Some(signed), Some(stated)) = (certificate.governance_account, &external.governance_account) else {
         return;
     };

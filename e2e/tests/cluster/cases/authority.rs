@@ -59,14 +59,14 @@ impl Authority {
 
     /// The same certificate as if it had been issued `age` ago: all that differs is its dates and its serial.
     pub(super) fn aged(&self, certificate: &str, age: SignedDuration) -> anyhow::Result<String> {
-        let facts = inspect::first(certificate)?;
-        let role = facts.role.context("a role")?;
-        let mut order = order(role, &facts.common_name, facts.dns_names.clone())?;
-        order.profile.organization = facts.organization.clone();
-        order.profile.governance_account = facts.governance_account;
-        order.not_before = facts.not_before.checked_sub(age)?;
-        order.not_after = facts.not_after.checked_sub(age)?;
-        self.sign(&order, &facts.key().context("a key")?)
+        let info = inspect::first(certificate)?;
+        let role = info.role.context("a role")?;
+        let mut order = order(role, &info.common_name, info.dns_names.clone())?;
+        order.profile.organization = info.organization.clone();
+        order.profile.governance_account = info.governance_account;
+        order.not_before = info.not_before.checked_sub(age)?;
+        order.not_after = info.not_after.checked_sub(age)?;
+        self.sign(&order, &info.key().context("a key")?)
     }
 
     /// Its signature over what it gives to others; the first.

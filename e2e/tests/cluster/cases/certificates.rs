@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Watchdog, condition_of, footprints};
-use althing_planner::pki::{CertificateFacts, inspect};
+use althing_planner::pki::{CertificateInfo, inspect};
 use anyhow::{Context, ensure};
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::core::v1::{Pod, Secret};
@@ -43,7 +43,7 @@ pub(super) async fn text(case: &Case, secret: &str, file: &str) -> anyhow::Resul
 }
 
 /// The first certificate in a Secret.
-async fn facts(case: &Case, secret: &str, file: &str) -> anyhow::Result<CertificateFacts> {
+async fn certificate_info(case: &Case, secret: &str, file: &str) -> anyhow::Result<CertificateInfo> {
     Ok(inspect::first(&text(case, secret, file).await?)?)
 }
 
@@ -93,20 +93,20 @@ async fn takes_up(case: &Case, node: &str) -> anyhow::Result<()> {
 }
 
 /// Of a node's own certificate and that of its channel, the one that ends first.
-async fn earlier(case: &Case, node: &str, own: &CertificateFacts) -> anyhow::Result<CertificateFacts> {
-    let channel = facts(case, &format!("{node}-channel"), "node.crt").await?;
+async fn earlier(case: &Case, node: &str, own: &CertificateInfo) -> anyhow::Result<CertificateInfo> {
+    let channel = certificate_info(case, &format!("{node}-channel"), "node.crt").await?;
     Ok(std::cmp::min_by_key(own.clone(), channel, |it| it.not_after))
 }
 
 /// The object is Ready, and its status comes to say when its certificate ends.
-async fn says_the_end(case: &Case, object: &Object<'_>, facts: &CertificateFacts) -> anyhow::Result<()> {
+async fn says_the_end(case: &Case, object: &Object<'_>, info: &CertificateInfo) -> anyhow::Result<()> {
     object.is_ready(TOLD).await?;
-    let what = format!("its status to say that the certificate ends at {}", facts.not_after);
+    let what = format!("its status to say that the certificate ends at {}", info.not_after);
     case.eventually(&what, TOLD, || async {
         let found = object.get().await?;
         let told = found["status"]["certificateNotAfter"].as_str().context("an end")?;
         let told: Timestamp = told.parse()?;
-        ensure!(told == facts.not_after, "it says {told}");
+        ensure!(told == info.not_after, "it says {told}");
         let valid = condition_of(&found, "CertificatesValid")?;
         ensure!(valid["status"] == "True", "{valid}");
         Ok(())
@@ -119,11 +119,11 @@ pub(crate) async fn a_lost_certificate_is_issued_again_under_the_same_key(case: 
     let watchdog = Watchdog::start(&scene.ledger).await?;
     let before = footprints(&case).await?;
     let node = Object::node(&case, "node-0");
-    let first = facts(&case, "node-0-certificate", "node.crt").await?;
+    let first = certificate_info(&case, "node-0-certificate", "node.crt").await?;
     says_the_end(&case, &node, &earlier(&case, "node-0", &first).await?).await?;
-    let agency = facts(&case, "agency-a-ca", "tls.crt").await?;
+    let agency = certificate_info(&case, "agency-a-ca", "tls.crt").await?;
     says_the_end(&case, &Object::agency(&case, "agency-a"), &agency).await?;
-    let chain = facts(&case, "trade-chain", "tls.crt").await?;
+    let chain = certificate_info(&case, "trade-chain", "tls.crt").await?;
     says_the_end(&case, &Object::of(&case, "consortiums", "trade"), &chain).await?;
     takes_up(&case, "node-0").await?;
 
@@ -131,7 +131,7 @@ pub(crate) async fn a_lost_certificate_is_issued_again_under_the_same_key(case: 
     secrets.delete("node-0-certificate", &DeleteParams::default()).await?;
     let second = case
         .eventually("the certificate to be issued again", TOLD, || async {
-            facts(&case, "node-0-certificate", "node.crt").await
+            certificate_info(&case, "node-0-certificate", "node.crt").await
         })
         .await?;
     ensure!(second.serial != first.serial, "it has the serial of the lost one");
@@ -152,7 +152,7 @@ fn leaves(nodes: &[String]) -> BTreeMap<String, &'static str> {
 
 /// Puts every certificate of the agency into the past, as if nobody had looked after them for a long time: the same keys,
 /// names and issuers, other dates. No clock is moved, so that nodes and clients judge by the real one.
-pub(super) async fn age(case: &Case, nodes: &[String]) -> anyhow::Result<BTreeMap<String, CertificateFacts>> {
+pub(super) async fn age(case: &Case, nodes: &[String]) -> anyhow::Result<BTreeMap<String, CertificateInfo>> {
     let chain = Authority::of(
         &text(case, "trade-chain-key", "key.pem").await?,
         &text(case, "trade-chain", "tls.crt").await?,
@@ -201,7 +201,7 @@ pub(crate) async fn certificates_are_renewed_in_time_while_blocks_go_on(case: Ca
         let file = leaves(&nodes).get(secret).copied().unwrap_or("tls.crt");
         let what = format!("{secret} to be renewed");
         let new = case.eventually(&what, TOLD * 3, || async {
-            let new = facts(&case, secret, file).await?;
+            let new = certificate_info(&case, secret, file).await?;
             ensure!(new.serial != old.serial, "it is the old one");
             Ok(new)
         });
@@ -219,7 +219,7 @@ pub(crate) async fn certificates_are_renewed_in_time_while_blocks_go_on(case: Ca
     }
     for node in &nodes {
         takes_up(&case, node).await?;
-        let renewed = facts(&case, &format!("{node}-certificate"), "node.crt").await?;
+        let renewed = certificate_info(&case, &format!("{node}-certificate"), "node.crt").await?;
         says_the_end(
             &case,
             &Object::node(&case, node),

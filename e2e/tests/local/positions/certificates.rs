@@ -73,21 +73,21 @@ impl Identities {
 
 /// Certifies a new key with the names, role, governance account and dates of the certificate `original`.
 fn imitate(original: &str, issuer: &Pair) -> Pair {
-    let facts = inspect::first(original).unwrap();
+    let info = inspect::first(original).unwrap();
     // An order's identities appear only in error messages.
     let forger = Identity::AgencyCa(AgencyName::new("forger").unwrap());
     let order = CertificateOrder {
         subject: forger.clone(),
         issuer: forger,
         profile: Profile {
-            role: facts.role.unwrap(),
-            organization: facts.organization,
-            governance_account: facts.governance_account,
+            role: info.role.unwrap(),
+            organization: info.organization,
+            governance_account: info.governance_account,
         },
-        common_name: facts.common_name,
-        not_before: facts.not_before,
-        not_after: facts.not_after,
-        dns_names: facts.dns_names,
+        common_name: info.common_name,
+        not_before: info.not_before,
+        not_after: info.not_after,
+        dns_names: info.dns_names,
         request: None,
         reason: IssueReason::First,
     };

@@ -39,7 +39,7 @@ pub(crate) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey,
     let is_certified = || {
         let found = ctx.identity(identity);
         let certificate = found.and_then(|it| Certificate::read(it.certificate.as_deref()?).ok());
-        !is_provided && certificate.is_some_and(|it| it.facts.key() == Some(*key))
+        !is_provided && certificate.is_some_and(|it| it.info.key() == Some(*key))
     };
     if !identity.kind().needs_backup() || saved.keys.contains(identity) || is_published || is_certified() {
         return Ok(());

@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{Context, Outcome, PlanError};
 use crate::health::status::Reason;
-use crate::pki::{CertificateFacts, Profile, inspect, issuers, renewal};
+use crate::pki::{CertificateInfo, Profile, inspect, issuers, renewal};
 use crate::plan::{CertificateOrder, Identity, IssueReason};
 
 /// The time by which a new certificate is backdated, so that machines with a slow clock accept it.
@@ -44,7 +44,7 @@ pub struct Certificate {
     /// trust them.
     pub pem: String,
     /// The parsed fields of the certificate.
-    pub facts: CertificateFacts,
+    pub info: CertificateInfo,
     /// The outside authorities above a chain certificate, in PEM. Only applications may trust them.
     issuers: String,
 }
@@ -52,7 +52,7 @@ pub struct Certificate {
 impl Certificate {
     /// Parses the first certificate in a PEM text. Fails if there is none or it is malformed.
     pub fn read(pem: &str) -> Result<Self, inspect::InspectError> {
-        let facts = inspect::first(pem)?;
+        let info = inspect::first(pem)?;
         let first = althing_key_files::certificates(pem.as_bytes()).unwrap_or_default();
         let plain = first.first().map(|der| althing_key_files::certificate_pem(der));
         let pem = plain
@@ -60,7 +60,7 @@ impl Certificate {
             .unwrap_or_else(|| pem.to_owned());
         Ok(Self {
             pem,
-            facts,
+            info,
             issuers: String::new(),
         })
     }
@@ -84,7 +84,7 @@ impl Certificate {
     /// sign as the certificate's subject.
     pub fn has_key(&self, ctx: &Context<'_>, identity: &Identity) -> bool {
         let key = ctx.identity(identity).and_then(|found| found.key.public()?.point());
-        key.is_some() && key == self.facts.point()
+        key.is_some() && key == self.info.point()
     }
 }
 
@@ -104,7 +104,7 @@ pub fn ensure(
         .identity(&desired.subject)
         .and_then(|observed| observed.certificate.as_deref());
     let found = found.and_then(|pem| Certificate::read(pem).ok());
-    let certifies_key = |certificate: &Certificate| certificate.facts.point() == Some(desired.public_key);
+    let certifies_key = |certificate: &Certificate| certificate.info.point() == Some(desired.public_key);
     // If the key was legitimately replaced, ignore the certificate of the old key.
     let is_replaceable = desired.subject.kind().is_replaceable() || ctx.is_rekeyed_elsewhere(&desired.subject);
     let found = found.filter(|certificate| certifies_key(certificate) || !is_replaceable);
@@ -125,7 +125,7 @@ pub fn ensure(
             "the certificate of {} waits for the key of {}",
             desired.subject, desired.issuer
         );
-        let valid = found.filter(|certificate| certificate.facts.is_valid_at(ctx.now));
+        let valid = found.filter(|certificate| certificate.info.is_valid_at(ctx.now));
         return valid.ok_or_else(|| PlanError::pending(Reason::DependencyNotReady, text));
     }
     let (not_before, not_after) = dates(ctx.now, desired)?;
@@ -148,7 +148,7 @@ pub fn ensure(
     }
     // A certificate that is due for renewal stays in use, so that the renewal blocks nothing that depends on it.
     match (found, reason) {
-        (Some(certificate), None | Some(IssueReason::Renewal)) if certificate.facts.is_valid_at(ctx.now) => {
+        (Some(certificate), None | Some(IssueReason::Renewal)) if certificate.info.is_valid_at(ctx.now) => {
             Ok(certificate)
         }
         (Some(_), None) => {
@@ -172,7 +172,7 @@ fn dates(now: Timestamp, desired: &DesiredCertificate<'_>) -> Outcome<(Timestamp
     let Some(issuer) = desired.issuer_certificate else {
         return Ok((not_before, not_after));
     };
-    if !issuer.facts.is_valid_at(now) {
+    if !issuer.info.is_valid_at(now) {
         let text = format!(
             "the certificate of {}, which issues that of {}, is outside its validity period",
             desired.issuer, desired.subject
@@ -180,8 +180,8 @@ fn dates(now: Timestamp, desired: &DesiredCertificate<'_>) -> Outcome<(Timestamp
         return Err(PlanError::pending(Reason::CertificateExpired, text));
     }
     Ok((
-        not_before.max(issuer.facts.not_before),
-        not_after.min(issuer.facts.not_after),
+        not_before.max(issuer.info.not_before),
+        not_after.min(issuer.info.not_after),
     ))
 }
 
@@ -197,18 +197,18 @@ fn reason_to_issue(
     if inspect::verify_issued_by(&found.pem, issuer).is_err() {
         return Some(IssueReason::IssuerChanged);
     }
-    let facts = &found.facts;
-    let has_profile = facts.role == Some(desired.profile.role)
-        && facts.common_name == desired.common_name
-        && facts.organization == desired.profile.organization
-        && facts.governance_account == desired.profile.governance_account
-        && facts.dns_names == desired.dns_names;
+    let info = &found.info;
+    let has_profile = info.role == Some(desired.profile.role)
+        && info.common_name == desired.common_name
+        && info.organization == desired.profile.organization
+        && info.governance_account == desired.profile.governance_account
+        && info.dns_names == desired.dns_names;
     if !has_profile {
         return Some(IssueReason::ProfileChanged);
     }
-    if now < facts.not_before {
+    if now < info.not_before {
         return Some(IssueReason::NotYetValid);
     }
     // Skip a renewal that would not extend the validity. The issuer must be renewed first.
-    (renewal::is_due(facts, now) && not_after > facts.not_after).then_some(IssueReason::Renewal)
+    (renewal::is_due(info, now) && not_after > info.not_after).then_some(IssueReason::Renewal)
 }

@@ -7,7 +7,7 @@ use althing_types::genesis::Cryptography;
 use super::{Context, Outcome, PlanError};
 use crate::health::status::Reason;
 use crate::manifest::NamespaceManifests;
-use crate::pki::{CertificateFacts, Request};
+use crate::pki::{CertificateInfo, Request};
 use crate::plan::{IdentityKind, KeyKind, KeyPurpose};
 
 /// Returns the edition in a Consortium's `spec.cryptography`, which is immutable.
@@ -62,16 +62,16 @@ pub fn of_agency(ctx: &Context<'_>, agency: &str) -> Outcome<Cryptography> {
 }
 
 /// Fails if the certificate's key does not belong to `edition`. `what` names the certificate in the message.
-pub fn check_certificate(what: &str, facts: &CertificateFacts, edition: Cryptography) -> Outcome<()> {
+pub fn check_certificate(what: &str, info: &CertificateInfo, edition: Cryptography) -> Outcome<()> {
     let is_sm = |cryptography| cryptography == Some(Cryptography::Sm);
-    if is_sm(facts.cryptography) == is_sm(Some(edition)) {
+    if is_sm(info.cryptography) == is_sm(Some(edition)) {
         Ok(())
     } else {
         Err(refused(
             Reason::CertificateInvalid,
             &format!(
                 "{what}: found a certificate for {}; accepted: one for",
-                facts.describe_key()
+                info.describe_key()
             ),
             KeyKind::new(KeyPurpose::Identity, edition),
             edition,

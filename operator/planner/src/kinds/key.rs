@@ -144,7 +144,7 @@ fn ensure<R: Copy + PartialEq>(
             }
             key_backup::check_new_key(ctx, identity)?;
             let edition = edition?;
-            let certified = || Certificate::read(certificate?).ok()?.facts.key();
+            let certified = || Certificate::read(certificate?).ok()?.info.key();
             let expected = || evidence.recorded.map(|it| whole(edition, it)).or_else(certified);
             orders.push(KeyOrder {
                 identity: identity.clone(),

@@ -212,10 +212,10 @@ fn known_agencies(
     outcomes: &Outcomes,
     consortium: &ConsortiumName,
 ) -> BTreeMap<AgencyName, KnownAgency> {
-    let key_hash = |pem: &str| inspect::first(pem).ok().map(|facts| facts.key_hash);
+    let key_hash = |pem: &str| inspect::first(pem).ok().map(|info| info.key_hash);
     let known = |name: &AgencyName| {
         let (account, key) = if let Some(Ok(facts)) = outcomes.agencies.get(name) {
-            (facts.governance_account, facts.certificate.facts.key_hash)
+            (facts.governance_account, facts.certificate.info.key_hash)
         } else {
             let last = ctx.facts(&ObjectRef::Agency(name.clone()))?;
             (last.governance_account?, key_hash(last.certificate.as_deref()?)?)

@@ -36,7 +36,7 @@ pub struct RevocationOrder {
 /// A certificate that is revoked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Revoked {
-    /// The certificate's serial number in hex, as in `CertificateFacts`.
+    /// The certificate's serial number in hex, as in `CertificateInfo`.
     pub serial: String,
     /// The time at which the certificate was revoked.
     pub at: Timestamp,

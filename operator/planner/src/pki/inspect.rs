@@ -75,7 +75,7 @@ pub enum InspectError {
 
 /// The parsed fields of a certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct CertificateFacts {
+pub struct CertificateInfo {
     /// The subject's common name.
     pub common_name: String,
     /// The subject's organisation.
@@ -110,7 +110,7 @@ pub struct CertificateFacts {
     pub fingerprint: String,
 }
 
-impl CertificateFacts {
+impl CertificateInfo {
     /// Returns whether `now` is within the certificate's validity period.
     pub fn is_valid_at(&self, now: Timestamp) -> bool {
         self.not_before <= now && now <= self.not_after
@@ -137,21 +137,21 @@ impl CertificateFacts {
 
 /// Parses all certificates in a PEM file, in order. Fails if there is none, one is malformed, or the file exceeds the
 /// limits or contains a private key.
-pub fn all(text: &str) -> Result<Vec<CertificateFacts>, InspectError> {
+pub fn all(text: &str) -> Result<Vec<CertificateInfo>, InspectError> {
     blocks(text)?
         .iter()
-        .map(|pem| Ok(facts(&parse(pem)?, &pem.contents)))
+        .map(|pem| Ok(certificate_info(&parse(pem)?, &pem.contents)))
         .collect()
 }
 
 /// Parses the first certificate in a PEM file. Fails if it is missing or malformed, or the file exceeds the limits or
 /// contains a private key.
-pub fn first(text: &str) -> Result<CertificateFacts, InspectError> {
+pub fn first(text: &str) -> Result<CertificateInfo, InspectError> {
     let blocks = blocks(text)?;
     let pem = blocks
         .first()
         .ok_or_else(|| InspectError::Malformed("no certificate".to_owned()))?;
-    Ok(facts(&parse(pem)?, &pem.contents))
+    Ok(certificate_info(&parse(pem)?, &pem.contents))
 }
 
 /// Verifies that the first certificate in the PEM text `subject` was issued by the first in `issuer`. Validity dates
@@ -209,7 +209,7 @@ fn check_edition(subject: &X509Certificate<'_>, issuer: &X509Certificate<'_>) ->
 
 /// The parts of an issuer's certificate that are needed to issue under it.
 pub(super) struct Authority {
-    pub(super) facts: CertificateFacts,
+    pub(super) info: CertificateInfo,
     /// The authority's distinguished name, in DER.
     pub(super) subject: Vec<u8>,
     /// The subject key identifier in the authority's certificate, or one derived from its key if it has none.
@@ -234,7 +234,7 @@ pub(super) fn authority(text: &str) -> Result<Authority, InspectError> {
         None => SubjectPublicKeyInfoRef::from_der(certificate.public_key().raw).and_then(key_identifier),
     };
     Ok(Authority {
-        facts: facts(&certificate, &pem.contents),
+        info: certificate_info(&certificate, &pem.contents),
         subject: certificate.subject().as_raw().to_vec(),
         key_identifier: key_identifier.map_err(|e| InspectError::Malformed(e.to_string()))?,
     })
@@ -297,7 +297,7 @@ fn parse(pem: &Pem) -> Result<X509Certificate<'_>, InspectError> {
     pem.parse_x509().map_err(|e| InspectError::Malformed(e.to_string()))
 }
 
-fn facts(certificate: &X509Certificate<'_>, der: &[u8]) -> CertificateFacts {
+fn certificate_info(certificate: &X509Certificate<'_>, der: &[u8]) -> CertificateInfo {
     let subject = certificate.subject();
     let text = |mut values: Box<dyn Iterator<Item = &str> + '_>| values.next().unwrap_or_default().to_owned();
     let unit = text(Box::new(
@@ -311,7 +311,7 @@ fn facts(certificate: &X509Certificate<'_>, der: &[u8]) -> CertificateFacts {
     let key = key_of(certificate);
     let secp256k1 = certificate.public_key().raw.strip_prefix(&SECP256K1_INFO_HEAD);
     let moment = |at: i64| Timestamp::from_second(at).unwrap_or(if at < 0 { Timestamp::MIN } else { Timestamp::MAX });
-    CertificateFacts {
+    CertificateInfo {
         common_name: common_name(subject),
         organization: text(Box::new(
             subject.iter_organization().filter_map(|name| name.as_str().ok()),

@@ -139,7 +139,7 @@ pub(super) fn issuer_identifiers(
         source,
     };
     let certificate = inspect::authority(pem).map_err(wrong)?;
-    if certificate.facts.key() != Some(key.public()) {
+    if certificate.info.key() != Some(key.public()) {
         return Err(IssueError::IssuerKey(issuer));
     }
     let malformed = |e: x509_cert::der::Error| wrong(InspectError::Malformed(e.to_string()));

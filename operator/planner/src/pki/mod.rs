@@ -8,7 +8,7 @@
 //! supplies entropy and the time; nothing here reads a clock or a disk.
 //!
 //! ```text
-//! entropy ─▶ key ─▶ PrivateKey ──┐            ┌─▶ inspect ─▶ CertificateFacts ─▶ renewal
+//! entropy ─▶ key ─▶ PrivateKey ──┐            ┌─▶ inspect ─▶ CertificateInfo ─▶ renewal
 //! plan::CertificateOrder ────────┴─▶ issue ───┘
 //! plan::RequestOrder ─▶ request::make ─▶ (another namespace) request::verify ─▶ issue
 //! what is revoked ─▶ crl ─▶ a list in PEM, for those who read no Consortium
@@ -29,7 +29,7 @@ mod signer;
 mod x509;
 
 pub use crl::{RevocationOrder, Revoked, revoke};
-pub use inspect::{CertificateFacts, InspectError, trust_hash};
+pub use inspect::{CertificateInfo, InspectError, trust_hash};
 pub use issue::{IssueError, IssuerMaterial, issue};
 pub use key::{KeyError, PrivateKey, SignError};
 pub use profile::{Profile, Role};

@@ -7,38 +7,37 @@ use x509_cert::der::oid::AssociatedOid as _;
 use x509_cert::ext::Extension;
 use x509_cert::ext::pkix::AuthorityKeyIdentifier;
 
-use super::inspect::{self, CertificateFacts};
+use super::inspect::{self, CertificateInfo};
 
 /// The divisor that bounds the renewal jitter: at most 1/24 of the certificate's lifetime.
 const JITTER_PART: i64 = 24;
 
 /// Returns the time at which a certificate becomes due for renewal. `seed` determines the jitter, so the same seed
 /// gives the same time.
-pub fn moment(facts: &CertificateFacts, seed: u64) -> Timestamp {
-    let life = facts
+pub fn moment(info: &CertificateInfo, seed: u64) -> Timestamp {
+    let life = info
         .not_after
         .as_second()
-        .saturating_sub(facts.not_before.as_second())
+        .saturating_sub(info.not_before.as_second())
         .max(0);
-    let wait = if facts.is_ca { life / 2 } else { life / 3 * 2 };
+    let wait = if info.is_ca { life / 2 } else { life / 3 * 2 };
     let jitter = i64::try_from(seed % u64::try_from(life / JITTER_PART + 1).unwrap_or(1)).unwrap_or(0);
     let wait = SignedDuration::from_secs(wait.saturating_add(jitter));
-    facts.not_before.checked_add(wait).unwrap_or(facts.not_after)
+    info.not_before.checked_add(wait).unwrap_or(info.not_after)
 }
 
 /// Returns the seed for a certificate's renewal jitter: the first 64 bits of its fingerprint, which are effectively
 /// random.
-pub fn seed(facts: &CertificateFacts) -> u64 {
-    facts
-        .fingerprint
+pub fn seed(info: &CertificateInfo) -> u64 {
+    info.fingerprint
         .get(..16)
         .and_then(|digits| u64::from_str_radix(digits, 16).ok())
         .unwrap_or(0)
 }
 
 /// Returns whether the certificate is due for renewal at `now`.
-pub fn is_due(facts: &CertificateFacts, now: Timestamp) -> bool {
-    now >= moment(facts, seed(facts))
+pub fn is_due(info: &CertificateInfo, now: Timestamp) -> bool {
+    now >= moment(info, seed(info))
 }
 
 /// Returns whether `renewed` equals `present` in everything but its issuer, dates, serial number and signature, and

@@ -3,7 +3,7 @@
 use althing_planner::health::status::{ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
-use althing_planner::pki::{CertificateFacts, inspect};
+use althing_planner::pki::{CertificateInfo, inspect};
 use althing_planner::plan::{FileContent, Identity, KeyState, NamespacePlan, PublicKey, Step};
 use althing_types::NodeId;
 use althing_types::config::{RpcTls, parse_node_config};
@@ -56,7 +56,7 @@ impl Fixture {
         found.unwrap_or_else(|| panic!("{identity} has no certificate"))
     }
 
-    fn facts(&self, identity: &Identity) -> CertificateFacts {
+    fn certificate_info(&self, identity: &Identity) -> CertificateInfo {
         inspect::first(&self.certificate(identity)).unwrap()
     }
 
@@ -149,7 +149,7 @@ fn listener_and_client_certificates_share_an_issuer() {
         for leaf in [Identity::Sdk(agency()), Identity::Admin(agency()), shown] {
             inspect::verify_issued_by(&fixture.certificate(&leaf), &fixture.certificate(&issuer)).unwrap();
             assert_eq!(
-                fixture.facts(&leaf).cryptography,
+                fixture.certificate_info(&leaf).cryptography,
                 Some(Cryptography::Standard),
                 "{leaf}"
             );
@@ -158,7 +158,7 @@ fn listener_and_client_certificates_share_an_issuer() {
         let root = inspect::first(&trust).unwrap();
         assert!(root.is_ca && root.issuer_common_name == root.common_name);
         inspect::verify_issued_by(&fixture.certificate(&issuer), &trust).unwrap();
-        let names = fixture.facts(&Identity::Node(node("node-0"))).dns_names;
+        let names = fixture.certificate_info(&Identity::Node(node("node-0"))).dns_names;
         let served = inspect::first(&certificate).unwrap();
         assert_eq!((served.dns_names, &*served.common_name), (names, "node-0"));
     }
@@ -294,9 +294,9 @@ fn channel_has_a_secp256k1_certificate_under_the_clients_roots() {
         let [shown, key, trust] = [names.secp256k1_certificate, names.secp256k1_key, names.client_ca]
             .map(|name| fixture.file(&name.unwrap()));
         assert_eq!(key, "the key of channel/node-0");
-        let facts = inspect::first(&shown).unwrap();
+        let info = inspect::first(&shown).unwrap();
         assert!(
-            facts.secp256k1_key.is_some() && facts.public_key.is_none(),
+            info.secp256k1_key.is_some() && info.public_key.is_none(),
             "it is no nodeID"
         );
         let path: Vec<_> = shown
@@ -312,7 +312,7 @@ fn channel_has_a_secp256k1_certificate_under_the_clients_roots() {
 #[test]
 fn lost_channel_key_is_replaced_without_a_restart() {
     let mut fixture = Fixture::running(Cryptography::Standard, true);
-    let old = fixture.facts(&channel()).secp256k1_key;
+    let old = fixture.certificate_info(&channel()).secp256k1_key;
     fixture.edge.keys.remove(&channel());
     fixture.edge.observed.identities.get_mut(&channel()).unwrap().key = KeyState::Missing;
     let (steps, plan) = fixture.edge.converge(&fixture.all, "trade", now());
@@ -320,7 +320,7 @@ fn lost_channel_key_is_replaced_without_a_restart() {
         !steps.iter().any(|step| step.contains("start") || step.contains("stop")),
         "{steps:#?}"
     );
-    assert_ne!(fixture.facts(&channel()).secp256k1_key, old);
+    assert_ne!(fixture.certificate_info(&channel()).secp256k1_key, old);
     assert!(status(&plan, &ObjectRef::Node(node("node-0"))).is(ConditionType::Ready));
 }
 
@@ -331,7 +331,7 @@ fn client_facing_certificates_renew_without_new_key_or_restart() {
         let before: Vec<_> = [Identity::Sdk(agency()), Identity::Admin(agency()), channel()]
             .into_iter()
             .chain((edition == Cryptography::Sm).then(listener))
-            .map(|identity| (identity.clone(), fixture.facts(&identity)))
+            .map(|identity| (identity.clone(), fixture.certificate_info(&identity)))
             .collect();
         let (steps, _) = fixture
             .edge
@@ -343,7 +343,7 @@ fn client_facing_certificates_renew_without_new_key_or_restart() {
             "{steps:#?}"
         );
         for (identity, old) in before {
-            let new = fixture.facts(&identity);
+            let new = fixture.certificate_info(&identity);
             assert!(new.not_after > old.not_after && new.serial != old.serial, "{identity}");
             assert_eq!(new.point(), old.point(), "{identity}");
         }
@@ -372,8 +372,8 @@ fn node_status_reports_the_earliest_expiry() {
     fixture.edge.observed.identities.get_mut(&own).unwrap().certificate = None;
     let later = now() + SignedDuration::from_hours(24);
     let (_, plan) = fixture.edge.converge(&fixture.all, "trade", later);
-    let first = fixture.facts(&listener()).not_after;
-    let second = fixture.facts(&own).not_after;
+    let first = fixture.certificate_info(&listener()).not_after;
+    let second = fixture.certificate_info(&own).not_after;
     assert!(first < second, "the node's was issued a day later");
     let reported = status(&plan, &ObjectRef::Node(node("node-0")));
     assert_eq!(reported.facts.certificate_not_after, Some(first));
@@ -397,6 +397,6 @@ fn client_authority_exists_before_remote_registrar_answers() {
     let ready = of_agency(&plan).condition(ConditionType::Ready).unwrap().reason;
     assert_eq!(ready, Reason::AwaitingCertificate);
     let found = &edge.observed.identities[&authority()];
-    let facts = inspect::first(found.certificate.as_deref().unwrap()).unwrap();
-    assert_eq!(facts.key().as_ref(), found.key.public());
+    let info = inspect::first(found.certificate.as_deref().unwrap()).unwrap();
+    assert_eq!(info.key().as_ref(), found.key.public());
 }

@@ -54,8 +54,8 @@ fn container_files_are_flat_and_match_configuration() {
 fn a_certificate_holds_the_names_of_the_place() {
     let (_, edge) = running_in_cluster();
     let found = &edge.observed.identities[&Identity::Node(node("node-3"))];
-    let facts = inspect::first(found.certificate.as_ref().unwrap()).unwrap();
-    assert_eq!(facts.dns_names, ["node-3", "node-3.trade.svc"]);
+    let info = inspect::first(found.certificate.as_ref().unwrap()).unwrap();
+    assert_eq!(info.dns_names, ["node-3", "node-3.trade.svc"]);
 }
 
 #[test]

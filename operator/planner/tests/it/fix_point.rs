@@ -56,7 +56,7 @@ fn certificate_and_plan_hold_when_clock_lags_five_minutes() {
     let certificates = certificates.filter_map(|identity| identity.certificate.as_deref());
     let all_hold: Vec<_> = certificates
         .map(|pem| inspect::first(pem).unwrap())
-        .map(|facts| facts.is_valid_at(now()) && facts.is_valid_at(behind))
+        .map(|info| info.is_valid_at(now()) && info.is_valid_at(behind))
         .collect();
     assert!(
         all_hold.len() > 10 && all_hold.iter().all(|holds| *holds),

@@ -82,8 +82,8 @@ impl Fixture {
     /// The governance account of an agency, as an entry of the list.
     fn account(&self, agency: &str) -> String {
         let found = &self.edge.observed.identities[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
-        let facts = inspect::first(found.certificate.as_ref().unwrap()).unwrap();
-        format!("{:#x}", facts.governance_account.unwrap())
+        let info = inspect::first(found.certificate.as_ref().unwrap()).unwrap();
+        format!("{:#x}", info.governance_account.unwrap())
     }
 }
 

@@ -55,7 +55,7 @@ fn last_signed(agency: &AgencyFacts, stated: &ExternalAgency, signing: &Attestat
         ..stated.clone()
     };
     let key = Baseline {
-        key: agency.certificate.facts.key(),
+        key: agency.certificate.info.key(),
         newest: None,
     };
     attestation::check(attestation::FIELD, Some(&signed.attestation()), &of(&before), key).ok()?;

@@ -138,20 +138,20 @@ impl StatusContext<'_> {
     /// Returns the `CertificatesValid` condition for an object's certificates, and the earliest time at which one of
     /// them expires.
     pub(super) fn certificates(&self, all: &[&Certificate]) -> (ConditionUpdate, Option<Timestamp>) {
-        let expired = all.iter().find(|it| !it.facts.is_valid_at(self.ctx.now));
-        let first = all.iter().min_by_key(|it| it.facts.not_after);
+        let expired = all.iter().find(|it| !it.info.is_valid_at(self.ctx.now));
+        let first = all.iter().min_by_key(|it| it.info.not_after);
         let (truth, reason) = match expired {
             None => (ConditionStatus::True, Reason::CertificatesCurrent),
             Some(_) => (ConditionStatus::False, Reason::CertificateExpired),
         };
-        let described = expired.or(first).map(|described| &described.facts);
-        let text = described.map_or_else(String::new, |facts| {
+        let described = expired.or(first).map(|described| &described.info);
+        let text = described.map_or_else(String::new, |info| {
             format!(
                 "the certificate is valid from {} to {}",
-                facts.not_before, facts.not_after
+                info.not_before, info.not_after
             )
         });
-        let end = first.map(|first| first.facts.not_after);
+        let end = first.map(|first| first.info.not_after);
         (
             ConditionUpdate::new(ConditionType::CertificatesValid, truth, reason, text),
             end,
@@ -182,7 +182,7 @@ impl StatusContext<'_> {
                 let (valid, end) = self.certificates(&[&chain.issuing]);
                 found.push(valid);
                 facts.certificate = Some(chain.issuing.pem.clone());
-                facts.fingerprint = Some(chain.issuing.facts.fingerprint.clone());
+                facts.fingerprint = Some(chain.issuing.info.fingerprint.clone());
                 facts.revocations = self.signed.revocations.get(name).cloned();
                 facts.accepted_revocations = self.revocations.get(name).and_then(|it| it.accepted.clone());
                 facts.trusted = chain.trusted.iter().map(Certificate::pem_with_issuers).collect();
@@ -209,8 +209,8 @@ impl StatusContext<'_> {
     /// this operator does not manage it. Every certificate under it becomes invalid when it expires.
     fn renewal_needed(&self, chain: &ChainFacts) -> ConditionUpdate {
         let is_managed = chain.consortium.managed().is_some() && chain.consortium.secret_name().is_none();
-        let facts = &chain.issuing.facts;
-        if is_managed || !renewal::is_due(facts, self.ctx.now) {
+        let info = &chain.issuing.info;
+        if is_managed || !renewal::is_due(info, self.ctx.now) {
             return ConditionUpdate::new(
                 ConditionType::RenewalNeeded,
                 ConditionStatus::False,
@@ -220,7 +220,7 @@ impl StatusContext<'_> {
         }
         let text = format!(
             "the chain certificate is valid until {} and is not renewed automatically: all nodes refuse each other when it expires. Have the next one issued in time, and follow \"A key pair bought from a certificate authority\" in docs/guides/keys.md",
-            facts.not_after
+            info.not_after
         );
         ConditionUpdate::new(
             ConditionType::RenewalNeeded,
@@ -292,7 +292,7 @@ impl StatusContext<'_> {
 }
 
 fn trusted(chain: &ChainFacts, outcomes: &Outcomes) -> String {
-    let signs = chain.issuing.facts.fingerprint.get(..16).unwrap_or_default();
+    let signs = chain.issuing.info.fingerprint.get(..16).unwrap_or_default();
     let mut text = vec![match chain.trusted.len() {
         1 => format!("the chain certificate {signs} is trusted"),
         several => format!("{several} chain certificates are trusted, {signs} signs"),
@@ -311,7 +311,7 @@ fn trusted(chain: &ChainFacts, outcomes: &Outcomes) -> String {
         }
     });
     let keys = list.key_hashes.iter().map(|key| {
-        let owner = agencies().find(|it| it.certificate.facts.key_hash == *key);
+        let owner = agencies().find(|it| it.certificate.info.key_hash == *key);
         match owner {
             Some(agency) => format!(
                 "the current CA key of Agency {} is refused, but only an entry in spec.revocations.accounts covers its other keys",

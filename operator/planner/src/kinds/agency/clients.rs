@@ -49,7 +49,7 @@ pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEviden
         found: certified
             .next()
             .map(|it| format!("{it} has a certificate that this key signed")),
-        recorded: recorded.and_then(|certificate| certificate.facts.public_key),
+        recorded: recorded.and_then(|certificate| certificate.info.public_key),
     }
 }
 

@@ -46,7 +46,7 @@ pub(super) fn external(
     orders: &mut Orders,
 ) -> Outcome<AgencyFacts> {
     // Check the account before anything is issued, because a certificate would vouch for it.
-    let certified = form.certificate.and_then(|it| it.facts.governance_account);
+    let certified = form.certificate.and_then(|it| it.info.governance_account);
     let asked = form.request.map(|(request, _)| request.governance_account);
     let claimed = [form.governance_account, certified, asked].into_iter().flatten();
     let claims = Claims {
@@ -95,7 +95,7 @@ fn accepted(
     certificate: Certificate,
     stated: Option<Address>,
 ) -> Outcome<AgencyFacts> {
-    let governance_account = match (certificate.facts.governance_account, stated) {
+    let governance_account = match (certificate.info.governance_account, stated) {
         (Some(signed), Some(stated)) if signed != stated => {
             let found = format!("{stated:#x}");
             let accepted = format!("{signed:#x}, which the agency's certificate names");
@@ -140,8 +140,8 @@ fn check_attested(
     certificate: &Certificate,
 ) -> Outcome<()> {
     let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
-    let key = certificate.facts.key();
-    let known_key = known.and_then(known_certificate).and_then(|it| it.facts.key());
+    let key = certificate.info.key();
+    let known_key = known.and_then(known_certificate).and_then(|it| it.info.key());
     if let Some(known) = known_key.filter(|known| Some(*known) != key) {
         let text = format!(
             "Agency/{}: spec.external.certificate: found a certificate for another key; accepted: a certificate for the key that is already \
@@ -158,7 +158,7 @@ fn check_attested(
         let before = Baseline { key, newest };
         let statement = Statement::agency(agency.name.as_str(), agency.consortium.as_str(), external);
         attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
-        attestation::check_account(external, certificate.facts.governance_account, key)?;
+        attestation::check_account(external, certificate.info.governance_account, key)?;
     }
     check_account_unchanged(known.and_then(known_account), external)?;
     attestation::check_genesis(&external.genesis, key)?;
@@ -173,7 +173,7 @@ fn known_certificate(known: &StatusFacts) -> Option<Certificate> {
 /// Returns the last accepted governance account. The one in the certificate comes first, because it is signed.
 fn known_account(known: &StatusFacts) -> Option<Address> {
     known_certificate(known)?
-        .facts
+        .info
         .governance_account
         .or(known.governance_account)
 }

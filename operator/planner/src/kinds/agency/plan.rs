@@ -183,7 +183,7 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     let recorded_key = facts.and_then(|facts| facts.certificate.as_deref());
     let recorded_key = recorded_key
         .and_then(|pem| Certificate::read(pem).ok())
-        .and_then(|c| c.facts.public_key);
+        .and_then(|c| c.info.public_key);
     let edition = || edition::of_consortium(ctx, agency.consortium.as_str());
     let name = || agency.name.clone();
     let identity = |identity: Identity, evidence: KeyEvidence<NodeId>, orders: &mut Orders| {
@@ -388,12 +388,12 @@ fn certificate_from_elsewhere(
     };
     let field = "spec.certificate";
     check_under_chain(field, answer, chain)?;
-    if answer.facts.public_key != Some(key) && ctx.is_rekeyed_elsewhere(&identity) {
+    if answer.info.public_key != Some(key) && ctx.is_rekeyed_elsewhere(&identity) {
         let text = "the agency's Secret has a new key: status.certificateSigningRequest waits for the registrar to sign it; put the signed \
             certificate into spec.certificate";
         return Err(PlanError::pending(Reason::AwaitingCertificate, text));
     }
-    if answer.facts.public_key != Some(key) {
+    if answer.info.public_key != Some(key) {
         return Err(PlanError::field(
             field,
             "a certificate for another key",
@@ -401,7 +401,7 @@ fn certificate_from_elsewhere(
         ));
     }
     // A certificate authority may omit the account. The agency's signature over its bundle then vouches for it.
-    let named = answer.facts.governance_account;
+    let named = answer.info.governance_account;
     if named.is_some_and(|account| account != keys.governance_account) {
         return Err(PlanError::field(
             field,
@@ -420,7 +420,7 @@ fn certificate_from_elsewhere(
         return Ok(kept.clone());
     }
     // Compared by fingerprint, because the text around a PEM block may differ.
-    if kept.is_none_or(|kept| kept.facts.fingerprint != answer.facts.fingerprint) {
+    if kept.is_none_or(|kept| kept.info.fingerprint != answer.info.fingerprint) {
         orders.kept.push(Step::StoreCertificate {
             subject: identity,
             certificate: answer.pem.clone(),
@@ -449,7 +449,7 @@ fn awaits_trust(
             .iter()
             .position(|root| inspect::verify_issued_by(&it.pem, &root.pem).is_ok())
     };
-    (issuer(present)? != issuer(answer)? && present.facts.is_valid_at(ctx.now)).then(|| {
+    (issuer(present)? != issuer(answer)? && present.info.is_valid_at(ctx.now)).then(|| {
         let text = format!(
             "spec.certificate is signed by another chain certificate than the current agency certificate, and is not used until all nodes \
              trust that chain certificate: {untrusting}"
@@ -459,26 +459,26 @@ fn awaits_trust(
 }
 
 pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certificate) -> Outcome<Certificate> {
-    if certificate.facts.is_valid_at(ctx.now) {
+    if certificate.info.is_valid_at(ctx.now) {
         Ok(certificate.clone())
     } else {
         Err(PlanError::stalled(
             Reason::CertificateExpired,
             format!(
                 "{field}: the certificate is valid only from {} to {}; a new one is needed",
-                certificate.facts.not_before, certificate.facts.not_after
+                certificate.info.not_before, certificate.info.not_after
             ),
         ))
     }
 }
 
 pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &ChainFacts) -> Outcome<()> {
-    edition::check_certificate(field, &certificate.facts, chain.consortium.cryptography)?;
+    edition::check_certificate(field, &certificate.info, chain.consortium.cryptography)?;
     let verify = |trusted: &Certificate| inspect::verify_issued_by(&certificate.pem, &trusted.pem);
     let mut errors = vec![];
     for trusted in &chain.trusted {
         match verify(trusted) {
-            Ok(()) if certificate.facts.is_ca => return Ok(()),
+            Ok(()) if certificate.info.is_ca => return Ok(()),
             Ok(()) => {
                 return Err(PlanError::field(
                     field,

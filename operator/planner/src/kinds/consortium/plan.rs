@@ -88,7 +88,7 @@ pub fn plan(
     check_move(ctx, &consortium, &current)?;
     // A Secret that was overwritten no longer has the certificate that `spec.trust.issuing` names.
     if consortium.secret_name().is_some() {
-        let is_pinned = |it: &&Certificate| consortium.issuing.as_ref() == Some(&it.facts.fingerprint);
+        let is_pinned = |it: &&Certificate| consortium.issuing.as_ref() == Some(&it.info.fingerprint);
         current.extend(former.iter().find(is_pinned).cloned());
     }
     let rollover = rollover(ctx, &consortium, &current, &former)?;
@@ -96,7 +96,7 @@ pub fn plan(
     let issuing = issuing
         .ok_or_else(|| PlanError::field("spec.trust.certificates", "nothing", "at least one chain certificate"))?;
     let mut signers = own.into_iter();
-    let issuer = signers.find(|(_, certificate)| certificate.facts.fingerprint == issuing.facts.fingerprint);
+    let issuer = signers.find(|(_, certificate)| certificate.info.fingerprint == issuing.info.fingerprint);
     let waiting = waiting.into_iter().map(|error| match error {
         PlanError::Pending(cause) | PlanError::Stalled(cause) => cause.message,
     });
@@ -283,8 +283,8 @@ fn chain_key(
     let recorded = ctx.facts(&object).and_then(|facts| facts.certificate.as_deref());
     let recorded = recorded
         .and_then(|pem| Certificate::read(pem).ok())
-        .and_then(|c| c.facts.public_key)
-        .filter(|key| others.iter().all(|other| other.facts.public_key != Some(*key)));
+        .and_then(|c| c.info.public_key)
+        .filter(|key| others.iter().all(|other| other.info.public_key != Some(*key)));
     // An agency certificate that no other chain key has issued proves that this key has existed.
     let is_under_another = |pem: &str| {
         let mut others = others.iter();
@@ -326,22 +326,22 @@ fn provided(
     edition::check_key(&what("tls.key"), key.kind(), identity.kind(), consortium.cryptography)?;
     let certificate = Certificate::read(pem)
         .map_err(|error| PlanError::stalled(Reason::CertificateInvalid, format!("{}: {error}", what("tls.crt"))))?;
-    edition::check_certificate(&what("tls.crt"), &certificate.facts, consortium.cryptography)?;
-    let is_valid = |it: &Certificate| it.facts.is_valid_at(ctx.now);
+    edition::check_certificate(&what("tls.crt"), &certificate.info, consortium.cryptography)?;
+    let is_valid = |it: &Certificate| it.info.is_valid_at(ctx.now);
     if !is_valid(&certificate) && handed_out(ctx, consortium).iter().any(is_valid) {
-        let from = certificate.facts.not_before;
-        let to = certificate.facts.not_after;
+        let from = certificate.info.not_before;
+        let to = certificate.info.not_after;
         let text = format!(
             "{}: the certificate is not valid now, only from {from} to {to}",
             what("tls.crt")
         );
         return Err(PlanError::stalled(Reason::CertificateExpired, text));
     }
-    if certificate.facts.key() == Some(*key) && certificate.facts.is_ca {
+    if certificate.info.key() == Some(*key) && certificate.info.is_ca {
         let status = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
         let issuing = status.and_then(|it| Certificate::read(it.certificate.as_deref()?).ok());
         let mut published = issuing.into_iter().chain(handed_out(ctx, consortium));
-        key_backup::check_key(ctx, identity, key, published.any(|it| it.facts.key() == Some(*key)))?;
+        key_backup::check_key(ctx, identity, key, published.any(|it| it.info.key() == Some(*key)))?;
         Ok(certificate.with_issuers_from(pem))
     } else {
         Err(PlanError::stalled(

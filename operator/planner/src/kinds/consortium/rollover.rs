@@ -68,14 +68,14 @@ pub(super) fn rollover(
         Some(last)
             if consortium.registrar.is_some()
                 && !has_same_key(last, &desired_issuer)
-                && last.facts.is_valid_at(ctx.now) =>
+                && last.info.is_valid_at(ctx.now) =>
         {
             members.choose_issuer(last, desired_issuer, &trusted)
         }
         _ => (desired_issuer, None),
     };
     // `false` sorts first, and callers take the first certificate as the issuer.
-    trusted.sort_by_key(|certificate| certificate.facts.fingerprint != issuing.facts.fingerprint);
+    trusted.sort_by_key(|certificate| certificate.info.fingerprint != issuing.info.fingerprint);
     let untrusting = (consortium.registrar.is_none() && trusted.len() > 1).then(|| members.untrusting(&trusted));
     Ok(Rollover {
         untrusting: untrusting.filter(|nodes| !nodes.is_empty()).map(|nodes| listed(&nodes)),
@@ -110,9 +110,9 @@ fn desired_issuer(
     };
     let named = wanted
         .iter()
-        .find(|certificate| certificate.facts.fingerprint == *fingerprint);
+        .find(|certificate| certificate.info.fingerprint == *fingerprint);
     named.cloned().ok_or_else(|| {
-        let known: Vec<_> = wanted.iter().map(|it| it.facts.fingerprint.as_str()).collect();
+        let known: Vec<_> = wanted.iter().map(|it| it.info.fingerprint.as_str()).collect();
         let accepted = format!("the fingerprint of a trusted certificate: {}", known.join(", "));
         PlanError::field("spec.trust.issuing", fingerprint, &accepted)
     })
@@ -123,7 +123,7 @@ fn deduplicate<'c>(certificates: impl Iterator<Item = &'c Certificate>) -> Vec<C
     for certificate in certificates {
         if all
             .iter()
-            .all(|known| known.facts.fingerprint != certificate.facts.fingerprint)
+            .all(|known| known.info.fingerprint != certificate.info.fingerprint)
         {
             all.push(certificate.clone());
         }
@@ -134,7 +134,7 @@ fn deduplicate<'c>(certificates: impl Iterator<Item = &'c Certificate>) -> Vec<C
 /// Returns whether two certificates have the same key and common name, as after a renewal. Anything issued under one
 /// then also verifies under the other.
 fn has_same_key(one: &Certificate, other: &Certificate) -> bool {
-    one.facts.public_key == other.facts.public_key && one.facts.common_name == other.facts.common_name
+    one.info.public_key == other.info.public_key && one.info.common_name == other.info.common_name
 }
 
 /// Returns whether `all` contains `certificate` or a renewal of it.
@@ -143,7 +143,7 @@ pub(super) fn is_among(all: &[Certificate], certificate: &Certificate) -> bool {
 }
 
 fn short(certificate: &Certificate) -> String {
-    let fingerprint = &certificate.facts.fingerprint;
+    let fingerprint = &certificate.info.fingerprint;
     fingerprint.get(..16).unwrap_or(fingerprint).to_owned()
 }
 
@@ -350,7 +350,7 @@ impl<'a> Members<'a> {
     }
 
     fn outdated_nodes(&self, agency: &AgencyName, member: &Member<'_>, certificate: &Certificate) -> Vec<String> {
-        let fingerprint = certificate.facts.fingerprint.parse::<B256>().ok();
+        let fingerprint = certificate.info.fingerprint.parse::<B256>().ok();
         let own = member.running.iter().filter_map(|node| {
             let presented = self.own.get(*node).copied().flatten().and_then(|report| report.issuer);
             (presented.is_none() || presented != fingerprint)
@@ -408,7 +408,7 @@ impl<'a> Members<'a> {
     ) -> Option<&'c Certificate> {
         let facts = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
         let stated = facts.and_then(|facts| facts.fingerprint.as_ref());
-        let stated = stated.and_then(|stated| trusted.iter().find(|it| it.facts.fingerprint == *stated));
+        let stated = stated.and_then(|stated| trusted.iter().find(|it| it.info.fingerprint == *stated));
         stated.or_else(|| {
             let mut certificates = self.agencies.values().filter_map(|member| member.certificate.as_ref());
             let signed = |certificate: &Certificate| {
@@ -438,7 +438,7 @@ fn attested_trust(
     let trust = external.trust.as_ref()?;
     let known = ctx.facts(&ObjectRef::Agency(name.clone()));
     let before = Baseline {
-        key: certificate.facts.key(),
+        key: certificate.info.key(),
         newest: known.and_then(|facts| facts.attestation.as_ref()),
     };
     let statement = Statement::agency(name.as_str(), &agency.spec.consortium, external);

@@ -92,9 +92,9 @@ pub struct RevocationList {
 impl RevocationList {
     /// Returns whether the key or the account in an agency's certificate is revoked.
     pub fn has_agency(&self, certificate: &Certificate) -> bool {
-        let facts = &certificate.facts;
-        self.key_hashes.contains(&facts.key_hash)
-            || facts.governance_account.is_some_and(|it| self.accounts.contains(&it))
+        let info = &certificate.info;
+        self.key_hashes.contains(&info.key_hash)
+            || info.governance_account.is_some_and(|it| self.accounts.contains(&it))
     }
 
     /// Returns all entries in lower-case hex. The three kinds differ in length, so they cannot be confused.
@@ -175,13 +175,13 @@ fn trusted_certificate(index: usize, pem: &str, edition: Cryptography) -> Outcom
     let field = format!("spec.trust.certificates[{index}]");
     let certificate =
         Certificate::read(pem).map_err(|error| PlanError::field(&field, error, "a chain certificate in PEM"))?;
-    edition::check_certificate(&field, &certificate.facts, edition)?;
-    if certificate.facts.is_ca {
+    edition::check_certificate(&field, &certificate.info, edition)?;
+    if certificate.info.is_ca {
         Ok(certificate.with_issuers_from(pem))
     } else {
         Err(PlanError::field(
             &field,
-            format!("a certificate of {:?}", certificate.facts.common_name),
+            format!("a certificate of {:?}", certificate.info.common_name),
             "a certificate authority's",
         ))
     }
@@ -298,7 +298,7 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
     let given = list.signature.as_deref().ok_or_else(|| wrong("nothing"))?;
     let given = alloy_primitives::hex::decode(given).map_err(|_| wrong("no hex digits"))?;
     let message = revocations_message(list, &revocations);
-    let mut keys = trusted.iter().filter_map(|certificate| certificate.facts.key());
+    let mut keys = trusted.iter().filter_map(|certificate| certificate.info.key());
     if keys.any(|key| signature::verify(&key, &message, &given)) {
         Ok(revocations)
     } else {

@@ -56,7 +56,7 @@ fn check(
     let agency = agency_of(node, agencies)?;
     if let Some(certificate) = certificate {
         let edition = edition::of_consortium(ctx, agency.consortium.as_str())?;
-        edition::check_certificate("spec.external.certificate", &certificate.facts, edition)?;
+        edition::check_certificate("spec.external.certificate", &certificate.info, edition)?;
         inspect::verify_issued_by(&certificate.pem, &agency.certificate.pem).map_err(|error| {
             let text = format!("spec.external.certificate: not by Agency {}: {error}", node.agency);
             PlanError::stalled(Reason::CertificateInvalid, text)
@@ -64,7 +64,7 @@ fn check(
     }
     let known = ctx.facts(&ObjectRef::Node(node.name.clone()));
     let before = Baseline {
-        key: agency.certificate.facts.key(),
+        key: agency.certificate.info.key(),
         newest: known.and_then(|facts| facts.attestation.as_ref()),
     };
     let statement = Statement::node(node.name.as_str(), node.agency.as_str(), external);

@@ -160,9 +160,7 @@ fn external_form(external: &ExternalNode) -> Outcome<NodeForm> {
             .map_err(|error| PlanError::field("spec.external.certificate", error, "a node certificate in PEM"))
     });
     let certificate = certificate.transpose()?;
-    let certified = certificate
-        .as_ref()
-        .and_then(|certificate| certificate.facts.public_key);
+    let certified = certificate.as_ref().and_then(|certificate| certificate.info.public_key);
     if let (Some(stated), Some(certified)) = (stated, certified)
         && stated != certified
     {

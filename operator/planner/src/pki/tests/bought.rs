@@ -104,10 +104,10 @@ fn below(chain_key: &PrivateKey, chain: &str) -> (String, String) {
 fn certificates_verify_when_openssl_issued_chain_certificate() {
     inspect::verify_issued_by(INTERMEDIATE, ROOT).unwrap();
     inspect::verify_issued_by(CHAIN, INTERMEDIATE).unwrap();
-    let facts = inspect::first(CHAIN).unwrap();
+    let info = inspect::first(CHAIN).unwrap();
     let chain_key = PrivateKey::from_pem(KeyPurpose::Identity, KEY).unwrap();
-    assert_eq!(facts.key(), Some(chain_key.public()));
-    assert!(facts.is_ca);
+    assert_eq!(info.key(), Some(chain_key.public()));
+    assert!(info.is_ca);
     let (agency, node) = below(&chain_key, CHAIN);
     inspect::verify_issued_by(&agency, CHAIN).unwrap();
     inspect::verify_issued_by(&node, &agency).unwrap();
@@ -137,8 +137,8 @@ fn null_parameters_and_alternative_key_form_are_accepted() {
         block.contents.windows(null.len()).any(|bytes| bytes == null),
         "it has NULL parameters"
     );
-    let facts = inspect::first(&chain).unwrap();
-    assert_eq!(facts.key(), Some(chain_key.public()));
+    let info = inspect::first(&chain).unwrap();
+    assert_eq!(info.key(), Some(chain_key.public()));
     inspect::verify_issued_by(&chain, &intermediate).unwrap();
     let (agency, node) = below(&chain_key, &chain);
     inspect::verify_issued_by(&agency, &chain).unwrap();

@@ -33,9 +33,9 @@ fn node_order() -> CertificateOrder {
 fn a_certificate_says_of_which_edition_its_key_is() {
     for edition in EDITIONS {
         let chain = chain_of(edition, 300);
-        let facts = inspect::first(&chain.agency).unwrap();
-        assert_eq!(facts.cryptography, Some(edition));
-        assert_eq!(facts.key(), Some(chain.agency_key.public()));
+        let info = inspect::first(&chain.agency).unwrap();
+        assert_eq!(info.cryptography, Some(edition));
+        assert_eq!(info.key(), Some(chain.agency_key.public()));
     }
 }
 

@@ -9,7 +9,7 @@ use althing_types::genesis::Cryptography;
 use jiff::{SignedDuration, Timestamp};
 
 use super::testing::entropy;
-use super::{CertificateFacts, IssuerMaterial, PrivateKey, Profile, Role, inspect, issue, renewal, request};
+use super::{CertificateInfo, IssuerMaterial, PrivateKey, Profile, Role, inspect, issue, renewal, request};
 use crate::name::{AgencyName, ConsortiumName, NodeName};
 use crate::plan::{CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose, RequestOrder};
 
@@ -112,24 +112,22 @@ fn a_chain_is_issued_and_read_back() {
         inspect::verify_issued_by(&chain.chain, &chain.chain).unwrap();
         inspect::verify_issued_by(&chain.agency, &chain.chain).unwrap();
         inspect::verify_issued_by(&node, &chain.agency).unwrap();
-        let facts = inspect::first(&node).unwrap();
-        assert_eq!(facts.role, Some(Role::Node));
-        assert_eq!(facts.key(), Some(key.public()));
+        let info = inspect::first(&node).unwrap();
+        assert_eq!(info.role, Some(Role::Node));
+        assert_eq!(info.key(), Some(key.public()));
         assert_eq!(
-            (facts.common_name.as_str(), facts.issuer_common_name.as_str()),
+            (info.common_name.as_str(), info.issuer_common_name.as_str()),
             ("node-0", "agency-a")
         );
         assert_eq!(
-            (facts.not_before, facts.not_after),
+            (info.not_before, info.not_after),
             (now(), now() + Role::Node.validity())
         );
-        assert_eq!(facts.dns_names, ["node-0"]);
+        assert_eq!(info.dns_names, ["node-0"]);
         assert!(
-            !facts.is_ca
-                && facts.is_valid_at(now())
-                && !facts.is_valid_at(facts.not_after + SignedDuration::from_secs(1))
+            !info.is_ca && info.is_valid_at(now()) && !info.is_valid_at(info.not_after + SignedDuration::from_secs(1))
         );
-        assert_eq!(facts.fingerprint.len(), 64);
+        assert_eq!(info.fingerprint.len(), 64);
     }
 }
 
@@ -253,12 +251,12 @@ fn rule_1_renewal_keeps_the_key_so_the_node_id_stays() {
 #[test]
 fn leaves_renew_at_two_thirds_of_life_and_authorities_earlier() {
     for edition in EDITIONS {
-        let facts = |is_ca| CertificateFacts {
+        let info = |is_ca| CertificateInfo {
             is_ca,
             ..inspect::first(&leaf(&chain_of(edition, 100), Role::Node, 101).1).unwrap()
         };
         let life = Role::Node.validity().as_secs();
-        let wait = |is_ca, seed| renewal::moment(&facts(is_ca), seed).as_second() - now().as_second();
+        let wait = |is_ca, seed| renewal::moment(&info(is_ca), seed).as_second() - now().as_second();
         assert_eq!(wait(false, 0), life / 3 * 2);
         assert_eq!(wait(true, 0), life / 2);
         for seed in [1, 77, u64::MAX] {
@@ -267,9 +265,7 @@ fn leaves_renew_at_two_thirds_of_life_and_authorities_earlier() {
                 "jitter is bounded"
             );
         }
-        assert!(
-            !renewal::is_due(&facts(false), now()) && renewal::is_due(&facts(false), now() + Role::Node.validity())
-        );
+        assert!(!renewal::is_due(&info(false), now()) && renewal::is_due(&info(false), now() + Role::Node.validity()));
     }
 }
 

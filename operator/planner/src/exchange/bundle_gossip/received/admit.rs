@@ -62,7 +62,7 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
     let received = ctx.observed.received.values();
     let received = received.filter_map(|it| Some((&**it, Certificate::read(&it.certificate).ok()?)));
     let mut received: Vec<_> = received.collect();
-    received.sort_by_key(|(bundle, certificate)| Reverse((certificate.facts.not_before, bundle.sequence)));
+    received.sort_by_key(|(bundle, certificate)| Reverse((certificate.info.not_before, bundle.sequence)));
     let keys: Vec<_> = ctx
         .manifests
         .agencies
@@ -71,7 +71,7 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
         .collect();
     let mut unknown = 0;
     for (bundle, certificate) in &received {
-        let Some(key) = certificate.facts.key() else { continue };
+        let Some(key) = certificate.info.key() else { continue };
         // An outside authority may have rewritten the subject, so a declared agency is found by its key.
         let declared = keys
             .iter()
@@ -79,7 +79,7 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
             .map(|(_, name)| (*name).clone());
         let Some(name) = declared
             .clone()
-            .or_else(|| AgencyName::new(certificate.facts.common_name.as_str()).ok())
+            .or_else(|| AgencyName::new(certificate.info.common_name.as_str()).ok())
         else {
             continue;
         };
@@ -233,7 +233,7 @@ impl Arrival<'_> {
             .governance_account
             .as_deref()
             .and_then(|it| it.parse::<Address>().ok());
-        let certified = self.certificate.facts.governance_account;
+        let certified = self.certificate.info.governance_account;
         if facts.certificate.as_ref() != Some(&self.bundle.certificate)
             || certified.is_some_and(|it| Some(it) != account)
         {
@@ -276,14 +276,14 @@ impl Arrival<'_> {
 /// Fails unless the certificate is a currently valid CA certificate, issued by one of the consortium's trusted root CA
 /// certificates.
 fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), Rejection> {
-    let facts = &certificate.facts;
-    if !facts.is_ca || root_of(chain, certificate).is_none() {
+    let info = &certificate.info;
+    if !info.is_ca || root_of(chain, certificate).is_none() {
         return Err(Rejection::UntrustedCertificate);
     }
-    if !facts.is_valid_at(ctx.now) {
+    if !info.is_valid_at(ctx.now) {
         return Err(Rejection::OutsideValidity {
-            from: facts.not_before,
-            to: facts.not_after,
+            from: info.not_before,
+            to: info.not_after,
         });
     }
     Ok(())

@@ -62,5 +62,5 @@ fn root_of<'c>(chain: &'c ChainFacts, certificate: &Certificate) -> Option<&'c C
         .trusted
         .iter()
         .filter(has_issued)
-        .max_by_key(|root| root.facts.not_after)
+        .max_by_key(|root| root.info.not_after)
 }

@@ -46,10 +46,10 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
             .filter_map(|(_, pem)| Certificate::read(pem).ok())
             // The sender controls any text around the certificate, and that text would reach the nodes' files.
             .filter(|it| is_plain(&it.pem) && it.pem.matches("-----BEGIN").count() == 1)
-            .filter(|it| it.facts.key() == present.facts.key())
-            .filter(|it| it.facts.not_before > present.facts.not_before && it.facts.is_valid_at(ctx.now))
+            .filter(|it| it.info.key() == present.info.key())
+            .filter(|it| it.info.not_before > present.info.not_before && it.info.is_valid_at(ctx.now))
             .filter_map(|it| Some((root_of(chain, &it)?, it)))
-            .max_by_key(|(_, it)| it.facts.not_before);
+            .max_by_key(|(_, it)| it.info.not_before);
         let Some((root, offered)) = newest else { continue };
         if let Err(refusal) = check(chain, &present, &offered, root) {
             arrivals.refused_renewals.insert(name.clone(), refusal);
@@ -64,13 +64,9 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
 fn check(chain: &ChainFacts, present: &Certificate, offered: &Certificate, root: &Certificate) -> Result<(), Refusal> {
     // A certificate is of no use after its root expires. The newest root may expire early, because a person has chosen
     // to trust it.
-    let newest_root = chain
-        .trusted
-        .iter()
-        .max_by_key(|it| it.facts.not_before)
-        .unwrap_or(root);
-    let required_until = present.facts.not_after.min(newest_root.facts.not_after);
-    if offered.facts.not_after.min(root.facts.not_after) < required_until {
+    let newest_root = chain.trusted.iter().max_by_key(|it| it.info.not_before).unwrap_or(root);
+    let required_until = present.info.not_after.min(newest_root.info.not_after);
+    if offered.info.not_after.min(root.info.not_after) < required_until {
         return Err(Refusal::ExpiresEarlier);
     }
     if !renewal::keeps_contents(&present.pem, &offered.pem, &root.pem) {
