@@ -22,9 +22,9 @@ use althing_types::{AgencyKey, B256, GroupId, Recovery};
 use crate::clients::ListenerFiles;
 use crate::health::status::Reason;
 use crate::kinds::certificate::Certificate;
-use crate::kinds::consortium::ChainFacts;
-use crate::kinds::group::GroupFacts;
-use crate::kinds::node::{NodeFacts, OwnNode, group_config};
+use crate::kinds::consortium::PlannedConsortium;
+use crate::kinds::group::PlannedGroup;
+use crate::kinds::node::{OwnNode, PlannedNode, group_config};
 use crate::kinds::{Outcome, PlanError};
 use crate::name::NodeName;
 use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Peer, RpcSecurity};
@@ -48,11 +48,11 @@ pub struct NodeFiles {
 ///
 /// Fails if an address is invalid, or if a file would not parse back to the values that it was rendered from.
 pub fn node_files(
-    node: &NodeFacts,
+    node: &PlannedNode,
     own: &OwnNode,
-    (chain, enforced): (&ChainFacts, &Blacklist),
+    (chain, enforced): (&PlannedConsortium, &Blacklist),
     agency_keys: BTreeSet<AgencyKey>,
-    groups: &[&GroupFacts],
+    groups: &[&PlannedGroup],
     peers: &[Peer],
     tokens: Option<&TokenPolicy>,
 ) -> Outcome<NodeFiles> {
@@ -215,7 +215,7 @@ fn verify_round_trip<T: PartialEq>(file: &str, written: &T, read: Result<T, impl
 
 /// Completes the configuration from a Node's manifest with its addresses, ports and folders, the consortium's chain id
 /// and cryptographic edition, and the revocations.
-fn complete_config(own: &OwnNode, chain: &ChainFacts, enforced: &Blacklist) -> Outcome<NodeConfig> {
+fn complete_config(own: &OwnNode, chain: &PlannedConsortium, enforced: &Blacklist) -> Outcome<NodeConfig> {
     let address = |what: &str, text: &str| {
         text.parse::<IpAddr>()
             .map_err(|_| PlanError::field(what, format!("{text:?}"), "an IP address to listen on"))
@@ -313,7 +313,7 @@ fn bundle(certificates: &[Certificate]) -> String {
     certificates.iter().map(block).collect()
 }
 
-fn genesis_text(group: &GroupFacts) -> Outcome<String> {
+fn genesis_text(group: &PlannedGroup) -> Outcome<String> {
     let file = format!("group.{}.genesis", group.group.id);
     let text = render_genesis(&group.genesis.genesis);
     verify_round_trip(&file, &group.genesis.genesis, parse_genesis(&file, &text))?;

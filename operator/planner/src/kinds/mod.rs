@@ -1,8 +1,8 @@
 //! Validation and planning for each kind of manifest, without any I/O.
 //!
 //! Each kind has a submodule with two steps. `validate` parses a spec into checked values. `plan` turns those into
-//! *orders* (keys, certificates and signatures for the edge to create) and *facts* (the results on which dependent
-//! objects build). The other submodules have rules that several kinds share.
+//! *orders* (keys, certificates and signatures for the edge to create) and a result, such as `PlannedNode`, on which
+//! dependent objects build. The other submodules have rules that several kinds share.
 //!
 //! A reference never leaves its namespace: every lookup goes through [`Context`], which holds one namespace. A missing
 //! dependency makes an object wait ([`PlanError::Pending`]); only its own spec or a lost key stalls it

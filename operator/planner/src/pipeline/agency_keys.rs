@@ -51,11 +51,11 @@ impl Outcomes {
     /// Returns the last accepted key of an agency, if its governance account has signed that key. The signature is
     /// verified here because a first signing request needs none, and because a status must not add trust.
     fn proven_key(&self, ctx: &Context<'_>, name: &AgencyName) -> Option<AgencyKey> {
-        let (pem, account, proof) = if let Some(Ok(facts)) = self.agencies.get(name) {
+        let (pem, account, proof) = if let Some(Ok(planned)) = self.agencies.get(name) {
             (
-                &facts.certificate.pem,
-                facts.governance_account,
-                &facts.governance_proof,
+                &planned.certificate.pem,
+                planned.governance_account,
+                &planned.governance_proof,
             )
         } else {
             let last = ctx.facts(&ObjectRef::Agency(name.clone()))?;

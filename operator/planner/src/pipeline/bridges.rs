@@ -8,7 +8,7 @@ use althing_crds::v1alpha1::{Bridge, BridgeSpec};
 use super::outcomes::Outcomes;
 use crate::governance::tolerance::Shares;
 use crate::health::status::ObjectRef;
-use crate::kinds::bridge::{self, BridgeDependencies, BridgeFacts, recorded_agents};
+use crate::kinds::bridge::{self, BridgeDependencies, PlannedBridge, recorded_agents};
 use crate::kinds::{Context, Outcome, PlanError, inherited};
 use crate::name::{AgentName, BridgeName, GroupName, NodeName};
 use crate::plan::KeyOrder;
@@ -19,7 +19,7 @@ impl Outcomes {
         &self,
         ctx: &Context<'_>,
         orders: &mut Vec<KeyOrder>,
-    ) -> BTreeMap<BridgeName, Outcome<BridgeFacts>> {
+    ) -> BTreeMap<BridgeName, Outcome<PlannedBridge>> {
         let takes_part = |node: &NodeName, name: &GroupName| {
             let group = ctx.manifests.groups.get(name);
             group.is_some_and(|group| self.node_takes_part(ctx, node, name, group))
@@ -51,13 +51,17 @@ impl Outcomes {
                 owners: &owners,
             };
             let mut keys = vec![];
-            let facts = bridge::plan(ctx, bridge::validate(name, object)?, &known, &mut keys)?;
-            available = available.checked_sub(facts.own.len()).ok_or_else(|| {
+            let planned = bridge::plan(ctx, bridge::validate(name, object)?, &known, &mut keys)?;
+            available = available.checked_sub(planned.own.len()).ok_or_else(|| {
                 let accepted = format!("at most {AGENTS_MAX} in all Bridges of a namespace together");
-                PlanError::field("spec.signers", format!("{} local signers", facts.own.len()), &accepted)
+                PlanError::field(
+                    "spec.signers",
+                    format!("{} local signers", planned.own.len()),
+                    &accepted,
+                )
             })?;
             orders.extend(keys);
-            Ok(facts)
+            Ok(planned)
         };
         // Accepted Bridges come first, so that a new one cannot use up their share of the agent limit.
         let mut bridges: Vec<_> = ctx.manifests.bridges.iter().collect();
@@ -75,9 +79,9 @@ impl Outcomes {
         let mut agents = Agents::new();
         for (name, outcome) in &self.bridges {
             match outcome {
-                Ok(facts) if facts.bridge.contracts.is_none() => {}
-                Ok(facts) => agents.extend(
-                    (facts.own.iter())
+                Ok(planned) if planned.bridge.contracts.is_none() => {}
+                Ok(planned) => agents.extend(
+                    (planned.own.iter())
                         .map(|(agency, agent)| (AgentName::new(name.clone(), agency.clone()), agent.clone().ok())),
                 ),
                 // The Bridge cannot be planned, so its agents keep running unchanged. The spec is consulted too,

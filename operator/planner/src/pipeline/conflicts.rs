@@ -15,7 +15,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::health::status::{ObjectRef, Reason};
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::kinds::node::{NodeForm, group_config};
 use crate::kinds::{Context, PlanError};
 use crate::manifest::read_spec;
@@ -28,14 +28,14 @@ impl Outcomes {
     pub(super) fn refuse_conflicts(&mut self, ctx: &Context<'_>) {
         let mut nodes = BTreeMap::new();
         let mut groups = BTreeMap::new();
-        for (name, facts) in self
+        for (name, planned) in self
             .groups
             .iter()
             .filter_map(|(name, it)| Some((name, it.as_ref().ok()?)))
         {
-            let genesis = ChainSettings::from(&facts.genesis.genesis);
-            let voted = self.voted_settings(ctx, facts);
-            let config = &facts.group.config;
+            let genesis = ChainSettings::from(&planned.genesis.genesis);
+            let voted = self.voted_settings(ctx, planned);
+            let config = &planned.group.config;
             let since_vote = match voted.as_ref().map(|voted| voted.check_group(config)) {
                 Some(Err(conflict)) if has_edited_group_settings(ctx, name) => Some(conflict),
                 _ => None,
@@ -108,21 +108,21 @@ impl Outcomes {
     pub(super) fn conflicts_since_votes(
         &self,
         ctx: &Context<'_>,
-        facts: &GroupFacts,
+        planned: &PlannedGroup,
         config: &NodeConfig,
         id: &NodeId,
     ) -> Vec<String> {
-        let voted = self.voted_settings(ctx, facts);
+        let voted = self.voted_settings(ctx, planned);
         let checks = voted
             .iter()
-            .flat_map(|voted| [voted.check_group(&facts.group.config), voted.check_node(config, id)]);
-        let note = |conflict| format!("since a vote in Group {}, {conflict}", facts.group.name);
+            .flat_map(|voted| [voted.check_group(&planned.group.config), voted.check_node(config, id)]);
+        let note = |conflict| format!("since a vote in Group {}, {conflict}", planned.group.name);
         checks.filter_map(Result::err).map(note).collect()
     }
 
-    fn voted_settings(&self, ctx: &Context<'_>, facts: &GroupFacts) -> Option<ChainSettings> {
-        let name = &facts.group.name;
-        let genesis = &facts.genesis.genesis;
+    fn voted_settings(&self, ctx: &Context<'_>, planned: &PlannedGroup) -> Option<ChainSettings> {
+        let name = &planned.group.name;
+        let genesis = &planned.genesis.genesis;
         let (timeout_ms, sealers) = match self.chain_view(ctx, name).map(|view| &view.governance) {
             Some(governance) => (
                 governance.system_config(&SystemConfig::from(genesis)).timeout_ms,
@@ -132,7 +132,7 @@ impl Outcomes {
             // timeout, so use that of the genesis.
             None => {
                 let last = ctx.facts(&ObjectRef::Group(name.clone()));
-                let last = last.filter(|last| last.genesis_hash == Some(facts.genesis.hash))?;
+                let last = last.filter(|last| last.genesis_hash == Some(planned.genesis.hash))?;
                 (genesis.consensus.timeout_ms, SealerSet::new(last.sealers.clone()))
             }
         };

@@ -9,7 +9,7 @@ use super::runtimes::NodeRuntimes;
 use crate::backup::key_backup;
 use crate::kinds::agency::Orders;
 use crate::kinds::certificate::Certificate;
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::kinds::{Context, consortium, signer};
 use crate::name::{ConsortiumName, NodeName};
 use crate::plan::{Desired, DesiredStore, File, GenesisRecord, Identity, Step};
@@ -36,7 +36,7 @@ fn order_steps(orders: Orders) -> Vec<Step> {
     made.chain(attestations).collect()
 }
 
-fn record(group: &GroupFacts) -> GenesisRecord {
+fn record(group: &PlannedGroup) -> GenesisRecord {
     GenesisRecord {
         group: group.group.name.clone(),
         id: group.group.id,

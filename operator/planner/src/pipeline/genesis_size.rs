@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::membership::own_nodes;
 use super::outcomes::Outcomes;
 use crate::health::status::{ObjectRef, Reason};
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::kinds::group::inventory::groups_run;
 use crate::kinds::{Context, PlanError};
 use crate::name::{GroupName, NodeName};
@@ -64,7 +64,7 @@ impl Outcomes {
     /// new ones by ascending number.
     pub(super) fn refuse_oversized_genesis(&mut self, ctx: &Context<'_>) {
         let mut new: Vec<_> = self.groups.values().flatten().filter(|it| it.is_new).collect();
-        let has_accounts = |facts: &GroupFacts| !facts.genesis.genesis.accounts.is_empty();
+        let has_accounts = |planned: &PlannedGroup| !planned.genesis.genesis.accounts.is_empty();
         if ctx.observed.keeps_group_files || !new.iter().any(|it| has_accounts(it)) {
             return;
         }
@@ -75,12 +75,12 @@ impl Outcomes {
             own.iter().filter(takes_part).cloned().collect()
         };
         // A lost record is rewritten regardless of its size, because its copies already exist.
-        let can_be_refused = |facts: &GroupFacts| {
-            let status = ctx.facts(&ObjectRef::Group(facts.group.name.clone()));
-            let runs_it = |node: &NodeName| groups_run(ctx, node).contains(&facts.group.id);
-            has_accounts(facts)
+        let can_be_refused = |planned: &PlannedGroup| {
+            let status = ctx.facts(&ObjectRef::Group(planned.group.name.clone()));
+            let runs_it = |node: &NodeName| groups_run(ctx, node).contains(&planned.group.id);
+            has_accounts(planned)
                 && status.is_none_or(|it| it.genesis_hash.is_none())
-                && !members(&facts.group.name).iter().any(runs_it)
+                && !members(&planned.group.name).iter().any(runs_it)
         };
         // Count records instead of existing files, because a group's files are written only after the other agencies
         // have confirmed it.
@@ -90,13 +90,13 @@ impl Outcomes {
         }
         new.sort_by_cached_key(|it| (can_be_refused(it), it.group.id));
         let mut refused = vec![];
-        for facts in new {
-            let name = &facts.group.name;
-            let document = &facts.genesis.document;
+        for planned in new {
+            let name = &planned.group.name;
+            let document = &planned.genesis.document;
             let members = members(name);
             let lack = taken.lack(document, &members, ctx.observed.genesis_budget);
             if let Some(lack) = lack
-                && can_be_refused(facts)
+                && can_be_refused(planned)
             {
                 let text = format!("spec.genesis.accounts: {lack}");
                 refused.push((name.clone(), Err(PlanError::stalled(Reason::InvalidSpec, text))));

@@ -88,7 +88,7 @@ pub(super) fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> b
 /// A Group with a recorded genesis has already run, and may share its number with groups of other consortia.
 pub(crate) fn has_taken_number(ctx: &Context<'_>, outcomes: &Outcomes, name: &GroupName, id: GroupId) -> bool {
     let accepted = outcomes.groups.iter().filter(|(other, _)| *other != name);
-    let mut same_number = accepted.filter_map(|(_, facts)| facts.as_ref().ok().filter(|it| it.group.id == id));
+    let mut same_number = accepted.filter_map(|(_, planned)| planned.as_ref().ok().filter(|it| it.group.id == id));
     if !ctx.observed.genesis.contains_key(name) {
         // A group's files are written after its genesis record, so existing files belong to another group.
         let has_files = ctx.observed.keeps_group_files

@@ -9,11 +9,11 @@ use althing_types::{Address, NodeId};
 use crate::backup::target;
 use crate::governance::tolerance::Owners;
 use crate::health::status::{ObjectRef, Reason};
-use crate::kinds::agency::{self, AgencyFacts, Orders};
-use crate::kinds::bridge::BridgeFacts;
-use crate::kinds::consortium::{self, ChainFacts};
-use crate::kinds::group::{self, GroupFacts};
-use crate::kinds::node::{self, Acceptance, NodeFacts, ValidatedNode};
+use crate::kinds::agency::{self, Orders, PlannedAgency};
+use crate::kinds::bridge::PlannedBridge;
+use crate::kinds::consortium::{self, PlannedConsortium};
+use crate::kinds::group::{self, PlannedGroup};
+use crate::kinds::node::{self, Acceptance, PlannedNode, ValidatedNode};
 use crate::kinds::{Context, Outcome, PlanError, inherited, signer};
 use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName, SignerName};
 use crate::plan::signer::Signer;
@@ -22,14 +22,14 @@ use crate::plan::signer::Signer;
 /// stalled.
 #[derive(Debug)]
 pub(crate) struct Outcomes {
-    pub(crate) chains: BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
-    pub(crate) agencies: BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+    pub(crate) chains: BTreeMap<ConsortiumName, Outcome<PlannedConsortium>>,
+    pub(crate) agencies: BTreeMap<AgencyName, Outcome<PlannedAgency>>,
     pub(crate) accounts: BTreeMap<AgencyName, Address>,
     pub(crate) validated_nodes: BTreeMap<NodeName, ValidatedNode>,
     pub(crate) node_ids: BTreeMap<NodeName, NodeId>,
-    pub(crate) nodes: BTreeMap<NodeName, Outcome<NodeFacts>>,
-    pub(crate) groups: BTreeMap<GroupName, Outcome<GroupFacts>>,
-    pub(crate) bridges: BTreeMap<BridgeName, Outcome<BridgeFacts>>,
+    pub(crate) nodes: BTreeMap<NodeName, Outcome<PlannedNode>>,
+    pub(crate) groups: BTreeMap<GroupName, Outcome<PlannedGroup>>,
+    pub(crate) bridges: BTreeMap<BridgeName, Outcome<PlannedBridge>>,
     pub(crate) signers: BTreeMap<SignerName, Outcome<Signer>>,
 }
 
@@ -114,9 +114,9 @@ impl NodeIndex {
         ctx: &Context<'_>,
         name: &NodeName,
         object: &Node,
-        agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+        agencies: &BTreeMap<AgencyName, Outcome<PlannedAgency>>,
         orders: &mut Orders,
-    ) -> Outcome<NodeFacts> {
+    ) -> Outcome<PlannedNode> {
         let (valid, refused) = match node::accept(ctx, node::validate(name, object)?, agencies) {
             Acceptance::AsWritten(valid) => (valid, None),
             Acceptance::AsLastAccepted(valid, error) => (valid, Some(error)),

@@ -10,7 +10,7 @@ use althing_types::config::NodeConfig;
 use super::conflicts::{accepted_spec, has_edited_node_settings};
 use super::outcomes::Outcomes;
 use crate::health::status::{ObjectRef, Reason, abridge_list};
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::kinds::{Context, PlanError};
 use crate::name::GroupName;
 
@@ -53,17 +53,17 @@ impl Outcomes {
 
     pub(super) fn group_sealers(&self, ctx: &Context<'_>) -> Vec<GroupSealers> {
         let groups = self.groups.values().flatten();
-        groups.map(|facts| self.sealers_of(ctx, facts)).collect()
+        groups.map(|planned| self.sealers_of(ctx, planned)).collect()
     }
 
-    fn sealers_of(&self, ctx: &Context<'_>, facts: &GroupFacts) -> GroupSealers {
-        let name = &facts.group.name;
+    fn sealers_of(&self, ctx: &Context<'_>, planned: &PlannedGroup) -> GroupSealers {
+        let name = &planned.group.name;
         let object = ObjectRef::Group(name.clone());
         let last_known = ctx.facts(&object).map(|it| &it.sealers).filter(|it| !it.is_empty());
         let present = match (self.chain_view(ctx, name), last_known) {
             (Some(chain), _) => chain.governance.sealers().as_slice().to_vec(),
             (None, Some(sealers)) => sealers.clone(),
-            (None, None) => facts.genesis.genesis.sealers.as_slice().to_vec(),
+            (None, None) => planned.genesis.genesis.sealers.as_slice().to_vec(),
         };
         // A sealer that is asked to leave needs a connection until it has left.
         let with_requests = |spec: Option<&GroupSpec>| -> BTreeSet<NodeId> {
@@ -75,7 +75,7 @@ impl Outcomes {
             present.iter().chain(requested).copied().collect()
         };
         let written = ctx.manifests.groups.get(name).map(|it| &it.spec);
-        let settled = if facts.is_new {
+        let settled = if planned.is_new {
             BTreeSet::new()
         } else {
             with_requests(accepted_spec::<GroupSpec>(ctx, &object).as_ref().or(written))

@@ -240,12 +240,12 @@ fn declared_groups(ctx: &Context<'_>, outcomes: &Outcomes, own: &BTreeSet<NodeNa
         let node = |text: &String| NodeName::new(text.as_str()).ok();
         let sealers: Vec<_> = spec.genesis.sealers.iter().filter_map(node).collect();
         let id = inventory::id_of(object)?;
-        let facts = outcomes.groups.get(name).and_then(|facts| facts.as_ref().ok());
-        if facts.is_none() && has_taken_number(ctx, outcomes, name, id) {
+        let planned = outcomes.groups.get(name).and_then(|planned| planned.as_ref().ok());
+        if planned.is_none() && has_taken_number(ctx, outcomes, name, id) {
             return None;
         }
         // Nodes get a group's files only once it is valid and its genesis is confirmed.
-        let is_distributed = facts.is_some_and(|facts| facts.unconfirmed.is_none());
+        let is_distributed = planned.is_some_and(|planned| planned.unconfirmed.is_none());
         let members = own
             .iter()
             .filter(|node| outcomes.node_takes_part(ctx, node, name, object))
@@ -257,10 +257,10 @@ fn declared_groups(ctx: &Context<'_>, outcomes: &Outcomes, own: &BTreeSet<NodeNa
             members: members.cloned().collect(),
             sealers,
             // Without a valid genesis the default applies, which allows the fewest restarts.
-            fault_model: facts
-                .map(|facts| facts.genesis.genesis.consensus.kind.fault_model())
+            fault_model: planned
+                .map(|planned| planned.genesis.genesis.consensus.kind.fault_model())
                 .unwrap_or_default(),
-            genesis_hash: facts.map(|facts| facts.genesis.hash),
+            genesis_hash: planned.map(|planned| planned.genesis.hash),
             pause_until: pause.map(|until| until.0),
             witnesses: outcomes.witnesses(ctx, name),
         })

@@ -214,8 +214,8 @@ fn known_agencies(
 ) -> BTreeMap<AgencyName, KnownAgency> {
     let key_hash = |pem: &str| inspect::first(pem).ok().map(|info| info.key_hash);
     let known = |name: &AgencyName| {
-        let (account, key) = if let Some(Ok(facts)) = outcomes.agencies.get(name) {
-            (facts.governance_account, facts.certificate.info.key_hash)
+        let (account, key) = if let Some(Ok(planned)) = outcomes.agencies.get(name) {
+            (planned.governance_account, planned.certificate.info.key_hash)
         } else {
             let last = ctx.facts(&ObjectRef::Agency(name.clone()))?;
             (last.governance_account?, key_hash(last.certificate.as_deref()?)?)

@@ -10,10 +10,10 @@ use jiff::{SignedDuration, Timestamp};
 use super::agency_keys::AgencyKeys;
 use crate::exchange::signing::internal_address;
 use crate::health::status::{NotReadyCause, Reason};
-use crate::kinds::agency::AgencyFacts;
+use crate::kinds::agency::PlannedAgency;
 use crate::kinds::group::inventory;
-use crate::kinds::group::{GroupFacts, has_another_genesis};
-use crate::kinds::node::{self, NodeFacts, NodeForm, ValidatedNode};
+use crate::kinds::group::{PlannedGroup, has_another_genesis};
+use crate::kinds::node::{self, NodeForm, PlannedNode, ValidatedNode};
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::NodeName;
 use crate::node_files::{NodeFiles, node_files};
@@ -74,8 +74,8 @@ fn check_size(bytes: usize) -> Outcome<()> {
 ///
 /// A node's files share a ConfigMap of 1 MiB, and a rejected ConfigMap would block every change to the node. This check
 /// covers nodes that join later, while `genesis_size` covers new Groups.
-fn beyond_config_map(groups: &mut Vec<&GroupFacts>, is_run: impl Fn(&GroupFacts) -> bool) -> Vec<NotReadyCause> {
-    let stays = |group: &GroupFacts| is_run(group) || group.genesis.genesis.accounts.is_empty();
+fn beyond_config_map(groups: &mut Vec<&PlannedGroup>, is_run: impl Fn(&PlannedGroup) -> bool) -> Vec<NotReadyCause> {
+    let stays = |group: &PlannedGroup| is_run(group) || group.genesis.genesis.accounts.is_empty();
     groups.sort_by_key(|group| (!stays(group), group.is_new, group.group.id));
     let mut bytes = 0;
     let mut refused = vec![];
@@ -121,8 +121,8 @@ impl Outcomes {
         revocations: &RevocationsByConsortium,
         checkpoints: &Checkpoints<'_>,
     ) -> NodeRuntimes {
-        let own = self.nodes.iter().filter_map(|(name, facts)| match facts {
-            Ok(facts) => facts.own.as_ref().map(|own| (name, facts, own)),
+        let own = self.nodes.iter().filter_map(|(name, planned)| match planned {
+            Ok(planned) => planned.own.as_ref().map(|own| (name, planned, own)),
             Err(_) => None,
         });
         // Existing processes first, so that the limit stalls the Nodes that were added.
@@ -132,9 +132,9 @@ impl Outcomes {
         let agency_keys = self.agency_keys(ctx);
         let mut runtimes = NodeRuntimes::new();
         let mut bytes = 0;
-        for (name, facts, own) in own {
+        for (name, planned, own) in own {
             let mut runtime =
-                check_size(bytes).and_then(|()| self.run(ctx, revocations, &sealers, &agency_keys, facts, own));
+                check_size(bytes).and_then(|()| self.run(ctx, revocations, &sealers, &agency_keys, planned, own));
             if let Ok(NodeRuntime { files, process, .. }) = &mut runtime {
                 let groups = process.groups.iter().filter_map(|group| checkpoints.get(&group.name));
                 files.files.extend(groups.flat_map(|group| group.files(ctx, name)));
@@ -153,13 +153,16 @@ impl Outcomes {
         revocations: &RevocationsByConsortium,
         sealers: &[GroupSealers],
         agency_keys: &AgencyKeys,
-        facts: &NodeFacts,
+        planned: &PlannedNode,
         own: &node::OwnNode,
     ) -> Outcome<NodeRuntime> {
-        let name = &facts.name;
+        let name = &planned.name;
         let not_ready = |text: String| PlanError::pending(Reason::DependencyNotReady, text);
-        let agency = self.agencies.get(&facts.agency).and_then(|agency| agency.as_ref().ok());
-        let agency = agency.ok_or_else(|| not_ready(format!("Agency {} is not ready", facts.agency)))?;
+        let agency = self
+            .agencies
+            .get(&planned.agency)
+            .and_then(|agency| agency.as_ref().ok());
+        let agency = agency.ok_or_else(|| not_ready(format!("Agency {} is not ready", planned.agency)))?;
         let chain = self
             .chains
             .get(&agency.consortium)
@@ -170,11 +173,11 @@ impl Outcomes {
             notes.extend(groups_to_leave(ctx, name)?);
         }
         for group in &groups {
-            notes.extend(self.conflicts_since_votes(ctx, group, &own.spec.config, &facts.node_id));
+            notes.extend(self.conflicts_since_votes(ctx, group, &own.spec.config, &planned.node_id));
         }
         // With a single group, the note for that group already covers the peer limit.
         if groups.len() > 1 {
-            notes.extend(peer_limit_fault(sealers, &own.spec.config, &facts.node_id));
+            notes.extend(peer_limit_fault(sealers, &own.spec.config, &planned.node_id));
         }
         let peers = self.peers(ctx, name, agency);
         let enforced = revocations.get(&agency.consortium);
@@ -182,7 +185,7 @@ impl Outcomes {
         let own = &self.with_sealers_admitted(ctx, own, &groups, &mut notes);
         let keys = agency_keys.get(agency.consortium.as_str()).cloned().unwrap_or_default();
         let files = node_files(
-            facts,
+            planned,
             own,
             (chain, &blacklist),
             keys,
@@ -195,8 +198,8 @@ impl Outcomes {
         let process = Process {
             namespace: ctx.manifests.namespace.clone(),
             node: name.clone(),
-            agency: facts.agency.clone(),
-            node_id: facts.node_id,
+            agency: planned.agency.clone(),
+            node_id: planned.node_id,
             ports: own.endpoint.ports,
             groups: groups
                 .iter()
@@ -227,7 +230,7 @@ impl Outcomes {
 
     /// Returns the groups that a node should run, by ascending number, and messages about those left out. One invalid
     /// group must block neither the node's other groups nor its repair.
-    fn groups_to_run(&self, ctx: &Context<'_>, node: &NodeName) -> Outcome<(Vec<&GroupFacts>, Vec<String>)> {
+    fn groups_to_run(&self, ctx: &Context<'_>, node: &NodeName) -> Outcome<(Vec<&PlannedGroup>, Vec<String>)> {
         let mut groups = vec![];
         let mut left_out = vec![];
         let run = inventory::groups_run(ctx, node);
@@ -304,7 +307,7 @@ impl Outcomes {
         &self,
         ctx: &Context<'_>,
         own: &'a node::OwnNode,
-        groups: &[&GroupFacts],
+        groups: &[&PlannedGroup],
         notes: &mut Vec<String>,
     ) -> Cow<'a, node::OwnNode> {
         let config = &own.spec.config;
@@ -337,7 +340,7 @@ impl Outcomes {
     }
 
     /// Returns the peers of a node: all other nodes of its consortium whose address is known.
-    fn peers(&self, ctx: &Context<'_>, node: &NodeName, agency: &AgencyFacts) -> Vec<Peer> {
+    fn peers(&self, ctx: &Context<'_>, node: &NodeName, agency: &PlannedAgency) -> Vec<Peer> {
         let consortium_of = |node: &ValidatedNode| {
             ctx.manifests
                 .agencies
@@ -364,7 +367,7 @@ impl Outcomes {
 
 /// Returns whether a node that is about to join a group has a different genesis file with the same number. This is
 /// false for a founder and for a node that runs the group, where a differing file is an edit that the plan overwrites.
-fn joins_over_another_genesis(ctx: &Context<'_>, node: &NodeName, known: &GroupFacts) -> bool {
+fn joins_over_another_genesis(ctx: &Context<'_>, node: &NodeName, known: &PlannedGroup) -> bool {
     let process = ctx.observed.processes.get(node).map(|found| &found.process);
     let runs_it = process.is_some_and(|it| it.groups.iter().any(|group| group.id == known.group.id));
     !runs_it && !known.group.sealers.contains(node) && has_another_genesis(ctx, node, &known.genesis)

@@ -8,7 +8,7 @@ use althing_crds::v1alpha1::Approval;
 use super::outcomes::Outcomes;
 use crate::governance::{AgencyRequest, Names, VotePlan, Voter, VotingContext, plan_votes, requested_entries};
 use crate::kinds::Context;
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::name::GroupName;
 use crate::restarts::{GroupChain, LeaseContext, LeaseNode, NamespaceSnapshot};
 use crate::transaction::ChainTarget;
@@ -19,7 +19,7 @@ const TRANSACTIONS_MAX: usize = 4096;
 
 impl Outcomes {
     /// Iterates over the planned groups whose on-chain governance state has been observed, each with that state.
-    pub(crate) fn chains<'a>(&'a self, ctx: &Context<'a>) -> impl Iterator<Item = (&'a GroupFacts, GroupChain<'a>)> {
+    pub(crate) fn chains<'a>(&'a self, ctx: &Context<'a>) -> impl Iterator<Item = (&'a PlannedGroup, GroupChain<'a>)> {
         let ctx = *ctx;
         self.groups.values().flatten().filter_map(move |group| {
             let view = self.chain_view(&ctx, &group.group.name)?;

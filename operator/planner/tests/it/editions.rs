@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use althing_planner::health::status::Reason;
-use althing_planner::kinds::agency::{self, AgencyFacts, Orders};
-use althing_planner::kinds::consortium::{self, ChainFacts, ValidatedConsortium};
-use althing_planner::kinds::node::{self, NodeFacts};
+use althing_planner::kinds::agency::{self, Orders, PlannedAgency};
+use althing_planner::kinds::consortium::{self, PlannedConsortium, ValidatedConsortium};
+use althing_planner::kinds::node::{self, PlannedNode};
 use althing_planner::kinds::{Context, Outcome, PlanError};
 use althing_planner::manifest::{NamespaceManifests, SourceFile, read};
 use althing_planner::name::{AgencyName, ConsortiumName, Namespace};
@@ -46,9 +46,9 @@ struct Fixture {
 
 /// The results of planning each object, for one round.
 struct Round {
-    chain: Outcome<ChainFacts>,
-    agency: Outcome<AgencyFacts>,
-    node: Outcome<NodeFacts>,
+    chain: Outcome<PlannedConsortium>,
+    agency: Outcome<PlannedAgency>,
+    node: Outcome<PlannedNode>,
     orders: Orders,
 }
 

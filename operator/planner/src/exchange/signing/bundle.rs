@@ -12,7 +12,7 @@ use crate::exchange::attestation::{AttestationPlanner, Statement};
 use crate::exchange::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, GROUPS_MAX, SignedBundle};
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
-use crate::kinds::agency::AgencyFacts;
+use crate::kinds::agency::PlannedAgency;
 use crate::name::{AgencyName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::Identity;
@@ -61,7 +61,7 @@ pub(super) fn continue_after(
 }
 
 /// Returns whether the agency's consortium has an agency that another operator manages.
-pub(super) fn has_partner(ctx: &Context<'_>, agency: &AgencyFacts) -> bool {
+pub(super) fn has_partner(ctx: &Context<'_>, agency: &PlannedAgency) -> bool {
     let mut agencies = ctx.manifests.agencies.values();
     agencies.any(|it| it.spec.external.is_some() && it.spec.consortium == agency.consortium.as_str())
 }
@@ -73,7 +73,7 @@ pub(super) fn has_partner(ctx: &Context<'_>, agency: &AgencyFacts) -> bool {
 pub(super) fn sign(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
-    agency: &AgencyFacts,
+    agency: &PlannedAgency,
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,
 ) -> Option<()> {
@@ -111,7 +111,7 @@ pub(super) fn sign(
 fn contents(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
-    agency: &AgencyFacts,
+    agency: &PlannedAgency,
     signing: &AttestationPlanner,
     signed: &Signatures,
 ) -> Option<Contents> {
@@ -204,10 +204,10 @@ fn signed_genesis(
 
 /// Returns the PEM certificates that this namespace's root CA key has issued to external agencies of the same
 /// consortium as `own`.
-fn issued(ctx: &Context<'_>, outcomes: &Outcomes, own: &AgencyFacts) -> BTreeMap<AgencyName, String> {
+fn issued(ctx: &Context<'_>, outcomes: &Outcomes, own: &PlannedAgency) -> BTreeMap<AgencyName, String> {
     let partners = outcomes.agencies.values().flatten();
     let partners = partners.filter(|it| !it.is_own && it.consortium == own.consortium);
-    let certificate = |it: &AgencyFacts| ctx.identity(&Identity::AgencyCa(it.name.clone()))?.certificate.clone();
+    let certificate = |it: &PlannedAgency| ctx.identity(&Identity::AgencyCa(it.name.clone()))?.certificate.clone();
     partners
         .filter_map(|it| Some((it.name.clone(), certificate(it)?)))
         .collect()

@@ -20,10 +20,10 @@ use crate::exchange::attestation_record::AttestationRecord;
 use crate::exchange::bundle_gossip::{Contents, SignedBundle};
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
-use crate::kinds::agency::{AgencyFacts, Orders};
-use crate::kinds::consortium::{ChainFacts, revocations_message};
-use crate::kinds::group::GroupFacts;
-use crate::kinds::node::{NodeFacts, OwnNode, OwnNodeSpec};
+use crate::kinds::agency::{Orders, PlannedAgency};
+use crate::kinds::consortium::{PlannedConsortium, revocations_message};
+use crate::kinds::group::PlannedGroup;
+use crate::kinds::node::{OwnNode, OwnNodeSpec, PlannedNode};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::outcomes::Outcomes;
@@ -170,7 +170,7 @@ impl Outcomes {
 
     /// Returns whether the agency has, or is declared to get, a committee seat or a node in the group. An agency signs
     /// the genesis of such groups only.
-    fn takes_part(&self, ctx: &Context<'_>, agency: &Signer, group: &GroupFacts) -> bool {
+    fn takes_part(&self, ctx: &Context<'_>, agency: &Signer, group: &PlannedGroup) -> bool {
         let Some(object) = ctx.manifests.groups.get(&group.group.name) else {
             return false;
         };
@@ -198,7 +198,12 @@ fn signing_of(ctx: &Context<'_>, signer: Identity) -> AttestationPlanner {
     AttestationPlanner::new(signer, record).by_key(key)
 }
 
-fn sign_revocations(ctx: &Context<'_>, chain: &ChainFacts, signing: &mut AttestationPlanner, signed: &mut Signatures) {
+fn sign_revocations(
+    ctx: &Context<'_>,
+    chain: &PlannedConsortium,
+    signing: &mut AttestationPlanner,
+    signed: &mut Signatures,
+) {
     let consortium = &chain.consortium;
     let object = ctx.manifests.consortiums.get(&consortium.name);
     let Some(list) = object.and_then(|object| object.spec.revocations.as_ref()) else {
@@ -215,7 +220,7 @@ fn sign_revocations(ctx: &Context<'_>, chain: &ChainFacts, signing: &mut Attesta
     }
 }
 
-fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut AttestationPlanner, signed: &mut Signatures) {
+fn sign_agency(ctx: &Context<'_>, agency: &PlannedAgency, signing: &mut AttestationPlanner, signed: &mut Signatures) {
     let identity = ctx.identity(&Identity::AgencyCa(agency.name.clone()));
     let mut external = ExternalAgency {
         certificate: Some(agency.certificate.pem.clone()),
@@ -245,7 +250,7 @@ fn sign_agency(ctx: &Context<'_>, agency: &AgencyFacts, signing: &mut Attestatio
 
 fn sign_node(
     ctx: &Context<'_>,
-    node: &NodeFacts,
+    node: &PlannedNode,
     own: &OwnNode,
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,
@@ -278,7 +283,7 @@ fn sign_external_node(
 fn sign_genesis(
     ctx: &Context<'_>,
     agency: &Signer,
-    group: &GroupFacts,
+    group: &PlannedGroup,
     checkpoint: Option<String>,
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,

@@ -11,14 +11,14 @@ use crate::exchange::attestation::{AttestationPlanner, Statement, requests_text}
 use crate::governance::Entry;
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 
 /// Adds the agency's signed requests for node roles or a committee seat to `signed`, or adds the signature to the plan.
 /// Does nothing if the agency can vote in the group or has no open request.
 pub(super) fn sign(
     ctx: &Context<'_>,
     agency: &Signer,
-    group: &GroupFacts,
+    group: &PlannedGroup,
     chain: Option<&Governance>,
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,
@@ -60,7 +60,7 @@ pub(super) fn sign(
 
 /// Returns whether the agency can vote in the group, according to the chain's state or, if that is unknown, the
 /// genesis. Without a committee every account can vote.
-fn is_seated(ctx: &Context<'_>, agency: &Signer, group: &GroupFacts, chain: Option<&Governance>) -> bool {
+fn is_seated(ctx: &Context<'_>, agency: &Signer, group: &PlannedGroup, chain: Option<&Governance>) -> bool {
     if let Some(state) = chain {
         return state.seats().is_empty() || state.seats().contains_key(&agency.governance_account);
     }

@@ -8,7 +8,7 @@ use althing_types::status::CertificateStatus;
 
 use crate::exchange::attestation::{self, AttestationPlanner, Baseline, Statement};
 use crate::kinds::Context;
-use crate::kinds::agency::AgencyFacts;
+use crate::kinds::agency::PlannedAgency;
 use crate::plan::ProcessState;
 
 /// Returns the certificates that all running nodes of the agency trust and present, or `None` while their reports
@@ -16,7 +16,7 @@ use crate::plan::ProcessState;
 /// certificates as the others.
 pub(super) fn trust(
     ctx: &Context<'_>,
-    agency: &AgencyFacts,
+    agency: &PlannedAgency,
     stated: &ExternalAgency,
     signing: &AttestationPlanner,
 ) -> Option<AgencyTrust> {
@@ -47,7 +47,7 @@ fn agency_trust(report: CertificateStatus) -> Option<AgencyTrust> {
 
 /// Returns the stored report of which certificates the agency's nodes trust, provided that the agency's key signed it
 /// together with the current data. Write access to the stored attestations is thus not enough to forge a report.
-fn last_signed(agency: &AgencyFacts, stated: &ExternalAgency, signing: &AttestationPlanner) -> Option<AgencyTrust> {
+fn last_signed(agency: &PlannedAgency, stated: &ExternalAgency, signing: &AttestationPlanner) -> Option<AgencyTrust> {
     let of = |external| Statement::agency(agency.name.as_str(), agency.consortium.as_str(), external);
     let signed = signing.last(&of(stated).object())?;
     let before = ExternalAgency {

@@ -10,7 +10,7 @@ use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
     StatusFacts, progress_conditions,
 };
-use crate::kinds::bridge::BridgeFacts;
+use crate::kinds::bridge::PlannedBridge;
 use crate::kinds::{Outcome, PlanError, inherited, progress};
 use crate::name::{AgencyName, AgentName, BridgeName};
 use crate::plan::agent::{AgentReport, InForce, ObservedAgent};
@@ -20,18 +20,18 @@ use crate::plan::{PodProblem, PodProblemKind, RpcSecurity};
 const SIGNERS_MAX: usize = 64;
 
 impl StatusContext<'_> {
-    pub(super) fn bridge(&self, name: &BridgeName, outcome: &Outcome<BridgeFacts>) -> ObjectStatus {
+    pub(super) fn bridge(&self, name: &BridgeName, outcome: &Outcome<PlannedBridge>) -> ObjectStatus {
         let object = ObjectRef::Bridge(name.clone());
-        let Ok(facts) = outcome else {
+        let Ok(planned) = outcome else {
             let last = self.last_facts(&object);
             return self.status(object, progress_conditions(&progress(outcome)).to_vec(), last);
         };
-        let errors: Vec<_> = facts
+        let errors: Vec<_> = planned
             .own
             .keys()
-            .filter_map(|it| Some((it, self.agent_error(facts, it)?)))
+            .filter_map(|it| Some((it, self.agent_error(planned, it)?)))
             .collect();
-        let signers = facts.accounts.iter().take(SIGNERS_MAX).map(|(agency, account)| {
+        let signers = planned.accounts.iter().take(SIGNERS_MAX).map(|(agency, account)| {
             let found = errors
                 .iter()
                 .find(|(it, _)| *it == agency)
@@ -42,31 +42,33 @@ impl StatusContext<'_> {
             BridgeSignerStatus {
                 agency: agency.to_string(),
                 account: format!("{account:#x}"),
-                reason: facts.own.contains_key(agency).then(|| reason.as_str().to_owned()),
+                reason: planned.own.contains_key(agency).then(|| reason.as_str().to_owned()),
                 message: found.map(|it| it.message.clone()),
             }
         });
         let signers = signers.collect();
-        let reports: Vec<_> = facts
+        let reports: Vec<_> = planned
             .own
             .keys()
-            .filter_map(|it| Some((it, self.agent_report(facts, it)?)))
+            .filter_map(|it| Some((it, self.agent_report(planned, it)?)))
             .collect();
-        let state = match (overall(facts, &errors), &facts.hazard) {
+        let state = match (overall(planned, &errors), &planned.hazard) {
             (Progress::Stalled(it), _) if it.reason == Reason::Deficit => Progress::Stalled(it),
             // Agents that cannot work cannot pause the bridge either, so both problems are shown.
             (Progress::Stalled(mut it), Some(PlanError::Stalled(hazard)))
-                if it.reason != Reason::UnsafeGroup && facts.lack().is_none() =>
+                if it.reason != Reason::UnsafeGroup && planned.lack().is_none() =>
             {
                 it.message = format!("{}; also, {}", it.message, hazard.message);
                 Progress::Stalled(it)
             }
             (_, Some(hazard)) => hazard.clone().progress(),
-            (Progress::Ready, None) => self.too_few_signers(facts).map_or(Progress::Ready, PlanError::progress),
+            (Progress::Ready, None) => self
+                .too_few_signers(planned)
+                .map_or(Progress::Ready, PlanError::progress),
             (held, None) => held,
         };
         let mut found = progress_conditions(&state).to_vec();
-        found.extend(facts.lack().is_none().then(|| in_sync(facts, &reports)));
+        found.extend(planned.lack().is_none().then(|| in_sync(planned, &reports)));
         found.extend(disturbed(&reports));
         let facts = StatusFacts {
             signers,
@@ -77,13 +79,13 @@ impl StatusContext<'_> {
 
     /// Returns a finding if suspended agencies leave a bridge with fewer signers than its threshold. Returns `None` if
     /// all local agents (relayers) are suspended, because the Bridge then counts as suspended itself.
-    fn too_few_signers(&self, facts: &BridgeFacts) -> Option<PlanError> {
+    fn too_few_signers(&self, planned: &PlannedBridge) -> Option<PlanError> {
         let is_suspended = |agency: &&AgencyName| inherited::suspends_agency(self.ctx.manifests, agency);
-        let signers = &facts.bridge.signers;
+        let signers = &planned.bridge.signers;
         let suspended: Vec<_> = signers.keys().filter(is_suspended).map(AgencyName::as_str).collect();
         let left = signers.len() - suspended.len();
-        let needed = usize::from(facts.bridge.settings.threshold);
-        (left < needed && !facts.own.keys().all(|it| is_suspended(&it))).then(|| {
+        let needed = usize::from(planned.bridge.settings.threshold);
+        (left < needed && !planned.own.keys().all(|it| is_suspended(&it))).then(|| {
             let text = format!(
                 "no transfer is delivered: it needs {needed} signers, and the suspension of {} leaves {left}; remove spec.suspend there",
                 suspended.join(", ")
@@ -92,38 +94,38 @@ impl StatusContext<'_> {
         })
     }
 
-    fn observed_agent(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&ObservedAgent> {
-        let name = AgentName::new(facts.bridge.name.clone(), agency.clone());
-        if facts.bridge.contracts.is_some() {
+    fn observed_agent(&self, planned: &PlannedBridge, agency: &AgencyName) -> Option<&ObservedAgent> {
+        let name = AgentName::new(planned.bridge.name.clone(), agency.clone());
+        if planned.bridge.contracts.is_some() {
             self.ctx.observed.agents.get(&name)
         } else {
             None
         }
     }
 
-    fn agent_report(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<&AgentReport> {
-        match self.observed_agent(facts, agency)? {
+    fn agent_report(&self, planned: &PlannedBridge, agency: &AgencyName) -> Option<&AgentReport> {
+        match self.observed_agent(planned, agency)? {
             ObservedAgent::Reports(report) => Some(report),
             _ => None,
         }
     }
 
     /// Returns why an agency's bridge agent (relayer) is not working, or `None` if it works or is suspended.
-    fn agent_error(&self, facts: &BridgeFacts, agency: &AgencyName) -> Option<PlanError> {
+    fn agent_error(&self, planned: &PlannedBridge, agency: &AgencyName) -> Option<PlanError> {
         if inherited::suspends_agency(self.ctx.manifests, agency) {
             return None;
         }
-        let reported = self.agent_report(facts, agency).and_then(|it| it.obstacle.as_ref());
+        let reported = self.agent_report(planned, agency).and_then(|it| it.obstacle.as_ref());
         // An agent that cannot be planned keeps running and reading the chains, so its serious findings come first.
         if let Some(grave) = reported.filter(|it| it.cause <= Cause::Unreconciled) {
             return Some(error_of(grave));
         }
-        if let Err(error) = facts.own.get(agency)? {
+        if let Err(error) = planned.own.get(agency)? {
             return Some(error.clone());
         }
         let is_refused = reported.is_some_and(|it| it.cause == Cause::TransactionsStuck);
-        self.lacking_permission(facts, agency, is_refused)
-            .or_else(|| match self.observed_agent(facts, agency) {
+        self.lacking_permission(planned, agency, is_refused)
+            .or_else(|| match self.observed_agent(planned, agency) {
                 None | Some(ObservedAgent::Stopped(None)) => {
                     Some(PlanError::pending(Reason::NotRunning, "it does not run yet"))
                 }
@@ -135,11 +137,11 @@ impl StatusContext<'_> {
             })
     }
 
-    fn lacking_permission(&self, facts: &BridgeFacts, agency: &AgencyName, is_refused: bool) -> Option<PlanError> {
+    fn lacking_permission(&self, planned: &PlannedBridge, agency: &AgencyName, is_refused: bool) -> Option<PlanError> {
         let client = Client {
             agency: agency.as_str(),
             governance_account: *self.outcomes.accounts.get(agency)?,
-            account: *facts.accounts.get(agency)?,
+            account: *planned.accounts.get(agency)?,
             has_certificate: self
                 .ctx
                 .placement
@@ -147,7 +149,7 @@ impl StatusContext<'_> {
                 .any(|it| it.rpc_security == RpcSecurity::Tls),
             is_refused,
         };
-        facts.bridge.groups().find_map(|group| {
+        planned.bridge.groups().find_map(|group| {
             let lack = client.lack(self.outcomes.chain_view(self.ctx, group)?.governance.permissions())?;
             Some(PlanError::pending(
                 Reason::NotPermitted,
@@ -205,8 +207,8 @@ const fn cause_of(error: &PlanError) -> &NotReadyCause {
 
 /// Derives a Bridge's overall state from the most serious problem among its agents (relayers). The message names one
 /// agent and counts the others with the same reason.
-fn overall(facts: &BridgeFacts, errors: &[(&AgencyName, PlanError)]) -> Progress {
-    let lack = facts.lack();
+fn overall(planned: &PlannedBridge, errors: &[(&AgencyName, PlanError)]) -> Progress {
+    let lack = planned.lack();
     let of_agents = errors.iter().filter(|(_, error)| Some(error) != lack.as_ref());
     let rank = |error: &PlanError| {
         (
@@ -273,7 +275,7 @@ fn stopped(problem: &PodProblem) -> PlanError {
     PlanError::pending(reason, format!("{what}: {}", problem.message))
 }
 
-fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> ConditionUpdate {
+fn in_sync(planned: &PlannedBridge, reports: &[(&AgencyName, &AgentReport)]) -> ConditionUpdate {
     let update = |truth, reason, text: &str| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
     let seen = reports
         .iter()
@@ -285,12 +287,12 @@ fn in_sync(facts: &BridgeFacts, reports: &[(&AgencyName, &AgentReport)]) -> Cond
             "no agent has read the contracts",
         );
     };
-    let bridge = &facts.bridge;
+    let bridge = &planned.bridge;
     let declared = InForce {
         validators: bridge
             .signers
             .keys()
-            .filter_map(|it| facts.accounts.get(it))
+            .filter_map(|it| planned.accounts.get(it))
             .copied()
             .collect(),
         threshold: bridge.settings.threshold,

@@ -16,7 +16,7 @@ use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
     StatusFacts, progress_conditions,
 };
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::kinds::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
@@ -24,7 +24,7 @@ use crate::recovery;
 use crate::restarts::{GroupSnapshot, NonParticipants, Sealer};
 
 impl StatusContext<'_> {
-    pub(super) fn group(&self, name: &GroupName, group: &Outcome<GroupFacts>) -> ObjectStatus {
+    pub(super) fn group(&self, name: &GroupName, group: &Outcome<PlannedGroup>) -> ObjectStatus {
         let object = ObjectRef::Group(name.clone());
         let mut facts = self.last_facts(&object);
         let snapshot = self.snapshot.groups.get(name);
@@ -358,10 +358,10 @@ impl StatusContext<'_> {
         NotReadyCause::new(Reason::NoQuorum, text)
     }
 
-    fn group_progress(&self, group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>) -> Progress {
+    fn group_progress(&self, group: &Outcome<PlannedGroup>, snapshot: Option<&GroupSnapshot>) -> Progress {
         let progress = group_progress(group, snapshot);
         let lacking = snapshot.filter(|snapshot| self.ctx.observed.queries_nodes && up(snapshot) < snapshot.quorum());
-        let is_new = group.as_ref().is_ok_and(|facts| facts.is_new);
+        let is_new = group.as_ref().is_ok_and(|planned| planned.is_new);
         let loading = snapshot.and_then(|snapshot| self.loading(snapshot));
         match (progress, lacking) {
             (
@@ -408,7 +408,7 @@ fn not_run(kind: ConditionType) -> ConditionUpdate {
     ConditionUpdate::new(kind, ConditionStatus::Unknown, Reason::NotRunHere, text)
 }
 
-fn well_known_key(group: &GroupFacts) -> Option<ConditionUpdate> {
+fn well_known_key(group: &PlannedGroup) -> Option<ConditionUpdate> {
     let kind = ConditionType::WellKnownKey;
     let reason = Reason::WellKnownKey;
     let text = key_warning(&group.genesis.genesis.accounts)?;
@@ -465,8 +465,8 @@ fn name_of(sealer: &Sealer) -> String {
     }
 }
 
-fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>) -> Progress {
-    let Ok(facts) = group else {
+fn group_progress(group: &Outcome<PlannedGroup>, snapshot: Option<&GroupSnapshot>) -> Progress {
+    let Ok(planned) = group else {
         return progress(group);
     };
     let mismatch = snapshot.and_then(|snapshot| snapshot.genesis_mismatches.first_key_value());
@@ -475,14 +475,14 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
             "Node {node} runs group {} with the genesis {hash}, but the recorded genesis is {}: it is another chain under the same number. \
              The node is left as it is; find out which of the two chains is the right one, and give the other chain another group number or \
              folder",
-            facts.group.id, facts.genesis.hash
+            planned.group.id, planned.genesis.hash
         );
         return Progress::Stalled(NotReadyCause::new(Reason::GenesisRecordDiffers, text));
     }
-    if let Some(unconfirmed) = &facts.unconfirmed {
+    if let Some(unconfirmed) = &planned.unconfirmed {
         return Progress::Reconciling(unconfirmed.clone());
     }
-    if facts.is_new {
+    if planned.is_new {
         Progress::Reconciling(NotReadyCause::new(Reason::Progressing, "the genesis is being recorded"))
     } else {
         Progress::Ready
@@ -492,7 +492,7 @@ fn group_progress(group: &Outcome<GroupFacts>, snapshot: Option<&GroupSnapshot>)
 /// Returns a problem to report if the chain was restarted after a lost quorum, but `spec.recovery` neither is nor
 /// refers to the document that authorised the latest such restart (ADR 0056). Without it, a new node would stop syncing
 /// before the block that records the restart.
-fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<NotReadyCause> {
+fn missing_recovery(group: &PlannedGroup, chain: &ChainView) -> Option<NotReadyCause> {
     let newest = chain.governance.recoveries().last()?;
     let state = match &group.group.recovery {
         None => "is missing",
@@ -509,7 +509,7 @@ fn missing_recovery(group: &GroupFacts, chain: &ChainView) -> Option<NotReadyCau
 }
 
 fn group_in_sync(
-    group: &GroupFacts,
+    group: &PlannedGroup,
     snapshot: &GroupSnapshot,
     suspended: &BTreeSet<NodeName>,
     chain: Option<&ChainView>,

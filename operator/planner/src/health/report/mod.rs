@@ -24,9 +24,9 @@ use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts,
     abridge_list, conditions, progress_conditions,
 };
-use crate::kinds::agency::AgencyFacts;
+use crate::kinds::agency::PlannedAgency;
 use crate::kinds::certificate::Certificate;
-use crate::kinds::consortium::{ChainFacts, RevocationList};
+use crate::kinds::consortium::{PlannedConsortium, RevocationList};
 use crate::kinds::signer::key_places;
 use crate::kinds::{Context, Outcome, PlanError, console, progress};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName, SignerName};
@@ -168,7 +168,7 @@ impl StatusContext<'_> {
         )
     }
 
-    fn consortium(&self, name: &ConsortiumName, chain: &Outcome<ChainFacts>) -> ObjectStatus {
+    fn consortium(&self, name: &ConsortiumName, chain: &Outcome<PlannedConsortium>) -> ObjectStatus {
         let object = ObjectRef::Consortium(name.clone());
         let held = chain.as_ref().ok();
         let held = held.and_then(|chain| chain.held.clone().or_else(|| console::fault(self.ctx, name)));
@@ -207,7 +207,7 @@ impl StatusContext<'_> {
 
     /// Builds a Consortium's `RenewalNeeded` condition. It is true if the root CA certificate is due for renewal and
     /// this operator does not manage it. Every certificate under it becomes invalid when it expires.
-    fn renewal_needed(&self, chain: &ChainFacts) -> ConditionUpdate {
+    fn renewal_needed(&self, chain: &PlannedConsortium) -> ConditionUpdate {
         let is_managed = chain.consortium.managed().is_some() && chain.consortium.secret_name().is_none();
         let info = &chain.issuing.info;
         if is_managed || !renewal::is_due(info, self.ctx.now) {
@@ -248,7 +248,7 @@ impl StatusContext<'_> {
         Some(ConditionUpdate::new(ConditionType::InSync, truth, reason, text))
     }
 
-    fn agency(&self, name: &AgencyName, agency: &Outcome<AgencyFacts>) -> ObjectStatus {
+    fn agency(&self, name: &AgencyName, agency: &Outcome<PlannedAgency>) -> ObjectStatus {
         let object = ObjectRef::Agency(name.clone());
         let held = agency.as_ref().ok().and_then(|agency| agency.held.clone());
         let signer = SignerName::of_agency(name);
@@ -291,7 +291,7 @@ impl StatusContext<'_> {
     }
 }
 
-fn trusted(chain: &ChainFacts, outcomes: &Outcomes) -> String {
+fn trusted(chain: &PlannedConsortium, outcomes: &Outcomes) -> String {
     let signs = chain.issuing.info.fingerprint.get(..16).unwrap_or_default();
     let mut text = vec![match chain.trusted.len() {
         1 => format!("the chain certificate {signs} is trusted"),

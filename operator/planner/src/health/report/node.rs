@@ -10,7 +10,7 @@ use crate::health::status::{
     StatusFacts, progress_conditions,
 };
 use crate::kinds::group::inventory;
-use crate::kinds::node::NodeFacts;
+use crate::kinds::node::PlannedNode;
 use crate::kinds::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::plan::file::is_checkpoint_record;
@@ -19,7 +19,7 @@ use crate::restarts::{Disruption, Verdict};
 use crate::restarts::{NodeSnapshot, Rule, data_key_warning, images};
 
 impl StatusContext<'_> {
-    pub(super) fn node(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> ObjectStatus {
+    pub(super) fn node(&self, name: &NodeName, node: &Outcome<PlannedNode>) -> ObjectStatus {
         let object = ObjectRef::Node(name.clone());
         let mut facts = self.last_facts(&object);
         if let Some(id) = self.outcomes.node_ids.get(name) {
@@ -29,7 +29,7 @@ impl StatusContext<'_> {
         facts.groups = groups.chain(self.sealed_undeclared(name)).collect();
         let mut found = progress_conditions(&self.node_progress(name, node)).to_vec();
         match node {
-            Ok(NodeFacts { own: Some(own), .. }) => {
+            Ok(PlannedNode { own: Some(own), .. }) => {
                 let listener = own.listener.as_ref().map(|listener| &listener.certificate);
                 let all: Vec<_> = [&own.certificate, &own.channel].into_iter().chain(listener).collect();
                 let (valid, end) = self.certificates(&all);
@@ -87,19 +87,19 @@ impl StatusContext<'_> {
 
     /// Writes a node's certificate, address and attestation (signature over public data) into its status: the current
     /// values of a local node, or the accepted values of an external one.
-    fn public_facts(&self, name: &NodeName, node: &Outcome<NodeFacts>, facts: &mut StatusFacts) {
+    fn public_facts(&self, name: &NodeName, node: &Outcome<PlannedNode>, facts: &mut StatusFacts) {
         let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);
         let external = object.and_then(|object| object.spec.external.as_ref());
         match (node, external) {
-            (Ok(NodeFacts { own: Some(own), .. }), _) => {
+            (Ok(PlannedNode { own: Some(own), .. }), _) => {
                 facts.certificate = Some(own.certificate.pem.clone());
                 facts.address = signed.addresses.get(name).cloned();
                 let attestation = signed.nodes.get(name).cloned();
                 // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
                 facts.attestation = attestation.or_else(|| facts.attestation.take());
             }
-            (Ok(NodeFacts { own: None, .. }), Some(external)) => {
+            (Ok(PlannedNode { own: None, .. }), Some(external)) => {
                 facts.certificate = external.certificate.clone();
                 facts.address = external.address.clone();
                 facts.attestation = external.attestation.clone();
@@ -115,7 +115,7 @@ impl StatusContext<'_> {
 
     /// Determines whether a Node is ready, reconciling or stalled. Reports the first that applies: an error in the
     /// manifest, a problem of the pod, a halted group, or a step in progress.
-    fn node_progress(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Progress {
+    fn node_progress(&self, name: &NodeName, node: &Outcome<PlannedNode>) -> Progress {
         if node.is_err() {
             return progress(node);
         }

@@ -9,7 +9,7 @@ use althing_types::store::{StoreState, StoreStatus};
 use super::StatusContext;
 use crate::health::status::{NotReadyCause, Progress, Reason, abridge_list};
 use crate::kinds::Outcome;
-use crate::kinds::node::NodeFacts;
+use crate::kinds::node::PlannedNode;
 use crate::name::NodeName;
 use crate::plan::ProcessState;
 use crate::restarts::GroupSnapshot;
@@ -73,7 +73,7 @@ impl StatusContext<'_> {
 
     /// Describes a move of the node's ledgers into or out of an external database, or returns `None` if none is in
     /// progress. The node copies each ledger before it starts that group.
-    pub(super) fn move_progress(&self, name: &NodeName, node: &Outcome<NodeFacts>) -> Option<Progress> {
+    pub(super) fn move_progress(&self, name: &NodeName, node: &Outcome<PlannedNode>) -> Option<Progress> {
         let (state, text) = match node.as_ref().ok()?.own.as_ref()?.store?.phase {
             StorePhase::MovingIn => (StoreState::MovingIn, "its ledgers move into the database"),
             StorePhase::MovingOut => (StoreState::MovingOut, "its ledgers move out of the database"),

@@ -11,14 +11,14 @@ use althing_types::Address;
 
 use super::ValidatedAgency;
 use super::plan::{
-    AgencyFacts, Orders, agency_profile, check_not_evading_revocation, check_under_chain, kept_certificate,
+    Orders, PlannedAgency, agency_profile, check_not_evading_revocation, check_under_chain, kept_certificate,
     within_dates,
 };
 use crate::exchange::attestation::{self, Baseline, Statement};
 use crate::exchange::claims::{Claims, check_account_unchanged};
 use crate::health::status::{ObjectRef, Reason, StatusFacts};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
-use crate::kinds::consortium::ChainFacts;
+use crate::kinds::consortium::PlannedConsortium;
 use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::AgencyName;
 use crate::pki::{Request, Role};
@@ -40,11 +40,11 @@ pub(super) struct ExternalForm<'a> {
 pub(super) fn external(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
-    chain: &ChainFacts,
+    chain: &PlannedConsortium,
     form: ExternalForm<'_>,
     accounts: &mut BTreeMap<AgencyName, Address>,
     orders: &mut Orders,
-) -> Outcome<AgencyFacts> {
+) -> Outcome<PlannedAgency> {
     // Check the account before anything is issued, because a certificate would vouch for it.
     let certified = form.certificate.and_then(|it| it.info.governance_account);
     let asked = form.request.map(|(request, _)| request.governance_account);
@@ -55,9 +55,9 @@ pub(super) fn external(
         nodes: vec![],
     };
     if let Err(error) = claims.check_observed(ctx) {
-        let facts = in_force(ctx, agency, chain, error)?;
-        accounts.insert(agency.name.clone(), facts.governance_account);
-        return Ok(facts);
+        let planned = in_force(ctx, agency, chain, error)?;
+        accounts.insert(agency.name.clone(), planned.governance_account);
+        return Ok(planned);
     }
     let is_admitted = |request: &Request| {
         let admitted = chain.consortium.admitted.get(&agency.name);
@@ -79,12 +79,12 @@ pub(super) fn external(
             ));
         }
     };
-    let facts = match accepted(ctx, agency, certificate, form.governance_account) {
-        Ok(facts) => facts,
+    let planned = match accepted(ctx, agency, certificate, form.governance_account) {
+        Ok(planned) => planned,
         Err(error) => in_force(ctx, agency, chain, error)?,
     };
-    accounts.insert(agency.name.clone(), facts.governance_account);
-    Ok(facts)
+    accounts.insert(agency.name.clone(), planned.governance_account);
+    Ok(planned)
 }
 
 /// Builds the planning result of an agency from another namespace, after verifying its signatures over its public data.
@@ -94,7 +94,7 @@ fn accepted(
     agency: &ValidatedAgency,
     certificate: Certificate,
     stated: Option<Address>,
-) -> Outcome<AgencyFacts> {
+) -> Outcome<PlannedAgency> {
     let governance_account = match (certificate.info.governance_account, stated) {
         (Some(signed), Some(stated)) if signed != stated => {
             let found = format!("{stated:#x}");
@@ -115,7 +115,7 @@ fn accepted(
     if let Some(external) = external {
         check_attested(ctx, agency, external, &certificate)?;
     }
-    Ok(AgencyFacts {
+    Ok(PlannedAgency {
         name: agency.name.clone(),
         consortium: agency.consortium.clone(),
         certificate,
@@ -184,9 +184,9 @@ fn known_account(known: &StatusFacts) -> Option<Address> {
 pub(super) fn in_force(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
-    chain: &ChainFacts,
+    chain: &PlannedConsortium,
     error: PlanError,
-) -> Outcome<AgencyFacts> {
+) -> Outcome<PlannedAgency> {
     let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
     let certificate = known.and_then(known_certificate);
     let account = known.and_then(known_account);
@@ -194,7 +194,7 @@ pub(super) fn in_force(
         return Err(error);
     };
     check_under_chain("status.certificate", &certificate, chain)?;
-    Ok(AgencyFacts {
+    Ok(PlannedAgency {
         name: agency.name.clone(),
         consortium: agency.consortium.clone(),
         certificate,
@@ -215,7 +215,7 @@ pub(super) fn in_force(
 fn sign_request(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
-    chain: &ChainFacts,
+    chain: &PlannedConsortium,
     request: &Request,
     pem: &str,
     orders: &mut Orders,

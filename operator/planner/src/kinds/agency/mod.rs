@@ -7,5 +7,5 @@ pub mod plan;
 pub mod tokens;
 pub mod validate;
 
-pub use plan::{AgencyFacts, Orders, plan};
+pub use plan::{Orders, PlannedAgency, plan};
 pub use validate::{AgencyForm, ValidatedAgency, validate};

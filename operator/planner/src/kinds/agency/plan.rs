@@ -15,7 +15,7 @@ use super::{AgencyForm, ValidatedAgency, clients, tokens};
 use crate::exchange::attestation_record::AttestationOrder;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
-use crate::kinds::consortium::ChainFacts;
+use crate::kinds::consortium::PlannedConsortium;
 use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::{AgencyName, ConsortiumName};
@@ -35,7 +35,7 @@ pub struct Orders {
 
 /// The result of planning an agency that has a certificate. The plans of nodes and groups build on it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct AgencyFacts {
+pub struct PlannedAgency {
     pub name: AgencyName,
     pub consortium: ConsortiumName,
     pub certificate: Certificate,
@@ -70,10 +70,10 @@ pub struct AgencyFacts {
 pub fn plan(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
-    chains: &BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
+    chains: &BTreeMap<ConsortiumName, Outcome<PlannedConsortium>>,
     accounts: &mut BTreeMap<AgencyName, Address>,
     orders: &mut Orders,
-) -> Outcome<AgencyFacts> {
+) -> Outcome<PlannedAgency> {
     match &agency.form {
         AgencyForm::Own { certificate: answer } => {
             let keys = own_keys(ctx, agency, orders)?;
@@ -104,7 +104,7 @@ pub fn plan(
                 leaf.err()
             });
             let (tokens, token_fault) = tokens::policy(ctx, &agency.name, keys.governance_account, keys.admin.ok());
-            Ok(AgencyFacts {
+            Ok(PlannedAgency {
                 name: agency.name.clone(),
                 consortium: agency.consortium.clone(),
                 certificate,
@@ -138,17 +138,17 @@ pub fn plan(
             external(ctx, agency, chain, form, accounts, orders)
         }
         AgencyForm::Unreadable(error) => {
-            let facts = in_force(ctx, agency, chain_of(agency, chains)?, error.clone())?;
-            accounts.insert(agency.name.clone(), facts.governance_account);
-            Ok(facts)
+            let planned = in_force(ctx, agency, chain_of(agency, chains)?, error.clone())?;
+            accounts.insert(agency.name.clone(), planned.governance_account);
+            Ok(planned)
         }
     }
 }
 
 fn chain_of<'a>(
     agency: &ValidatedAgency,
-    chains: &'a BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
-) -> Outcome<&'a ChainFacts> {
+    chains: &'a BTreeMap<ConsortiumName, Outcome<PlannedConsortium>>,
+) -> Outcome<&'a PlannedConsortium> {
     match chains.get(&agency.consortium) {
         Some(Ok(chain)) => Ok(chain),
         Some(Err(_)) => Err(PlanError::not_ready(
@@ -269,7 +269,7 @@ fn seat_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> 
 fn own_certificate(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
-    chain: &ChainFacts,
+    chain: &PlannedConsortium,
     keys: &OwnKeys,
     answer: Option<&Certificate>,
     orders: &mut Orders,
@@ -304,7 +304,7 @@ pub(super) fn check_not_evading_revocation(
     subject: &Identity,
     key: NodeId,
     account: Address,
-    chain: &ChainFacts,
+    chain: &PlannedConsortium,
 ) -> Outcome<()> {
     if !chain.consortium.revocations.accounts.contains(&account) {
         return Ok(());
@@ -328,7 +328,7 @@ pub(super) fn check_not_evading_revocation(
 pub(super) fn kept_certificate(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
-    chain: &ChainFacts,
+    chain: &PlannedConsortium,
 ) -> Outcome<Certificate> {
     let found = ctx.identity(&Identity::AgencyCa(agency.name.clone()));
     let found = found
@@ -359,7 +359,7 @@ pub(super) fn agency_profile(agency: &ValidatedAgency, account: Address) -> Prof
 fn certificate_from_elsewhere(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
-    chain: &ChainFacts,
+    chain: &PlannedConsortium,
     keys: &OwnKeys,
     answer: Option<&Certificate>,
     orders: &mut Orders,
@@ -438,7 +438,7 @@ fn certificate_from_elsewhere(
 /// nodes at their next connection.
 fn awaits_trust(
     ctx: &Context<'_>,
-    chain: &ChainFacts,
+    chain: &PlannedConsortium,
     present: &Certificate,
     answer: &Certificate,
 ) -> Option<PlanError> {
@@ -472,7 +472,7 @@ pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certifi
     }
 }
 
-pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &ChainFacts) -> Outcome<()> {
+pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &PlannedConsortium) -> Outcome<()> {
     edition::check_certificate(field, &certificate.info, chain.consortium.cryptography)?;
     let verify = |trusted: &Certificate| inspect::verify_issued_by(&certificate.pem, &trusted.pem);
     let mut errors = vec![];

@@ -11,7 +11,7 @@ use althing_types::genesis::Cryptography;
 use super::{Foreign, ValidatedBridge};
 use crate::governance::tolerance::{Owners, bridge_hazards, caveats, describe_powers};
 use crate::health::status::{ObjectRef, Reason};
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
@@ -24,7 +24,7 @@ const NODES_MAX: usize = 4;
 
 /// The result of planning a bridge whose groups and agencies all exist.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BridgeFacts {
+pub struct PlannedBridge {
     pub bridge: ValidatedBridge,
     /// The known account of each signer. It includes local signers that were removed from the spec but may still be in
     /// the contracts.
@@ -41,7 +41,7 @@ pub type OwnSigner = Outcome<Agent>;
 /// The planning results for the groups that a bridge refers to.
 #[derive(Clone, Copy)]
 pub struct BridgeDependencies<'a> {
-    pub groups: &'a BTreeMap<GroupName, Outcome<GroupFacts>>,
+    pub groups: &'a BTreeMap<GroupName, Outcome<PlannedGroup>>,
     /// Whether a node takes part in a group.
     pub takes_part: &'a dyn Fn(&NodeName, &GroupName) -> bool,
     /// What each agency can do to a group alone, or `None` if that is not known.
@@ -74,7 +74,7 @@ pub fn plan(
     bridge: ValidatedBridge,
     known: &BridgeDependencies<'_>,
     orders: &mut Vec<KeyOrder>,
-) -> Outcome<BridgeFacts> {
+) -> Outcome<PlannedBridge> {
     let home = group(ctx, "spec.group", &bridge.group, known)?;
     let (foreign, foreign_id) = match &bridge.foreign {
         Foreign::Chain(id) => (None, *id),
@@ -149,7 +149,7 @@ pub fn plan(
         (agency, agent)
     });
     let own = own.collect();
-    Ok(BridgeFacts {
+    Ok(PlannedBridge {
         bridge,
         accounts,
         own,
@@ -170,7 +170,7 @@ pub fn group_hazard(name: &GroupName, tolerance: &AgencyTolerance) -> Option<Str
     })
 }
 
-impl BridgeFacts {
+impl PlannedBridge {
     /// Returns why no agent (relayer) of the bridge can run yet: a signer's account is unknown, or the contracts are
     /// not deployed. Returns `None` if neither applies.
     pub fn lack(&self) -> Option<PlanError> {
@@ -198,7 +198,7 @@ fn group<'a>(
     field: &str,
     name: &GroupName,
     known: &BridgeDependencies<'a>,
-) -> Outcome<&'a GroupFacts> {
+) -> Outcome<&'a PlannedGroup> {
     let found = known
         .groups
         .get(name)
@@ -317,9 +317,9 @@ struct Planner<'a> {
     known: &'a BridgeDependencies<'a>,
     bridge: &'a ValidatedBridge,
     accounts: &'a BTreeMap<AgencyName, Address>,
-    home: &'a GroupFacts,
+    home: &'a PlannedGroup,
     /// The foreign chain: its Group, if it is a group of this namespace, and its chain id.
-    foreign: (Option<&'a GroupFacts>, u64),
+    foreign: (Option<&'a PlannedGroup>, u64),
 }
 
 impl Planner<'_> {
@@ -387,7 +387,12 @@ impl Planner<'_> {
     ///
     /// Only the agency's own nodes are used. An agent that trusted another agency's node would in effect give that
     /// agency a second signature.
-    fn endpoints(&self, agency: &AgencyName, group: &GroupFacts, asked: &mut BTreeSet<NodeName>) -> Outcome<Endpoints> {
+    fn endpoints(
+        &self,
+        agency: &AgencyName,
+        group: &PlannedGroup,
+        asked: &mut BTreeSet<NodeName>,
+    ) -> Outcome<Endpoints> {
         let name = &group.group.name;
         let id = group.group.id;
         let is_its =

@@ -7,7 +7,7 @@ mod revocation_order;
 mod rollover;
 pub mod validate;
 
-pub use plan::{ChainFacts, plan};
+pub use plan::{PlannedConsortium, plan};
 pub use validate::{
     KeySources, ManagedKeys, RevocationList, ValidatedConsortium, chain_keys, known_chain_keys, revocations_message,
     validate,

@@ -22,7 +22,7 @@ use crate::plan::{CertificateOrder, Identity, KeyOrder, KeyState};
 
 /// The result of planning a consortium that has a chain certificate (root certificate).
 #[derive(Clone, Debug, PartialEq)]
-pub struct ChainFacts {
+pub struct PlannedConsortium {
     pub consortium: ValidatedConsortium,
     /// The root CA certificate under which agency certificates are currently issued.
     pub issuing: Certificate,
@@ -52,7 +52,7 @@ pub fn plan(
     consortium: ValidatedConsortium,
     keys: &mut Vec<KeyOrder>,
     certificates: &mut Vec<CertificateOrder>,
-) -> Outcome<ChainFacts> {
+) -> Outcome<PlannedConsortium> {
     super::chain_id::check(ctx, &consortium)?;
     super::revocation_order::check(ctx, &consortium)?;
     let mut waiting = vec![];
@@ -100,7 +100,7 @@ pub fn plan(
     let waiting = waiting.into_iter().map(|error| match error {
         PlanError::Pending(cause) | PlanError::Stalled(cause) => cause.message,
     });
-    Ok(ChainFacts {
+    Ok(PlannedConsortium {
         issuing,
         issuer: issuer.map(|(identity, _)| identity),
         waiting: waiting.chain(rollover.waiting).collect(),

@@ -9,11 +9,11 @@ use super::ValidatedGroup;
 use super::inventory;
 use crate::genesis::GenesisDocument;
 use crate::health::status::{NotReadyCause, Reason};
-use crate::kinds::agency::AgencyFacts;
+use crate::kinds::agency::PlannedAgency;
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, NodeName};
 
-type Agencies = BTreeMap<AgencyName, Outcome<AgencyFacts>>;
+type Agencies = BTreeMap<AgencyName, Outcome<PlannedAgency>>;
 
 /// Checks whether another agency has signed a different genesis hash for the group. If no local node runs the group
 /// yet, a difference is an error. Afterwards block 0 is fixed, and the difference is returned as a warning.
@@ -116,8 +116,11 @@ fn others<'a>(ctx: &Context<'a>, group: &ValidatedGroup) -> BTreeSet<&'a AgencyN
 }
 
 fn signed<'a>(agencies: &'a Agencies, group: &ValidatedGroup, agency: &AgencyName) -> Option<&'a SignedGenesis> {
-    let facts = agencies.get(agency)?.as_ref().ok()?;
-    facts.genesis.iter().find(|signed| signed.group == group.name.as_str())
+    let planned = agencies.get(agency)?.as_ref().ok()?;
+    planned
+        .genesis
+        .iter()
+        .find(|signed| signed.group == group.name.as_str())
 }
 
 /// Returns whether a node of this namespace already runs the group.

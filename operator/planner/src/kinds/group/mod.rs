@@ -8,5 +8,5 @@ pub(super) mod settings;
 pub mod validate;
 
 pub(crate) use plan::has_another_genesis;
-pub use plan::{GroupDependencies, GroupFacts, plan};
+pub use plan::{GroupDependencies, PlannedGroup, plan};
 pub use validate::{ValidatedGroup, validate};

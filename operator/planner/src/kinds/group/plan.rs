@@ -16,9 +16,9 @@ use super::inventory::groups_run;
 use crate::genesis::{self, GenesisDocument, GenesisInputs};
 use crate::governance::{Entry, Unresolved, entries};
 use crate::health::status::{NotReadyCause, ObjectRef, Reason};
-use crate::kinds::agency::AgencyFacts;
+use crate::kinds::agency::PlannedAgency;
 use crate::kinds::checkpoint::parse_checkpoint;
-use crate::kinds::consortium::ChainFacts;
+use crate::kinds::consortium::PlannedConsortium;
 use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::{FileDigest, FileRef, ObservedFile};
@@ -28,7 +28,7 @@ const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// The result of planning a group whose genesis is known.
 #[derive(Clone, Debug, PartialEq)]
-pub struct GroupFacts {
+pub struct PlannedGroup {
     pub group: ValidatedGroup,
     pub genesis: GenesisDocument,
     /// Whether the genesis was just rendered from the manifest and has not been recorded yet.
@@ -52,8 +52,8 @@ pub struct GroupFacts {
 #[derive(Clone, Copy, Debug)]
 pub struct GroupDependencies<'a> {
     /// The planning result of each Consortium.
-    pub chains: &'a BTreeMap<ConsortiumName, Outcome<ChainFacts>>,
-    pub agencies: &'a BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+    pub chains: &'a BTreeMap<ConsortiumName, Outcome<PlannedConsortium>>,
+    pub agencies: &'a BTreeMap<AgencyName, Outcome<PlannedAgency>>,
     /// The nodeID of each node whose public key is known.
     pub nodes: &'a BTreeMap<NodeName, NodeId>,
     /// The governance account of each agency, where it is known.
@@ -66,7 +66,7 @@ pub struct GroupDependencies<'a> {
 ///
 /// Fails if a new genesis cannot be rendered, or if the genesis conflicts with the group number, a pinned hash or
 /// another agency's hash.
-pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<'_>) -> Outcome<GroupFacts> {
+pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<'_>) -> Outcome<PlannedGroup> {
     // No `?` yet: a recorded group must keep running when its manifest no longer renders, as after a founder is
     // deleted.
     let rendered = render(&group, known, ctx);
@@ -120,7 +120,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         .and_then(|object| object.spec.agreed.clone());
     let (agreed, gone) = without_deleted_nodes(ctx, &group.name, known, agreed);
     let (entries, lacking) = entries(agreed.as_ref(), known.nodes, known.accounts);
-    Ok(GroupFacts {
+    Ok(PlannedGroup {
         pinned_checkpoint: pinned_checkpoint(ctx, &group.name, &genesis)?,
         group,
         genesis,

@@ -7,7 +7,7 @@ use super::plan::agency_of;
 use super::{NodeForm, ValidatedNode};
 use crate::exchange::attestation::{self, Baseline, Statement};
 use crate::health::status::{ObjectRef, Reason};
-use crate::kinds::agency::AgencyFacts;
+use crate::kinds::agency::PlannedAgency;
 use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::AgencyName;
 use crate::pki::inspect;
@@ -28,7 +28,7 @@ pub enum Acceptance {
 pub fn accept(
     ctx: &Context<'_>,
     node: ValidatedNode,
-    agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+    agencies: &BTreeMap<AgencyName, Outcome<PlannedAgency>>,
 ) -> Acceptance {
     match check(ctx, &node, agencies) {
         Ok(()) => Acceptance::AsWritten(node),
@@ -42,7 +42,7 @@ pub fn accept(
 fn check(
     ctx: &Context<'_>,
     node: &ValidatedNode,
-    agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+    agencies: &BTreeMap<AgencyName, Outcome<PlannedAgency>>,
 ) -> Outcome<()> {
     let certificate = match &node.form {
         NodeForm::Own(_) => return Ok(()),

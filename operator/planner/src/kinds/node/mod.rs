@@ -10,6 +10,6 @@ pub mod validate;
 
 pub use config::{group_config, is_archive};
 pub use external::{Acceptance, accept};
-pub use plan::{Listener, NodeFacts, OwnNode, identity, plan};
+pub use plan::{Listener, OwnNode, PlannedNode, identity, plan};
 pub use settings::is_setting;
 pub use validate::{NodeForm, OwnNodeSpec, ValidatedNode, external_id, validate};

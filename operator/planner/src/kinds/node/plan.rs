@@ -9,7 +9,7 @@ use althing_types::NodeId;
 use super::{NodeForm, OwnNodeSpec, ValidatedNode, store};
 use crate::backup::{key_backup, target};
 use crate::health::status::{ObjectRef, Reason};
-use crate::kinds::agency::{AgencyFacts, Orders};
+use crate::kinds::agency::{Orders, PlannedAgency};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate, Issuer};
 use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError, edition, inherited};
@@ -19,7 +19,7 @@ use crate::plan::{Endpoint, Identity, SecretLabel, UserSecret};
 
 /// The result of planning a node: its nodeID and, for a local node, what is needed to run it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct NodeFacts {
+pub struct PlannedNode {
     pub name: NodeName,
     pub agency: AgencyName,
     /// The node's public key, which identifies it to peers and on the chain.
@@ -107,8 +107,8 @@ fn evidence(ctx: &Context<'_>, node: &ValidatedNode) -> Option<String> {
 /// Returns the planning result of the node's agency, or `PlanError::Pending` if that Agency is missing or not ready.
 pub(super) fn agency_of<'a>(
     node: &ValidatedNode,
-    agencies: &'a BTreeMap<AgencyName, Outcome<AgencyFacts>>,
-) -> Outcome<&'a AgencyFacts> {
+    agencies: &'a BTreeMap<AgencyName, Outcome<PlannedAgency>>,
+) -> Outcome<&'a PlannedAgency> {
     match agencies.get(&node.agency) {
         Some(Ok(agency)) => Ok(agency),
         Some(Err(_)) => Err(PlanError::not_ready("spec.agency", "Agency", &node.agency)),
@@ -132,18 +132,18 @@ pub fn plan(
     ctx: &Context<'_>,
     node: &ValidatedNode,
     node_id: NodeId,
-    agencies: &BTreeMap<AgencyName, Outcome<AgencyFacts>>,
+    agencies: &BTreeMap<AgencyName, Outcome<PlannedAgency>>,
     orders: &mut Orders,
-) -> Outcome<NodeFacts> {
+) -> Outcome<PlannedNode> {
     let agency = agency_of(node, agencies)?;
-    let facts = |own| NodeFacts {
+    let planned = |own| PlannedNode {
         name: node.name.clone(),
         agency: node.agency.clone(),
         node_id,
         own,
     };
     let spec = match &node.form {
-        NodeForm::External { .. } => return Ok(facts(None)),
+        NodeForm::External { .. } => return Ok(planned(None)),
         NodeForm::Unreadable(error) => return Err(error.clone()),
         NodeForm::Own(spec) => spec.as_ref(),
     };
@@ -209,7 +209,7 @@ pub fn plan(
     for secret in &secrets {
         key_backup::check_secret(ctx, &node.name, secret)?;
     }
-    Ok(facts(Some(OwnNode {
+    Ok(planned(Some(OwnNode {
         certificate,
         agency_certificate: agency.certificate.clone(),
         listener,
@@ -257,7 +257,7 @@ fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> 
 /// Returns one of a node's TLS certificates, valid for all its DNS names, and plans a new one when needed.
 fn leaf(
     ctx: &Context<'_>,
-    agency: &AgencyFacts,
+    agency: &PlannedAgency,
     endpoint: &Endpoint,
     (subject, public_key): (Identity, NodeId),
     issuer: &Issuer<'_>,

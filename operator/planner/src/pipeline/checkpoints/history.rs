@@ -11,7 +11,7 @@ use althing_types::status::GroupStatus;
 use crate::backup::restore::presumed_checkpoint;
 use crate::governance::Witnesses;
 use crate::kinds::Context;
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::name::NodeName;
 use crate::plan::FileRef;
 
@@ -33,7 +33,7 @@ impl History {
     /// a checkpoint.
     pub(super) fn of(
         ctx: &Context<'_>,
-        group: &GroupFacts,
+        group: &PlannedGroup,
         node: &NodeName,
         claims: &BlockClaims<'_>,
         is_checkpoint_given: bool,
@@ -80,7 +80,7 @@ pub(super) struct BlockClaims<'a> {
 }
 
 impl<'a> BlockClaims<'a> {
-    pub(super) fn of(ctx: &Context<'a>, group: &GroupFacts, witnesses: &'a Witnesses) -> Self {
+    pub(super) fn of(ctx: &Context<'a>, group: &PlannedGroup, witnesses: &'a Witnesses) -> Self {
         let observed = ctx.observed;
         let id = group.group.id;
         let genesis = group.genesis.hash;

@@ -7,7 +7,7 @@ use althing_types::{Checkpoint, CheckpointFile};
 
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::kinds::node::ValidatedNode;
 use crate::name::{AgencyName, NodeName};
 use crate::pipeline::membership::has_left;
@@ -61,7 +61,7 @@ impl<'a> Member<'a> {
     pub(super) fn of(
         ctx: &Context<'a>,
         outcomes: &Outcomes,
-        group: &GroupFacts,
+        group: &PlannedGroup,
         node: &'a ValidatedNode,
     ) -> Option<Self> {
         let name = &group.group.name;
@@ -236,7 +236,7 @@ impl<'a> Member<'a> {
 }
 
 /// Returns a node's report on the group, if it has opened the ledger.
-fn report<'a>(ctx: &Context<'a>, group: &GroupFacts, node: &NodeName) -> Option<&'a GroupStatus> {
+fn report<'a>(ctx: &Context<'a>, group: &PlannedGroup, node: &NodeName) -> Option<&'a GroupStatus> {
     let groups = ctx.observed.reports.get(node).map(|it| &it.groups);
     groups
         .or_else(|| ctx.observed.checkpoint_reports.get(node))?

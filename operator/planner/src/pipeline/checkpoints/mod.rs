@@ -29,7 +29,7 @@ use super::outcomes::Outcomes;
 use crate::backup::restore::presumed_checkpoint;
 use crate::governance::Witnesses;
 use crate::kinds::Context;
-use crate::kinds::group::GroupFacts;
+use crate::kinds::group::PlannedGroup;
 use crate::name::{AgencyName, GroupName, NodeName};
 use crate::plan::File;
 
@@ -38,7 +38,7 @@ pub(crate) type Checkpoints<'a> = BTreeMap<GroupName, GroupCheckpoints<'a>>;
 
 /// All known checkpoints of one group, from which the checkpoint file of each local node is chosen.
 pub(crate) struct GroupCheckpoints<'a> {
-    group: &'a GroupFacts,
+    group: &'a PlannedGroup,
     members: BTreeMap<&'a NodeName, Member<'a>>,
     /// The newest checkpoint (trusted block) of each local agency that its own nodes have confirmed.
     of_agencies: BTreeMap<&'a AgencyName, &'a Checkpoint>,
@@ -67,7 +67,7 @@ impl Outcomes {
 }
 
 impl<'a> GroupCheckpoints<'a> {
-    fn of(ctx: &Context<'a>, outcomes: &'a Outcomes, group: &'a GroupFacts) -> Self {
+    fn of(ctx: &Context<'a>, outcomes: &'a Outcomes, group: &'a PlannedGroup) -> Self {
         let nodes = outcomes.validated_nodes.values();
         let mut members: BTreeMap<_, _> = nodes
             .filter_map(|node| Some((&node.name, Member::of(ctx, outcomes, group, node)?)))
@@ -310,7 +310,7 @@ fn set_unconfirmed_pins_aside<'a>(ctx: &Context<'a>, members: &mut BTreeMap<&'a 
 
 /// Returns the local nodes that must agree on a claim about a group's blocks. On one machine any node is believed,
 /// because all nodes run as one user and can write each other's files.
-fn witnesses_of(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts) -> Witnesses {
+fn witnesses_of(ctx: &Context<'_>, outcomes: &Outcomes, group: &PlannedGroup) -> Witnesses {
     if ctx.observed.keeps_group_files {
         Witnesses::default()
     } else {

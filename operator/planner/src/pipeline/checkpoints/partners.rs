@@ -10,8 +10,8 @@ use althing_types::{Checkpoint, CheckpointFile, FaultModel, NodeId};
 
 use crate::health::status::{NotReadyCause, Reason, abridge_list};
 use crate::kinds::Context;
-use crate::kinds::agency::AgencyFacts;
-use crate::kinds::group::{GroupFacts, inventory};
+use crate::kinds::agency::PlannedAgency;
+use crate::kinds::group::{PlannedGroup, inventory};
 use crate::name::AgencyName;
 use crate::pipeline::outcomes::Outcomes;
 
@@ -59,7 +59,7 @@ impl Outcomes {
 pub(super) fn first_checkpoint(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
-    group: &GroupFacts,
+    group: &PlannedGroup,
 ) -> Result<Option<Offer>, Disagreement> {
     let agencies = outcomes.agencies.values().flatten();
     let offers: Vec<_> = agencies
@@ -96,7 +96,7 @@ impl std::fmt::Display for Disagreement {
 
 /// Returns the checkpoint (trusted block) that an external agency has signed for the group, unless the agency is
 /// revoked or has left the group according to the local manifest.
-fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupFacts, agency: &AgencyFacts) -> Option<Offer> {
+fn offer(ctx: &Context<'_>, outcomes: &Outcomes, group: &PlannedGroup, agency: &PlannedAgency) -> Option<Offer> {
     let signed = agency.genesis.iter().find(|it| it.group == group.group.name.as_str())?;
     let file = CheckpointFile::parse(signed.checkpoint.as_deref()?).ok()?;
     let chain = outcomes.chains.get(&agency.consortium)?.as_ref().ok()?;

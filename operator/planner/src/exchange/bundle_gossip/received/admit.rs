@@ -12,7 +12,7 @@ use crate::exchange::bundle_gossip::{BundleError, Contents, Record, SignedBundle
 use crate::exchange::claims::Claims;
 use crate::health::status::NotReadyCause;
 use crate::kinds::certificate::Certificate;
-use crate::kinds::consortium::ChainFacts;
+use crate::kinds::consortium::PlannedConsortium;
 use crate::kinds::{Context, PlanError};
 use crate::name::{AgencyName, ConsortiumName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
@@ -275,7 +275,7 @@ impl Arrival<'_> {
 
 /// Fails unless the certificate is a currently valid CA certificate, issued by one of the consortium's trusted root CA
 /// certificates.
-fn check_certificate(ctx: &Context<'_>, chain: &ChainFacts, certificate: &Certificate) -> Result<(), Rejection> {
+fn check_certificate(ctx: &Context<'_>, chain: &PlannedConsortium, certificate: &Certificate) -> Result<(), Rejection> {
     let info = &certificate.info;
     if !info.is_ca || root_of(chain, certificate).is_none() {
         return Err(Rejection::UntrustedCertificate);

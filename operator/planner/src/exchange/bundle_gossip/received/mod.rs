@@ -15,7 +15,7 @@ pub(crate) use admit::{Arrivals, admit};
 pub(crate) use overlay::{Overlaid, overlay};
 
 use crate::kinds::certificate::Certificate;
-use crate::kinds::consortium::ChainFacts;
+use crate::kinds::consortium::PlannedConsortium;
 use crate::manifest::read_spec;
 use crate::pki::{inspect, request};
 use crate::plan::{PublicKey, cost};
@@ -56,7 +56,7 @@ fn is_node(external: &ExternalNode) -> bool {
 
 /// Returns the trusted root certificate that issued `certificate`. Of several with the same key, it returns the one that
 /// expires last.
-fn root_of<'c>(chain: &'c ChainFacts, certificate: &Certificate) -> Option<&'c Certificate> {
+fn root_of<'c>(chain: &'c PlannedConsortium, certificate: &Certificate) -> Option<&'c Certificate> {
     let has_issued = |root: &&Certificate| inspect::verify_issued_by(&certificate.pem, &root.pem).is_ok();
     chain
         .trusted

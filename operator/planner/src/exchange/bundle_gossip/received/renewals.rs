@@ -8,7 +8,7 @@ use super::{is_plain, root_of};
 use crate::exchange::bundle_gossip::{Contents, Record};
 use crate::kinds::Context;
 use crate::kinds::certificate::Certificate;
-use crate::kinds::consortium::ChainFacts;
+use crate::kinds::consortium::PlannedConsortium;
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::renewal;
 
@@ -61,7 +61,12 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
 }
 
 /// Checks that `offered`, which `root` has issued, can take the place of `present`.
-fn check(chain: &ChainFacts, present: &Certificate, offered: &Certificate, root: &Certificate) -> Result<(), Refusal> {
+fn check(
+    chain: &PlannedConsortium,
+    present: &Certificate,
+    offered: &Certificate,
+    root: &Certificate,
+) -> Result<(), Refusal> {
     // A certificate is of no use after its root expires. The newest root may expire early, because a person has chosen
     // to trust it.
     let newest_root = chain.trusted.iter().max_by_key(|it| it.info.not_before).unwrap_or(root);
