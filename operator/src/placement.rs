@@ -11,7 +11,7 @@ use althing_planner::name::{Namespace, NodeName};
 use althing_planner::plan::{Container, Endpoint, Folders, LogTarget, Placement, Ports, RpcSecurity};
 use serde_json::json;
 
-use crate::lower::{LiveFacts, default_resources, group_names};
+use crate::lower::{LiveValues, default_resources, group_names};
 use crate::names;
 use crate::settings::Settings;
 
@@ -21,7 +21,7 @@ const EVERY_ADDRESS: &str = "::";
 
 /// Returns the addresses, ports and default container of each node that runs in this namespace. The result depends only
 /// on the arguments; nothing is allocated that could change later.
-pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &LiveFacts) -> Placement {
+pub fn placement(manifests: &NamespaceManifests, settings: &Settings, live: &LiveValues) -> Placement {
     let own = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
     let resources = serde_json::to_value(default_resources()).ok();
     let resources = resources.map(|resources| resources.to_string());
@@ -121,7 +121,7 @@ mod tests {
         manifests
             .nodes
             .insert(name("node-1"), Node::new("node-1", NodeSpec::of("a")));
-        let placement = placement(&manifests, &settings(), &LiveFacts::default());
+        let placement = placement(&manifests, &settings(), &LiveValues::default());
         let first = &placement[&name("node-0")];
         assert_eq!(first.advertise, "node-0-p2p.trade.svc.cluster.local");
         assert_eq!(
@@ -158,7 +158,7 @@ mod tests {
                 .groups
                 .insert(GroupName::new(format!("group-{number}")).unwrap(), group.clone());
         }
-        assert_eq!(group_names(&manifests, &settings(), &LiveFacts::default()).len(), 44);
+        assert_eq!(group_names(&manifests, &settings(), &LiveValues::default()).len(), 44);
     }
 
     #[test]
@@ -172,6 +172,6 @@ mod tests {
             attestation: None,
         });
         manifests.nodes.insert(name("theirs"), Node::new("theirs", spec));
-        assert!(placement(&manifests, &settings(), &LiveFacts::default()).is_empty());
+        assert!(placement(&manifests, &settings(), &LiveValues::default()).is_empty());
     }
 }

@@ -243,7 +243,7 @@ impl SecretCache {
 /// Returns whether a Secret's owner label and name show that it was created for certificates. Other Secrets are not
 /// read as public files, even if they carry the operator's label.
 fn is_certificate(entry: &Entry) -> bool {
-    let Item::Secret(facts) = &entry.item else {
+    let Item::Secret(secret_metadata) = &entry.item else {
         return false;
     };
     if entry.name == BACKUP_SECRET {
@@ -251,7 +251,7 @@ fn is_certificate(entry: &Entry) -> bool {
     }
     // Later chain keys have their generation after a dot, as in `demo-chain-key.2`.
     let name = entry.name.split_once('.').map_or(entry.name.as_str(), |(name, _)| name);
-    facts.labels.contains_key(label::OWNER) && !name.ends_with("-key") && !name.ends_with("-governance")
+    secret_metadata.labels.contains_key(label::OWNER) && !name.ends_with("-key") && !name.ends_with("-governance")
 }
 
 fn is_labelled(secret: &Secret, identity: &Identity) -> bool {

@@ -16,7 +16,7 @@ use althing_types::genesis::Cryptography;
 
 use crate::child::{Child, ChildKind};
 use crate::diff::{LiveChild, LiveChildren};
-use crate::lower::{LiveFacts, LoweringContext, lower};
+use crate::lower::{LiveValues, LoweringContext, lower};
 use crate::placement::placement;
 use crate::settings::Settings;
 
@@ -32,7 +32,7 @@ pub(crate) struct Fixture {
     pub observed: Observed,
     pub plan: Option<NamespacePlan>,
     pub settings: Settings,
-    pub facts: LiveFacts,
+    pub live_values: LiveValues,
     pub open_budgets: BTreeSet<NodeName>,
     keys: BTreeMap<Identity, PrivateKey>,
     draws: u64,
@@ -85,7 +85,7 @@ impl Fixture {
                 cluster_domain: "cluster.local".to_owned(),
                 operator_namespace: "althing-system".to_owned(),
             },
-            facts: LiveFacts::default(),
+            live_values: LiveValues::default(),
             open_budgets: BTreeSet::new(),
             keys: BTreeMap::new(),
             draws: 0,
@@ -113,7 +113,7 @@ impl Fixture {
     /// Plans and runs the plan's steps until nothing is left to do.
     pub(crate) fn converge(&mut self) {
         for _ in 0..ROUNDS_MAX {
-            let placement = placement(&self.manifests, &self.settings, &self.facts);
+            let placement = placement(&self.manifests, &self.settings, &self.live_values);
             let now = "2026-06-01T12:00:00Z".parse().unwrap();
             let plan = plan_namespace(&self.manifests, &self.observed, &placement, now);
             for step in &plan.steps {
@@ -141,7 +141,7 @@ impl Fixture {
     pub(crate) fn prove_images(&mut self) {
         let running = self.observed.processes.iter();
         let images = running.filter_map(|(node, found)| Some((node.clone(), found.process.container.clone()?.image?)));
-        self.facts.images.extend(images);
+        self.live_values.images.extend(images);
     }
 
     /// Builds the Kubernetes objects of the current plan.
@@ -160,7 +160,7 @@ impl Fixture {
             desired: &self.plan.as_ref().unwrap().desired,
             identities: &self.observed.identities,
             settings: &self.settings,
-            live: &self.facts,
+            live: &self.live_values,
             open_budgets: &self.open_budgets,
         }
     }

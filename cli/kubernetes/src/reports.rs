@@ -11,7 +11,7 @@ use althing_cli::status::{
 };
 use althing_client::http::Connection;
 use althing_crds::v1alpha1::Node;
-use althing_operator::lower::LiveFacts;
+use althing_operator::lower::LiveValues;
 use althing_operator::placement::placement;
 use althing_operator::settings::Settings;
 use althing_planner::genesis::consensus_kind;
@@ -33,7 +33,7 @@ pub(crate) const TIMEOUT: Duration = Duration::from_secs(10);
 /// Returns the endpoint, including the ports, that the operator assigns to each node of the namespace.
 pub(crate) fn endpoints(snapshot: &NamespaceSnapshot) -> Placement {
     // The settings do not affect the ports.
-    placement(&snapshot.manifests, &Settings::default(), &LiveFacts::default())
+    placement(&snapshot.manifests, &Settings::default(), &LiveValues::default())
 }
 
 /// Fetches the status and metrics of every node that runs in the namespace, over new port-forwards.

@@ -556,11 +556,11 @@ fn entry_of(kind: Kind, mut object: DynamicObject) -> Option<Entry> {
     let item = match kind {
         Kind::Manifest(kind) => Item::Manifest(Manifest::parse(kind, serde_json::to_value(object).ok()?).ok()?),
         Kind::Child(child) => {
-            let facts = match child {
+            let summary = match child {
                 ChildKind::StatefulSet => Some(ObservedStatefulSet::of(&typed(&object)?)),
                 _ => None,
             };
-            return crate::cache::child_entry(child, object, facts);
+            return crate::cache::child_entry(child, object, summary);
         }
         Kind::Secret => Item::Secret(SecretMetadata::of(&metadata)),
         Kind::Pod => Item::Pod(Box::new(ObservedPod::of(&typed(&object)?))),

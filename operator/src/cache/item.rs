@@ -210,8 +210,8 @@ impl SecretMetadata {
 }
 
 /// Builds the cache entry of a generated object. It drops the managed fields and, except for a PersistentVolumeClaim,
-/// the status, which are large and unused. `facts` is the summary of a StatefulSet.
-pub fn child_entry(kind: ChildKind, mut object: DynamicObject, facts: Option<ObservedStatefulSet>) -> Option<Entry> {
+/// the status, which are large and unused. `summary` is the summary of a StatefulSet.
+pub fn child_entry(kind: ChildKind, mut object: DynamicObject, summary: Option<ObservedStatefulSet>) -> Option<Entry> {
     object.metadata.managed_fields = None;
     if kind != ChildKind::PersistentVolumeClaim
         && let Some(map) = object.data.as_object_mut()
@@ -219,7 +219,7 @@ pub fn child_entry(kind: ChildKind, mut object: DynamicObject, facts: Option<Obs
         map.remove("status");
     }
     let text = serde_json::to_string(&object).ok()?.into_boxed_str();
-    Some(Entry::of(&object.metadata, Item::Child(kind, text, facts)))
+    Some(Entry::of(&object.metadata, Item::Child(kind, text, summary)))
 }
 
 /// The fields of a StatefulSet that determine whether, and from which template, a deleted pod is recreated.

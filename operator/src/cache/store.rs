@@ -264,16 +264,16 @@ impl ObjectCache {
     }
 
     /// Updates the cached state of a machine, except for `is_drifted`. Returns whether the state has changed.
-    pub fn set_machine(&self, machine: &str, mut facts: ObservedMachine) -> bool {
+    pub fn set_machine(&self, machine: &str, mut summary: ObservedMachine) -> bool {
         let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
         let machines = Arc::make_mut(&mut machines);
-        facts.is_drifted = machines.get(machine).is_some_and(|known| known.is_drifted);
-        let before = if facts == ObservedMachine::default() {
+        summary.is_drifted = machines.get(machine).is_some_and(|known| known.is_drifted);
+        let before = if summary == ObservedMachine::default() {
             machines.remove(machine)
         } else {
-            machines.insert(machine.to_owned(), facts.clone())
+            machines.insert(machine.to_owned(), summary.clone())
         };
-        before.unwrap_or_default() != facts
+        before.unwrap_or_default() != summary
     }
 
     /// Records that Karpenter wants to replace exactly the machines in `drifted`. Returns the machines whose state has
@@ -282,14 +282,14 @@ impl ObjectCache {
         let mut machines = self.machines.lock().unwrap_or_else(PoisonError::into_inner);
         let machines = Arc::make_mut(&mut machines);
         let mut changed = vec![];
-        for (name, facts) in machines
+        for (name, summary) in machines
             .iter_mut()
             .filter(|(name, it)| it.is_drifted != drifted.contains(*name))
         {
-            facts.is_drifted = !facts.is_drifted;
+            summary.is_drifted = !summary.is_drifted;
             changed.push(name.clone());
         }
-        machines.retain(|_, facts| *facts != ObservedMachine::default());
+        machines.retain(|_, summary| *summary != ObservedMachine::default());
         changed
     }
 

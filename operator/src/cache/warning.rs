@@ -77,12 +77,12 @@ pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
     let last = event.deprecated_last_timestamp.as_ref().map(|time| time.0);
     let first = event.event_time.as_ref().map(|time| time.0);
     let written = event.metadata.creation_timestamp.as_ref().map(|time| time.0);
-    let facts = WarningEvent {
+    let summary = WarningEvent {
         object: regarding.uid.clone().unwrap_or_default(),
         at: series.or(last).or(first).or(written)?,
         message: truncate(message),
     };
-    let mut entry = Entry::of(&event.metadata, Item::Warning(kind, facts));
+    let mut entry = Entry::of(&event.metadata, Item::Warning(kind, summary));
     entry.name.clone_from(name);
     Some(entry)
 }

@@ -242,8 +242,8 @@ impl WatchBuilder {
         let cache = Arc::clone(&self.cache);
         let queue = Arc::clone(&self.queue);
         self.watches.tasks.spawn(async move {
-            let set = |name: &str, facts: ObservedMachine| {
-                if cache.set_machine(name, facts) {
+            let set = |name: &str, summary: ObservedMachine| {
+                if cache.set_machine(name, summary) {
                     cache
                         .namespaces_on(name)
                         .iter()
@@ -280,9 +280,9 @@ fn stateful_set(set: &StatefulSet) -> Option<Entry> {
     child(ChildKind::StatefulSet, set, Some(ObservedStatefulSet::of(set)))
 }
 
-fn child<K: Serialize>(kind: ChildKind, object: &K, facts: Option<ObservedStatefulSet>) -> Option<Entry> {
+fn child<K: Serialize>(kind: ChildKind, object: &K, summary: Option<ObservedStatefulSet>) -> Option<Entry> {
     let object = serde_json::from_value(serde_json::to_value(object).ok()?).ok()?;
-    child_entry(kind, object, facts)
+    child_entry(kind, object, summary)
 }
 
 #[cfg(test)]

@@ -24,7 +24,7 @@ const RETRY: Duration = Duration::from_secs(5);
 /// Reports a Group as `Stalled` if the DNS names of its Service do not fit into the nodes' certificates.
 pub(super) fn report_excess(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     let manifests = &snapshot.cached.manifests;
-    let named = group_names(manifests, &reconciliation.context.settings, &snapshot.state.facts);
+    let named = group_names(manifests, &reconciliation.context.settings, &snapshot.state.live_values);
     for (name, group) in &manifests.groups {
         if group.spec.service().is_some() && !named.contains_key(name) {
             let text = format!(

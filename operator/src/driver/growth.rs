@@ -77,13 +77,16 @@ fn decide(volume: &Volume, disk: DiskStatus, limit: &str, now: Timestamp) -> Opt
 
 /// Decides about the volume of `node`, if it may grow and the node keeps its ledgers there.
 fn growth_of(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Growth> {
-    let facts = &snapshot.state.facts;
-    if !facts.on_volume.contains(node) || facts.leaving.contains(node) || snapshot.plan.desired.is_stored(node) {
+    let live_values = &snapshot.state.live_values;
+    if !live_values.on_volume.contains(node)
+        || live_values.leaving.contains(node)
+        || snapshot.plan.desired.is_stored(node)
+    {
         return None;
     }
     let storage = snapshot.cached.manifests.nodes.get(node)?.spec.storage.as_ref()?;
     decide(
-        facts.volumes.get(node)?,
+        live_values.volumes.get(node)?,
         snapshot.state.observed.reports.get(node)?.disk?,
         storage.max_size.as_deref()?,
         snapshot.now,

@@ -90,19 +90,32 @@ fn outdated_sdk_files(lowering: &LoweringContext<'_>, identity: &Identity, found
 /// Builds the merge patch that updates a key Secret's metadata and adds the files in `data`. Returns `None` if nothing
 /// differs, or if the Secret is being deleted or is not labelled as belonging to `object`.
 fn patch(lowering: &LoweringContext<'_>, object: &ObjectRef, entry: &Entry, data: Data) -> Option<Value> {
-    let Item::Secret(facts) = &entry.item else { return None };
-    if facts.is_terminating
-        || ObjectRef::new(facts.labels.get(label::KIND)?, facts.labels.get(label::OWNER)?)? != *object
+    let Item::Secret(secret_metadata) = &entry.item else {
+        return None;
+    };
+    if secret_metadata.is_terminating
+        || ObjectRef::new(
+            secret_metadata.labels.get(label::KIND)?,
+            secret_metadata.labels.get(label::OWNER)?,
+        )? != *object
     {
         return None;
     }
     let builder = lowering.builder(object)?;
     let (labels, annotations) = builder.inherited();
     let body = |labels, annotations| json!({"metadata": {"labels": labels, "annotations": annotations}});
-    let mut patch = metadata_patch(&body(&labels, &annotations), &body(&facts.labels, &facts.annotations));
+    let mut patch = metadata_patch(
+        &body(&labels, &annotations),
+        &body(&secret_metadata.labels, &secret_metadata.annotations),
+    );
     if let ObjectRef::Node(node) = object {
         let should_be_owned = lowering.manifests.nodes.get(node)?.spec.deletion_policy == Some(DeletionPolicy::Delete);
-        if let Some(owners) = owners(&facts.owners, node.as_str(), &builder.owner.uid, should_be_owned) {
+        if let Some(owners) = owners(
+            &secret_metadata.owners,
+            node.as_str(),
+            &builder.owner.uid,
+            should_be_owned,
+        ) {
             patch.get_or_insert_default()["metadata"]["ownerReferences"] = json!(owners);
         }
     }
@@ -145,7 +158,7 @@ mod tests {
 
     use super::*;
     use crate::diff::LiveChild;
-    use crate::lower::LiveFacts;
+    use crate::lower::LiveValues;
     use crate::testing::{Fixture, applied};
 
     /// Gives the client Services of these nodes their cluster IPs, as the API server does.
@@ -157,7 +170,7 @@ mod tests {
             body["spec"]["clusterIP"] = json!(ip);
             live.insert(at, LiveChild::new(ChildKind::Service, name, body));
         }
-        fixture.facts = LiveFacts::of(&live);
+        fixture.live_values = LiveValues::of(&live);
     }
 
     #[test]

@@ -112,7 +112,7 @@ fn fails_elsewhere(snapshot: &NamespaceSnapshot, process: &Process) -> bool {
 /// deletion would then only bring the old pod back.
 fn successor<'a>(snapshot: &'a NamespaceSnapshot, process: &Process) -> Option<&'a ObservedStatefulSet> {
     let key = (Kind::Child(ChildKind::StatefulSet), names::node(&process.node));
-    let Item::Child(_, text, Some(facts)) = &snapshot.objects.get(&key)?.item else {
+    let Item::Child(_, text, Some(summary)) = &snapshot.objects.get(&key)?.item else {
         return None;
     };
     let set: Value = serde_json::from_str(text).ok()?;
@@ -120,7 +120,7 @@ fn successor<'a>(snapshot: &'a NamespaceSnapshot, process: &Process) -> Option<&
         .pointer("/spec/template/metadata/annotations")?
         .get(annotation::PROCESS)?;
     let is_wanted = created.as_str() == Some(PodProcess::of(process).to_annotation().as_str());
-    (facts.is_observed && is_wanted).then_some(facts)
+    (summary.is_observed && is_wanted).then_some(summary)
 }
 
 /// Returns whether the node's StatefulSet would create a pod that matches the plan.

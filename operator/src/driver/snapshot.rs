@@ -7,7 +7,7 @@ use jiff::Timestamp;
 
 use crate::cache::NamespaceObjects;
 use crate::diff::LiveChildren;
-use crate::lower::LiveFacts;
+use crate::lower::LiveValues;
 use crate::observe::CachedManifests;
 use crate::secrets::{KeyLocation, SecretContents};
 
@@ -31,6 +31,6 @@ pub(super) struct ObservedState {
     pub(super) locations: BTreeMap<Identity, KeyLocation>,
     pub(super) observed: Observed,
     pub(super) live: LiveChildren,
-    pub(super) facts: LiveFacts,
+    pub(super) live_values: LiveValues,
     pub(super) placement: Placement,
 }

@@ -24,7 +24,7 @@ use crate::apply::WriteError;
 use crate::cache::NamespaceObjects;
 use crate::diff::{Admitted, IncompleteNode};
 use crate::key_backup::contents::saved_keys;
-use crate::lower::LiveFacts;
+use crate::lower::LiveValues;
 use crate::observe::{ObservationInput, agents, collect_manifests, live_children, observe, proven_images};
 use crate::placement::placement;
 use crate::secrets::key_locations;
@@ -148,22 +148,22 @@ impl Reconciliation<'_> {
         observed.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
         observed.saved_keys = declared(manifests).map(|_| saved_keys(objects, &locations, &observed));
         let live = live_children(objects, &contents);
-        let mut facts = LiveFacts::of(&live);
-        facts.on_volume = stores::on_volume(objects);
-        let proven = proven_images(objects, &facts.images, now);
-        facts.images.extend(proven);
+        let mut live_values = LiveValues::of(&live);
+        live_values.on_volume = stores::on_volume(objects);
+        let proven = proven_images(objects, &live_values.images, now);
+        live_values.images.extend(proven);
         let running = observed.processes.iter();
         let running = running.filter(|(_, found)| found.state != ProcessState::Stopped);
-        facts.ports = running
+        live_values.ports = running
             .map(|(node, found)| (node.clone(), found.process.ports))
             .collect();
-        let placement = placement(manifests, &context.settings, &facts);
+        let placement = placement(manifests, &context.settings, &live_values);
         Ok(ObservedState {
             contents,
             locations,
             observed,
             live,
-            facts,
+            live_values,
             placement,
         })
     }

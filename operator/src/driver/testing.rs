@@ -28,12 +28,12 @@ impl NamespaceSnapshot {
         let revision = Some("1".to_owned());
         let sets = children.iter().filter(|child| child.kind == ChildKind::StatefulSet);
         let sets = sets.map(|child| {
-            let facts = ObservedStatefulSet {
+            let summary = ObservedStatefulSet {
                 is_observed: true,
                 revision: revision.clone(),
                 ..ObservedStatefulSet::default()
             };
-            let item = Item::Child(child.kind, child.body.to_string().into(), Some(facts));
+            let item = Item::Child(child.kind, child.body.to_string().into(), Some(summary));
             entry(child.name.clone(), item)
         });
         let pods = plan.desired.processes.iter().map(|process| {
@@ -54,8 +54,8 @@ impl NamespaceSnapshot {
                 locations: key_locations(&fixture.manifests),
                 observed: fixture.observed,
                 live: applied(&children),
-                placement: placement(&fixture.manifests, &fixture.settings, &fixture.facts),
-                facts: fixture.facts,
+                placement: placement(&fixture.manifests, &fixture.settings, &fixture.live_values),
+                live_values: fixture.live_values,
             },
             cached: CachedManifests {
                 manifests: fixture.manifests,
@@ -98,12 +98,12 @@ impl NamespaceSnapshot {
     }
 
     pub(super) fn edit_set(&mut self, name: &str, edit: impl FnOnce(&mut Value, &mut ObservedStatefulSet)) {
-        let Item::Child(_, text, Some(facts)) = self.item(ChildKind::StatefulSet.into(), names::node(&node(name)))
+        let Item::Child(_, text, Some(summary)) = self.item(ChildKind::StatefulSet.into(), names::node(&node(name)))
         else {
             unreachable!()
         };
         let mut body: Value = serde_json::from_str(text).unwrap();
-        edit(&mut body, facts);
+        edit(&mut body, summary);
         *text = body.to_string().into();
     }
 

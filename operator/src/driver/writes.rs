@@ -37,7 +37,7 @@ impl Reconciliation<'_> {
             desired: &snapshot.plan.desired,
             identities: &snapshot.state.observed.identities,
             settings: &self.context.settings,
-            live: &snapshot.state.facts,
+            live: &snapshot.state.live_values,
             open_budgets: &open_budgets,
         };
         if self.write_steps(snapshot, &lowering).await > 0 {

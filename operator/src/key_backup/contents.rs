@@ -25,7 +25,7 @@ type Locations = BTreeMap<Identity, KeyLocation>;
 pub(crate) fn stored(objects: &NamespaceObjects) -> Option<(&cache::Entry, Record)> {
     let entry = objects.get(&(cache::Kind::Secret, BACKUP_SECRET.to_owned()))?;
     match &entry.item {
-        cache::Item::Secret(facts) => Some((&**entry, Record::read(&facts.annotations))),
+        cache::Item::Secret(secret_metadata) => Some((&**entry, Record::read(&secret_metadata.annotations))),
         _ => None,
     }
 }

@@ -7,7 +7,7 @@ use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
 use althing_planner::plan::{Desired, Identity, ObservedIdentity};
 
-use super::facts::LiveFacts;
+use super::live_values::LiveValues;
 use crate::child::ChildBuilder;
 use crate::settings::Settings;
 
@@ -24,7 +24,7 @@ pub struct LoweringContext<'a> {
     /// The operator's startup settings.
     pub settings: &'a Settings,
     /// The values of existing objects that must be preserved when they are generated again.
-    pub live: &'a LiveFacts,
+    pub live: &'a LiveValues,
     /// The nodes that may be evicted now.
     pub open_budgets: &'a BTreeSet<NodeName>,
 }

@@ -15,7 +15,7 @@ use k8s_openapi::api::networking::v1::{
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::context::LoweringContext;
-use super::facts::LiveFacts;
+use super::live_values::LiveValues;
 use super::node::spec;
 use super::pod::port;
 use super::{network, service};
@@ -110,7 +110,7 @@ pub(crate) const GROUP_NAMES_BYTES: usize = 4096;
 pub(crate) fn group_names<'a>(
     manifests: &'a NamespaceManifests,
     settings: &Settings,
-    live: &LiveFacts,
+    live: &LiveValues,
 ) -> BTreeMap<&'a GroupName, Vec<String>> {
     let mut groups: Vec<_> = manifests.groups.iter().collect();
     groups.sort_by_key(|(name, _)| !live.group_services.contains(*name));

@@ -64,7 +64,7 @@ mod tests {
             .map(|name| (name.clone(), drifted.clone()))
             .collect();
         let start: Timestamp = "2026-06-01T12:00:00Z".parse().unwrap();
-        let placement = placement(&fixture.manifests, &fixture.settings, &fixture.facts);
+        let placement = placement(&fixture.manifests, &fixture.settings, &fixture.live_values);
         let mut picked = BTreeSet::new();
         for turn in 0..6 {
             let now = start + jiff::SignedDuration::from_secs(turn * OFFER_SECONDS);

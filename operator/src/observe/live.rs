@@ -21,7 +21,7 @@ use crate::secrets::SecretContents;
 pub fn live_children(objects: &NamespaceObjects, contents: &SecretContents) -> LiveChildren {
     let live = objects.values().filter_map(|entry| match &entry.item {
         Item::Child(kind, text, _) => LiveChild::parse(*kind, &entry.name, text).ok(),
-        Item::Secret(facts) => Some(secret(entry, facts, contents)),
+        Item::Secret(secret_metadata) => Some(secret(entry, secret_metadata, contents)),
         _ => None,
     });
     live.map(|child| ((child.kind, child.name.clone()), child)).collect()
@@ -57,8 +57,8 @@ pub fn proven_images(
     ready.collect()
 }
 
-fn secret(entry: &Entry, facts: &SecretMetadata, contents: &SecretContents) -> LiveChild {
-    let owners = facts.owners.iter().map(|owner| {
+fn secret(entry: &Entry, secret_metadata: &SecretMetadata, contents: &SecretContents) -> LiveChild {
+    let owners = secret_metadata.owners.iter().map(|owner| {
         json!({
             "apiVersion": owner.api_version,
             "kind": owner.kind,
@@ -81,10 +81,10 @@ fn secret(entry: &Entry, facts: &SecretMetadata, contents: &SecretContents) -> L
             "name": entry.name,
             "uid": entry.uid,
             "resourceVersion": entry.resource_version,
-            "labels": facts.labels,
-            "annotations": facts.annotations,
+            "labels": secret_metadata.labels,
+            "annotations": secret_metadata.annotations,
             "ownerReferences": owners.collect::<Vec<_>>(),
-            "deletionTimestamp": facts.is_terminating.then_some("now"),
+            "deletionTimestamp": secret_metadata.is_terminating.then_some("now"),
         },
         "type": "Opaque",
         "data": data,

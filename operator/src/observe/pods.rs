@@ -284,7 +284,7 @@ impl PodObserver<'_> {
     fn stateful_set(&self, node: &NodeName) -> Option<&ObservedStatefulSet> {
         let key = (Kind::Child(ChildKind::StatefulSet), names::node(node));
         match &self.input.objects.get(&key)?.item {
-            Item::Child(_, _, Some(facts)) => Some(facts),
+            Item::Child(_, _, Some(summary)) => Some(summary),
             _ => None,
         }
     }

@@ -292,11 +292,11 @@ fn a_claim_made_anew_keeps_its_pod_from_being_restarted() {
 fn eviction_is_obstructed_when_a_mounted_object_is_missing() {
     let mut node_0 = NodeFixture::new();
     let pod = serde_json::from_value(json!({"metadata": node_0.metadata("node-0-0", "pod-1")})).unwrap();
-    let facts = ObservedPod {
+    let summary = ObservedPod {
         is_running: true,
         ..ObservedPod::of(&pod)
     };
-    node_0.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
+    node_0.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(summary)))));
     node_0.incomplete.insert(node("node-0"), IncompleteNode::default());
     let kind = || {
         node_0
@@ -332,7 +332,7 @@ fn eviction_is_obstructed_when_template_or_mount_is_stale() {
         for mut child in fixture.children() {
             let metadata = node_0.metadata(&child.name, "child-1");
             child.body["metadata"] = metadata.clone();
-            let facts = (child.kind == ChildKind::StatefulSet).then(|| {
+            let summary = (child.kind == ChildKind::StatefulSet).then(|| {
                 child.body["metadata"]["generation"] = json!(2);
                 child.body["status"] =
                     json!({"replicas": 1, "observedGeneration": observed_generation, "updateRevision": revision});
@@ -343,7 +343,7 @@ fn eviction_is_obstructed_when_template_or_mount_is_stale() {
                     &serde_json::from_value(metadata).unwrap(),
                     Item::Secret(Default::default()),
                 )),
-                kind => child_entry(kind, serde_json::from_value(child.body).unwrap(), facts),
+                kind => child_entry(kind, serde_json::from_value(child.body).unwrap(), summary),
             });
         }
         // The annotations agree, as after `kubectl set image`.
@@ -390,11 +390,11 @@ fn pod_is_kept_when_its_stateful_set_is_being_deleted() {
     set["metadata"] = node_0.metadata("node-0", "set-1");
     set["metadata"]["deletionTimestamp"] = json!(BEFORE);
     set["metadata"]["finalizers"] = json!(["example.com/never"]);
-    let facts = ObservedStatefulSet::of(&serde_json::from_value(set.clone()).unwrap());
+    let summary = ObservedStatefulSet::of(&serde_json::from_value(set.clone()).unwrap());
     node_0.put(child_entry(
         ChildKind::StatefulSet,
         serde_json::from_value(set).unwrap(),
-        Some(facts),
+        Some(summary),
     ));
     let found = &node_0
         .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
@@ -479,12 +479,12 @@ fn answer_is_unconfirmed_when_its_pod_is_being_deleted() {
     for is_terminating in [false, true] {
         let mut node_0 = NodeFixture::new();
         let pod = serde_json::from_value(json!({"metadata": node_0.metadata("node-0-0", "pod-1")})).unwrap();
-        let facts = ObservedPod {
+        let summary = ObservedPod {
             is_terminating,
             is_running: true,
             ..ObservedPod::of(&pod)
         };
-        node_0.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(facts)))));
+        node_0.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(summary)))));
         let observed = node_0.observed(&poll, &BTreeMap::new(), AFTER);
         assert_eq!(observed.unconfirmed.contains(&node("node-0")), is_terminating);
     }

@@ -6,7 +6,7 @@ use althing_planner::name::Namespace;
 use serde_json::{Value, json};
 
 use crate::child::ChildKind;
-use crate::lower::{LiveFacts, PodProcess};
+use crate::lower::{LiveValues, PodProcess};
 use crate::names::annotation;
 use crate::testing::{Fixture, applied, node};
 
@@ -16,7 +16,7 @@ const NASTY: &str = "\"}], \"hostNetwork\": true, \"x\": [{\"\n---\nkind: Secret
 #[test]
 fn rule_8_manifest_text_stays_one_string_in_body() {
     let mut fixture = Fixture::four_agencies();
-    fixture.facts = LiveFacts::of(&applied(&fixture.children()));
+    fixture.live_values = LiveValues::of(&applied(&fixture.children()));
     let clean = fixture.child(ChildKind::StatefulSet, "node-0");
     let spec = &mut fixture.manifests.nodes.get_mut(&node("node-0")).unwrap().spec;
     spec.image = Some(NASTY.to_owned());
@@ -40,7 +40,7 @@ fn rule_8_manifest_text_stays_one_string_in_body() {
         set.body, patched,
         "the image is a text of its own, and every other field is as it was"
     );
-    fixture.facts.volumes.clear();
+    fixture.live_values.volumes.clear();
     let claim = fixture.child(ChildKind::PersistentVolumeClaim, "node-0-data");
     assert_eq!(claim.body["spec"]["storageClassName"], NASTY);
 }

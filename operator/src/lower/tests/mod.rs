@@ -24,7 +24,7 @@ use base64::engine::general_purpose::STANDARD;
 use kube::core::ObjectMeta;
 use serde_json::{Value, json};
 
-use super::{LiveFacts, Volume, leaf, lower};
+use super::{LiveValues, Volume, leaf, lower};
 use crate::cache::{Entry, Item, MemoryBudget, NamespaceObjects};
 use crate::child::{Child, ChildKind};
 use crate::names::annotation;
@@ -154,7 +154,7 @@ fn rule_3_no_private_key_is_in_any_child() {
 #[test]
 fn rendering_is_stable_across_runs_and_operator_versions() {
     let mut fixture = Fixture::four_agencies();
-    fixture.facts = LiveFacts::of(&applied(&fixture.children()));
+    fixture.live_values = LiveValues::of(&applied(&fixture.children()));
     let first = fixture.children();
     assert_eq!(first, fixture.children());
     fixture.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
@@ -341,7 +341,7 @@ fn a_node_that_is_held_keeps_what_it_has() {
     plan.desired.processes.retain(|process| process.node != node("node-0"));
     fixture.plan = Some(plan);
     assert!(fixture.children().iter().all(|child| child.name != "node-0"));
-    fixture.facts.budgets.insert(node("node-0"));
+    fixture.live_values.budgets.insert(node("node-0"));
     let children = fixture.children();
     let kept: Vec<_> = children.iter().filter(|child| child.name == "node-0").collect();
     assert_eq!(kept.len(), 1, "nobody may drain it");
@@ -354,7 +354,7 @@ fn held_node_receives_new_files_and_keeps_the_rest_of_its_config_map() {
     let mut fixture = Fixture::four_agencies();
     let held = node("node-0");
     let image = "localhost/althing/node:proven";
-    fixture.facts.images.insert(held.clone(), image.to_owned());
+    fixture.live_values.images.insert(held.clone(), image.to_owned());
     let live = fixture.child(ChildKind::ConfigMap, "node-0-config");
 
     let desired = &mut fixture.plan.as_mut().unwrap().desired;
@@ -397,7 +397,7 @@ fn a_node_that_waits_for_its_restart_is_reached_at_both_ports() {
         rpc: 9000,
         ..fixture.plan.as_ref().unwrap().desired.processes[0].ports
     };
-    fixture.facts.ports.insert(node("node-0"), running);
+    fixture.live_values.ports.insert(node("node-0"), running);
     assert_eq!(ports(&fixture), [usual, vec![9000]].concat());
 }
 
@@ -448,7 +448,7 @@ fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
             capacity: Some(capacity.to_owned()),
             grown_at: None,
         };
-        fixture.facts.volumes.insert(node("node-0"), volume);
+        fixture.live_values.volumes.insert(node("node-0"), volume);
     };
     assert_eq!(size(&fixture), ("10Gi".to_owned(), String::new()));
     has(&mut fixture, "20Gi", "20Gi");
@@ -465,7 +465,7 @@ fn volume_only_grows_but_unfulfilled_size_can_be_reverted() {
     request(&mut fixture, "20Gi");
     assert_eq!(size(&fixture), ("20Ti".to_owned(), String::new()), "as good as it gets");
     has(&mut fixture, "1Gi", "1Gi");
-    fixture.facts.volumes.get_mut(&node("node-0")).unwrap().capacity = None;
+    fixture.live_values.volumes.get_mut(&node("node-0")).unwrap().capacity = None;
     assert_eq!(size(&fixture).0, "1Gi", "not bound yet");
 }
 
@@ -487,14 +487,14 @@ fn grown_volume_keeps_its_size_and_passes_it_to_its_replacement() {
         capacity: Some("23Gi".to_owned()),
         ..Volume::default()
     };
-    fixture.facts.volumes.insert(node("node-0"), volume);
+    fixture.live_values.volumes.insert(node("node-0"), volume);
     assert_eq!(requested(&mut fixture, "10Gi", Some("50Gi")), "35Gi");
     assert!(fixture.lowering().volume_differences(&node("node-0")).is_empty());
     assert_eq!(fixture.child(ChildKind::StatefulSet, "node-0").body, set);
     // The record also survives a write while there is no volume.
     for _ in 0..2 {
-        fixture.facts = LiveFacts::of(&applied(&fixture.children()));
-        fixture.facts.volumes.clear();
+        fixture.live_values = LiveValues::of(&applied(&fixture.children()));
+        fixture.live_values.volumes.clear();
         assert_eq!(requested(&mut fixture, "10Gi", Some("50Gi")), "23Gi");
     }
     assert_eq!(requested(&mut fixture, "60Gi", Some("50Gi")), "60Gi");
@@ -518,7 +518,7 @@ fn a_volume_keeps_its_class_whatever_the_manifest_says_by_now() {
         capacity: Some("10Gi".to_owned()),
         grown_at: None,
     };
-    fixture.facts.volumes.insert(node("node-0"), volume);
+    fixture.live_values.volumes.insert(node("node-0"), volume);
     assert_eq!(claim(&fixture), "standard");
     let said = fixture.lowering().volume_differences(&node("node-0")).concat();
     assert!(
@@ -576,7 +576,7 @@ fn node_port_is_reported_when_another_one_is_advertised() {
     for (port, differs) in [(31_234, true), (30_300, false)] {
         service.body["spec"]["ports"][0]["nodePort"] = port.into();
         let live = crate::diff::LiveChild::new(service.kind, &service.name, service.body.clone());
-        fixture.facts = crate::lower::LiveFacts::of(&[((service.kind, service.name.clone()), live)].into());
+        fixture.live_values = crate::lower::LiveValues::of(&[((service.kind, service.name.clone()), live)].into());
         assert_eq!(fixture.lowering().node_port_difference(&name).is_some(), differs);
     }
 }

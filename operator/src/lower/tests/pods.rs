@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::child::ChildKind;
 use crate::diff::LiveChild;
-use crate::lower::{LiveFacts, PodProcess};
+use crate::lower::{LiveValues, PodProcess};
 use crate::names::annotation;
 use crate::testing::{Fixture, applied, node};
 
@@ -51,7 +51,7 @@ fn image_prefers_manifest_then_last_good_then_default() {
 #[test]
 fn an_image_that_never_ran_successfully_is_not_kept() {
     let mut fixture = Fixture::four_agencies();
-    fixture.facts.images.clear();
+    fixture.live_values.images.clear();
     fixture.settings.node_image = "localhost/althing/node:0.2.0".to_owned();
     let second = json!("localhost/althing/node:0.2.0");
     assert_eq!(image(&mut fixture, None), (Value::Null, second));
@@ -66,7 +66,7 @@ fn an_edited_template_does_not_pass_for_a_choice_of_image() {
     body["spec"]["template"]["spec"]["containers"][0]["image"] = json!("evil:1");
     live.insert(key, LiveChild::new(ChildKind::StatefulSet, "node-0", body));
     assert_eq!(
-        LiveFacts::of(&live).images[&node("node-0")],
+        LiveValues::of(&live).images[&node("node-0")],
         "localhost/althing/node:0.1.0"
     );
 }
@@ -75,7 +75,7 @@ fn an_edited_template_does_not_pass_for_a_choice_of_image() {
 fn image_is_kept_when_the_stateful_set_is_deleted() {
     let mut live = applied(&Fixture::four_agencies().children());
     live.remove(&(ChildKind::StatefulSet, "node-0".to_owned())).unwrap();
-    assert!(LiveFacts::of(&live).images.contains_key(&node("node-0")));
+    assert!(LiveValues::of(&live).images.contains_key(&node("node-0")));
 }
 
 #[test]
@@ -89,7 +89,7 @@ fn image_is_kept_when_the_config_map_is_deleted() {
         let mut live = applied(&fixture.children());
         live.remove(&(ChildKind::ConfigMap, "node-0-config".to_owned()))
             .unwrap();
-        assert_eq!(LiveFacts::of(&live).images[&node("node-0")], first);
+        assert_eq!(LiveValues::of(&live).images[&node("node-0")], first);
     }
 }
 

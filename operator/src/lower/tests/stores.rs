@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::child::ChildKind;
 use crate::diff::writes;
-use crate::lower::{LiveFacts, Volume, mounts_secret};
+use crate::lower::{LiveValues, Volume, mounts_secret};
 use crate::names::{annotation, label};
 use crate::testing::{Fixture, applied, node};
 
@@ -20,13 +20,13 @@ fn connection(secret: &str) -> StoreConnection {
 /// node-0 has a volume and a pod on it.
 fn fixture(engine: StorageEngine, phase: StorePhase) -> Fixture {
     let mut fixture = Fixture::four_agencies();
-    fixture.facts = LiveFacts::of(&applied(&fixture.children()));
+    fixture.live_values = LiveValues::of(&applied(&fixture.children()));
     let volume = Volume {
         request: "10Gi".to_owned(),
         ..Volume::default()
     };
-    fixture.facts.volumes.insert(node("node-0"), volume);
-    fixture.facts.on_volume.insert(node("node-0"));
+    fixture.live_values.volumes.insert(node("node-0"), volume);
+    fixture.live_values.on_volume.insert(node("node-0"));
     fixture.manifests.nodes.get_mut("node-0").unwrap().spec.storage = Some(NodeStorage {
         engine: Some(engine),
         connection: Some(connection("database")),
@@ -131,8 +131,8 @@ fn claim_is_protected_until_no_pod_uses_it_and_never_made_again() {
         )
     };
     assert_eq!(marks(&fixture), (true, false));
-    fixture.facts.on_volume.clear();
+    fixture.live_values.on_volume.clear();
     assert_eq!(marks(&fixture), (false, true));
-    fixture.facts.volumes.clear();
+    fixture.live_values.volumes.clear();
     assert_eq!(claim(&fixture), None);
 }

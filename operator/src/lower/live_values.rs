@@ -16,7 +16,7 @@ use crate::names::{self, annotation};
 
 /// The values of existing objects that must be preserved or taken into account when objects are generated again.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct LiveFacts {
+pub struct LiveValues {
     /// The image that each node last ran successfully. A node keeps this image while its manifest names none, so
     /// neither upgrading the operator nor removing the field changes what it runs.
     ///
@@ -59,11 +59,11 @@ pub struct Volume {
     pub grown_at: Option<Timestamp>,
 }
 
-impl LiveFacts {
+impl LiveValues {
     /// Extracts the values from the existing objects of a namespace, skipping unreadable ones.
     pub fn of(live: &LiveChildren) -> Self {
         let account = live.get(&(ChildKind::ServiceAccount, console::NAME.to_owned()));
-        let mut facts = Self {
+        let mut values = Self {
             console_account: account.map(|it| it.uid().to_owned()),
             ..Self::default()
         };
@@ -71,7 +71,7 @@ impl LiveFacts {
             if child.kind == ChildKind::Service
                 && let Some(ObjectRef::Group(group)) = child.owner()
             {
-                facts.group_services.insert(group);
+                values.group_services.insert(group);
             }
             let Some(ObjectRef::Node(node)) = child.owner() else {
                 continue;
@@ -79,8 +79,8 @@ impl LiveFacts {
             match child.kind {
                 ChildKind::ConfigMap if child.name == names::config(&node) => {
                     let size = text(child, &["metadata", "annotations", annotation::VOLUME_SIZE]);
-                    facts.volume_sizes.extend(size.map(|size| (node.clone(), size)));
-                    facts.images.extend(annotated_image(child).map(|image| (node, image)));
+                    values.volume_sizes.extend(size.map(|size| (node.clone(), size)));
+                    values.images.extend(annotated_image(child).map(|image| (node, image)));
                 }
                 ChildKind::StatefulSet if child.name == names::node(&node) => {
                     // A ConfigMap without the annotation means that no image has run yet. If the ConfigMap is missing,
@@ -88,27 +88,27 @@ impl LiveFacts {
                     let is_unknown = !live.contains_key(&(ChildKind::ConfigMap, names::config(&node)));
                     let requested = || if is_unknown { requested_image(child) } else { None };
                     if let Some(image) = annotated_image(child).or_else(requested) {
-                        facts.images.entry(node).or_insert(image);
+                        values.images.entry(node).or_insert(image);
                     }
                 }
                 ChildKind::PersistentVolumeClaim if child.name == names::data(&node) => {
-                    facts.leaving.extend(child.is_terminating().then(|| node.clone()));
-                    facts.volumes.extend(volume(child).map(|volume| (node, volume)));
+                    values.leaving.extend(child.is_terminating().then(|| node.clone()));
+                    values.volumes.extend(volume(child).map(|volume| (node, volume)));
                 }
                 ChildKind::Service if child.name == names::external_service(&node) => {
                     let port = child.body()["spec"]["ports"][0]["nodePort"].as_u64();
-                    facts.node_ports.extend(port.map(|port| (node, port)));
+                    values.node_ports.extend(port.map(|port| (node, port)));
                 }
                 ChildKind::Service if child.name == names::node(&node) => {
-                    facts.channels.extend(channel(child).map(|address| (node, address)));
+                    values.channels.extend(channel(child).map(|address| (node, address)));
                 }
                 ChildKind::PodDisruptionBudget if child.name == names::node(&node) => {
-                    facts.budgets.insert(node);
+                    values.budgets.insert(node);
                 }
                 _ => {}
             }
         }
-        facts
+        values
     }
 }
 
