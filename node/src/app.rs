@@ -26,7 +26,7 @@ use crate::VERSION;
 use crate::admin::Admin;
 use crate::admin::sampler::Sampler;
 use crate::backend::client_threads::ClientThreads;
-use crate::backend::{NodeFacts, NodeRpc};
+use crate::backend::{BackendInputs, NodeRpc};
 use crate::encryption::DiskKey;
 use crate::files::NodeFiles;
 use crate::metrics::NodeMetrics;
@@ -122,7 +122,7 @@ impl Node {
         groups.follow_peers(network.clone(), stop.clone());
 
         let (amop, amop_task) = crate::relay::amop::connect(&network, &mut registry, stop.clone());
-        let backend = NodeRpc::new(NodeFacts {
+        let backend = NodeRpc::new(BackendInputs {
             amop,
             key,
             disk_key,

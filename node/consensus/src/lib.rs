@@ -57,7 +57,7 @@ pub use message::{BlockRole, FUTURE_HEIGHTS, Limits, MessageRefusal, Unverified,
 pub use output::{Evidence, Output, Refusal, SignedTag, To};
 pub use protocol::{CertificateError, Consensus, Protocol};
 pub use record::{Record, VoteSequence};
-pub use recovery::{Adoption, OtherBranch, RecoveryFacts};
+pub use recovery::{Adoption, OtherBranch, RecoveryInputs};
 pub use settings::Settings;
 pub use status::ConsensusStatus;
 

@@ -13,7 +13,7 @@ use althing_types::Recovery;
 
 /// The inputs from which a node decides whether a quorum-recovery document applies to its next block.
 #[derive(Clone, Debug)]
-pub struct RecoveryFacts<'a> {
+pub struct RecoveryInputs<'a> {
     /// The height of the newest block.
     pub head: u64,
     /// The quorum-recovery document that the administrator has installed for this ledger, if any.
@@ -67,7 +67,7 @@ impl OtherBranch {
     }
 }
 
-impl RecoveryFacts<'_> {
+impl RecoveryInputs<'_> {
     /// Returns whether the installed quorum-recovery document applies at the newest block, or why it does not.
     pub fn adoption(&self) -> Adoption {
         let Some(installed) = self.installed else {
@@ -140,8 +140,8 @@ mod tests {
         }
     }
 
-    fn facts(head: u64, installed: Option<&Recovery>, adopted: Option<B256>) -> RecoveryFacts<'_> {
-        RecoveryFacts {
+    fn recovery_inputs(head: u64, installed: Option<&Recovery>, adopted: Option<B256>) -> RecoveryInputs<'_> {
+        RecoveryInputs {
             head,
             installed,
             fault: None,
@@ -154,9 +154,9 @@ mod tests {
     fn recovery_is_not_crossed_when_it_is_not_installed() {
         let second = second();
         for (head, installed) in [(10, None), (9, Some(&second)), (30, Some(&second))] {
-            let facts = facts(head, installed, None);
-            assert_eq!(facts.check_import(Some(FIRST)), Err(OtherBranch::NotInstalled(FIRST)));
-            assert_eq!(facts.check_import(None), Ok(()));
+            let inputs = recovery_inputs(head, installed, None);
+            assert_eq!(inputs.check_import(Some(FIRST)), Err(OtherBranch::NotInstalled(FIRST)));
+            assert_eq!(inputs.check_import(None), Ok(()));
         }
     }
 
@@ -168,10 +168,10 @@ mod tests {
             (10, Some(OTHER), FIRST),
             (20, None, second.digest(hash)),
         ] {
-            let facts = facts(head, Some(&second), adopted);
-            assert_eq!(facts.check_import(Some(digest)), Ok(()));
+            let inputs = recovery_inputs(head, Some(&second), adopted);
+            assert_eq!(inputs.check_import(Some(digest)), Ok(()));
             for carried in [None, Some(OTHER)] {
-                assert_eq!(facts.check_import(carried), Err(OtherBranch::Without(digest)));
+                assert_eq!(inputs.check_import(carried), Err(OtherBranch::Without(digest)));
             }
         }
     }
@@ -179,27 +179,30 @@ mod tests {
     #[test]
     fn invalid_document_has_no_effect() {
         let second = second();
-        let facts = RecoveryFacts {
+        let inputs = RecoveryInputs {
             fault: Some("unsigned".to_owned()),
-            ..facts(20, Some(&second), None)
+            ..recovery_inputs(20, Some(&second), None)
         };
-        assert_eq!(facts.adoption(), Adoption::Refused("unsigned".to_owned()));
-        assert_eq!(facts.check_import(None), Ok(()));
+        assert_eq!(inputs.adoption(), Adoption::Refused("unsigned".to_owned()));
+        assert_eq!(inputs.check_import(None), Ok(()));
     }
 
     #[test]
     fn adopted_recovery_binds_until_a_document_replaces_it() {
         let silent = second();
         for installed in [None, Some(&silent)] {
-            let facts = facts(20, installed, Some(OTHER));
-            assert_ne!(facts.adoption(), Adoption::Due);
-            assert_eq!(facts.check_import(Some(OTHER)), Ok(()));
-            assert_eq!(facts.check_import(None), Err(OtherBranch::Without(OTHER)));
+            let inputs = recovery_inputs(20, installed, Some(OTHER));
+            assert_ne!(inputs.adoption(), Adoption::Due);
+            assert_eq!(inputs.check_import(Some(OTHER)), Ok(()));
+            assert_eq!(inputs.check_import(None), Err(OtherBranch::Without(OTHER)));
         }
         let replacing = Recovery {
             replaces: Some(OTHER),
             ..silent
         };
-        assert_eq!(facts(20, Some(&replacing), Some(OTHER)).adoption(), Adoption::Due);
+        assert_eq!(
+            recovery_inputs(20, Some(&replacing), Some(OTHER)).adoption(),
+            Adoption::Due
+        );
     }
 }

@@ -9,11 +9,11 @@
 //!                                                      └────▶ consensus of H+1: new sealers and domain, after the vote log
 //! ```
 //!
-//! Heights above H+1 are decided as usual, in the same domain. [`RecoveryFacts`] implements the rules.
+//! Heights above H+1 are decided as usual, in the same domain. [`RecoveryInputs`] implements the rules.
 
 use std::sync::Arc;
 
-use althing_consensus::{Adoption, Record, RecoveredHeight, RecoveryFacts};
+use althing_consensus::{Adoption, Record, RecoveredHeight, RecoveryInputs};
 use althing_crypto::Suite;
 use althing_execution::{GOVERNANCE, check_recovery, governance, recover_call};
 use althing_governance::RecoveryRefusal;
@@ -140,11 +140,11 @@ pub(crate) enum RecoveryStatus {
 /// # Errors
 ///
 /// Fails if the ledger cannot be read.
-pub(crate) fn facts<'a>(
+pub(crate) fn recovery_inputs<'a>(
     installed: &'a RecoveryFile,
     adopted: Option<&AdoptedRecovery>,
     ledger: &Ledger,
-) -> Result<RecoveryFacts<'a>, HaltReason> {
+) -> Result<RecoveryInputs<'a>, HaltReason> {
     let head = ledger.head();
     let installed = installed.document(ledger).ok().flatten().map(Arc::as_ref);
     let fault = match installed.filter(|recovery| recovery.height == head.height) {
@@ -158,7 +158,7 @@ pub(crate) fn facts<'a>(
                 .err()
         }
     };
-    Ok(RecoveryFacts {
+    Ok(RecoveryInputs {
         head: head.height,
         installed,
         fault: fault.map(|fault| fault.to_string()),
@@ -186,7 +186,7 @@ pub(crate) fn evaluate(
         Ok(None) => return Ok(RecoveryStatus::Absent),
         Err(why) => return Ok(RecoveryStatus::Refused(why.to_string())),
     };
-    Ok(match facts(installed, adopted, ledger)?.adoption() {
+    Ok(match recovery_inputs(installed, adopted, ledger)?.adoption() {
         Adoption::Absent => RecoveryStatus::Absent,
         Adoption::Pending => RecoveryStatus::Pending,
         Adoption::Due => RecoveryStatus::Due(found),

@@ -12,4 +12,4 @@ mod submit;
 mod traces;
 
 pub use group::GroupRpc;
-pub use node::{NodeFacts, NodeRpc};
+pub use node::{BackendInputs, NodeRpc};

@@ -23,7 +23,7 @@ use crate::supervisor::lifecycle::{GroupLifecycles, RequestedState};
 
 /// The inputs for constructing a node's backend.
 #[derive(Debug)]
-pub struct NodeFacts {
+pub struct BackendInputs {
     pub groups: Arc<Groups>,
     /// The group that is served at the path `/`. `None` selects the lowest running group.
     pub default_group: Option<GroupId>,
@@ -48,19 +48,19 @@ pub struct NodeFacts {
 /// The implementation of the RPC server's `NodeBackend`.
 #[derive(Debug)]
 pub struct NodeRpc {
-    facts: NodeFacts,
+    inputs: BackendInputs,
 }
 
 impl NodeRpc {
-    pub const fn new(facts: NodeFacts) -> Self {
-        Self { facts }
+    pub const fn new(inputs: BackendInputs) -> Self {
+        Self { inputs }
     }
 }
 
 impl NodeRpc {
     /// Returns whether a group exists without running: it has failed, is still opening or was stopped.
     fn is_known(&self, id: GroupId) -> bool {
-        let groups = &self.facts.groups;
+        let groups = &self.inputs.groups;
         groups.failure(id).is_some() || groups.inactive().get(&id) == Some(&RequestedState::Stopped)
     }
 }
@@ -85,27 +85,27 @@ fn certificates_of(peer: &althing_network::PeerInfo) -> (NodeId, CertificateStat
 
 impl NodeBackend for NodeRpc {
     fn groups(&self) -> Vec<GroupId> {
-        self.facts.groups.running().iter().map(|group| group.id()).collect()
+        self.inputs.groups.running().iter().map(|group| group.id()).collect()
     }
 
     fn group(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
-        match self.facts.groups.get(id) {
+        match self.inputs.groups.get(id) {
             // Created per request, so that the ledger is held only for the request's duration.
-            Some(group) => Ok(Arc::new(GroupRpc::new(group, self.facts.network.clone()))),
+            Some(group) => Ok(Arc::new(GroupRpc::new(group, self.inputs.network.clone()))),
             None if self.is_known(id) => Err(GroupUnavailable::NotReady(id)),
             None => Err(GroupUnavailable::Missing(id)),
         }
     }
 
     fn default_group(&self) -> Option<GroupId> {
-        self.facts.default_group.or_else(|| self.facts.groups.lowest())
+        self.inputs.default_group.or_else(|| self.inputs.groups.lowest())
     }
 
     fn client_version(&self) -> ClientVersion {
         ClientVersion {
             version: VERSION.to_owned(),
-            chain_id: self.facts.chain_id,
-            version_suffix: self.facts.version_suffix,
+            chain_id: self.inputs.chain_id,
+            version_suffix: self.inputs.version_suffix,
             build_time: String::new(),
             build_type: format!("{}/{}", std::env::consts::OS, std::env::consts::ARCH),
             git_branch: String::new(),
@@ -114,13 +114,13 @@ impl NodeBackend for NodeRpc {
     }
 
     fn own(&self) -> PeerInfo {
-        let identity = self.facts.network.identity();
+        let identity = self.inputs.network.identity();
         PeerInfo {
             node_id: identity.node_id,
-            address: Some(self.facts.network.local_address()),
+            address: Some(self.inputs.network.local_address()),
             agency: identity.agency,
             name: identity.name,
-            topics: self.facts.amop.topics_of(&identity.node_id),
+            topics: self.inputs.amop.topics_of(&identity.node_id),
         }
     }
 
@@ -130,21 +130,21 @@ impl NodeBackend for NodeRpc {
             address: Some(peer.address),
             agency: peer.agency,
             name: peer.name,
-            topics: self.facts.amop.topics_of(&peer.node_id),
+            topics: self.inputs.amop.topics_of(&peer.node_id),
         };
-        self.facts.network.peers().into_iter().map(info).collect()
+        self.inputs.network.peers().into_iter().map(info).collect()
     }
 
     fn configured_peers(&self) -> Vec<String> {
-        self.facts.network.configured_peers().into_iter().collect()
+        self.inputs.network.configured_peers().into_iter().collect()
     }
 
     fn amop(&self) -> &Arc<Amop> {
-        &self.facts.amop
+        &self.inputs.amop
     }
 
     fn exchange_bundles(&self, given: Vec<SignedBundle>, known: &BTreeSet<B256>) -> BundleExchange {
-        self.facts.bundles.exchange(given, known)
+        self.inputs.bundles.exchange(given, known)
     }
 
     fn listening(&self) -> bool {
@@ -152,10 +152,10 @@ impl NodeBackend for NodeRpc {
     }
 
     fn status(&self) -> NodeStatus {
-        let inactive = self.facts.groups.inactive().into_iter();
+        let inactive = self.inputs.groups.inactive().into_iter();
         let inactive = inactive.map(|(id, decided)| (id, describe_inactive(id, decided)));
         let failed = self
-            .facts
+            .inputs
             .groups
             .failures()
             .into_iter()
@@ -169,10 +169,10 @@ impl NodeBackend for NodeRpc {
                 };
                 (id, status)
             });
-        let opening = self.facts.groups.opening();
+        let opening = self.inputs.groups.opening();
         let failed_restores = opening.keys().filter_map(|id| {
             let status = BackupStatus {
-                error: Some(self.facts.groups.startup_tasks.restore_failure(*id)?),
+                error: Some(self.inputs.groups.startup_tasks.restore_failure(*id)?),
                 ..BackupStatus::default()
             };
             Some((*id, status))
@@ -184,7 +184,7 @@ impl NodeBackend for NodeRpc {
             };
             (*id, status)
         });
-        let running = self.facts.groups.running();
+        let running = self.inputs.groups.running();
         let backups = running
             .iter()
             .filter_map(|group| Some((group.id(), group.backups()?.status())));
@@ -193,23 +193,23 @@ impl NodeBackend for NodeRpc {
         NodeStatus {
             version: VERSION.to_owned(),
             protocol_version: crate::release::Release::running().versions.newest(),
-            node_id: Some(self.facts.network.node_id()),
-            started_at: self.facts.started_at,
+            node_id: Some(self.inputs.network.node_id()),
+            started_at: self.inputs.started_at,
             tls: TlsStatus {
-                certificates: Some(own_certificates(&self.facts.network)),
-                peers: self.facts.network.peers().iter().map(certificates_of).collect(),
+                certificates: Some(own_certificates(&self.inputs.network)),
+                peers: self.inputs.network.peers().iter().map(certificates_of).collect(),
             },
             groups: opening.chain(failed).chain(running).collect(),
-            stores: self.facts.groups.stores.statuses(),
+            stores: self.inputs.groups.stores.statuses(),
             backups,
-            encryption: self.facts.disk_key.status(),
-            signer_problem: self.facts.key.fault().map(|fault| fault.to_string()),
-            disk: self.facts.metrics.disk(),
+            encryption: self.inputs.disk_key.status(),
+            signer_problem: self.inputs.key.fault().map(|fault| fault.to_string()),
+            disk: self.inputs.metrics.disk(),
         }
     }
 
     fn lifecycle(&self) -> Option<&dyn GroupLifecycle> {
-        let lifecycle = self.facts.lifecycle.as_ref();
+        let lifecycle = self.inputs.lifecycle.as_ref();
         lifecycle.map(|lifecycle| lifecycle as &dyn GroupLifecycle)
     }
 }

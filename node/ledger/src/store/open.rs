@@ -25,7 +25,7 @@ use super::horizon::Horizon;
 use super::link::{Claim, Lineage, Link, fenced, lineage};
 use super::monitor::Monitor;
 use super::move_state::MoveState;
-use super::open_mode::{Facts, OpenMode};
+use super::open_mode::{OpenMode, OpenState};
 use super::reader::{StoreReader, head, record, snapshots_at};
 use super::upload;
 use super::votes::{FoundVotes, StoredVotes, file_error};
@@ -103,8 +103,8 @@ impl Opening<'_> {
         let link = self.connect(disk)?;
         let seen = link.store.owner(Lane::Votes)?;
         let lineage = lineage(&binding, seen.as_ref());
-        let facts = self.facts(&link, lineage)?;
-        if facts
+        let state = self.observe(&link, lineage)?;
+        if state
             .mode(self.config)
             .inspect_err(|error| remember_fence(&link, error))?
             == OpenMode::Apart
@@ -113,17 +113,17 @@ impl Opening<'_> {
         }
         // Record a restore now: the claim overwrites the owner record, which may be the only evidence of it.
         link.disk
-            .remember(|binding| binding.has_lost_votes = facts.is_restored())?;
+            .remember(|binding| binding.has_lost_votes = state.is_restored())?;
         link.store.create()?;
         let (votes, mut blocks) = link.claim(seen.as_ref(), self.unix_ms)?;
         // The former owner may have written until now, and even have moved out.
-        let facts = self.facts(&link, lineage)?;
-        let mode = facts.mode(self.config)?;
+        let state = self.observe(&link, lineage)?;
+        let mode = state.mode(self.config)?;
         if mode == OpenMode::Apart {
             return Ok(None);
         }
         let epoch = votes.owner().epoch;
-        let votes = self.open_votes(&link, votes, &mut blocks, &facts, mode)?;
+        let votes = self.open_votes(&link, votes, &mut blocks, &state, mode)?;
         // Until the disk is bound, the node can go back to its own ledger and its file of votes.
         match mode {
             OpenMode::Upload => upload::upload(&link, &mut blocks)?,
@@ -132,7 +132,7 @@ impl Opening<'_> {
         }
         link.disk.remember(|binding| {
             binding.is_bound = true;
-            binding.is_copying = facts.local.is_none();
+            binding.is_copying = state.local.is_none();
             binding.needs_upload = mode == OpenMode::Upload;
             binding.has_lost_votes = false;
             binding.epoch = epoch;
@@ -142,8 +142,8 @@ impl Opening<'_> {
         })?;
         self.remove_votes_file()?;
         info!(store = link.store.address(), epoch, "the database is claimed");
-        self.settle(&link, &mut blocks, &facts, mode)?;
-        let is_disk_behind = mode != OpenMode::Upload && mode != OpenMode::New && facts.local < facts.stored;
+        self.settle(&link, &mut blocks, &state, mode)?;
+        let is_disk_behind = mode != OpenMode::Upload && mode != OpenMode::New && state.local < state.stored;
         Ok(Some(Claimed {
             opening: self,
             link,
@@ -155,11 +155,11 @@ impl Opening<'_> {
 
     /// Brings the external database up to date with the disk once this process has exclusive write access. If the disk
     /// has no valid ledger, clears the disk instead.
-    fn settle(&self, link: &Link, blocks: &mut Claim, facts: &Facts, mode: OpenMode) -> Result<(), StorageError> {
+    fn settle(&self, link: &Link, blocks: &mut Claim, state: &OpenState, mode: OpenMode) -> Result<(), StorageError> {
         if MoveState::read(&link.reader)? != MoveState::Whole {
             blocks.write(&MoveState::Whole.batch())?;
         }
-        match facts.local {
+        match state.local {
             Some(height) if mode == OpenMode::Upload => {
                 info!("the ledger has moved into the database; the local disk is only a copy now");
                 self.horizon()
@@ -241,7 +241,7 @@ impl Opening<'_> {
         }))
     }
 
-    fn facts(&self, link: &Link, lineage: Lineage) -> Result<Facts, StorageError> {
+    fn observe(&self, link: &Link, lineage: Lineage) -> Result<OpenState, StorageError> {
         let binding = link.disk.binding();
         let local = if binding.is_copying {
             None
@@ -268,7 +268,7 @@ impl Opening<'_> {
             }
             _ => false,
         };
-        Ok(Facts {
+        Ok(OpenState {
             local,
             stored: if is_unproved { None } else { stored },
             move_state,
@@ -287,24 +287,24 @@ impl Opening<'_> {
         link: &Link,
         claim: Claim,
         blocks: &mut Claim,
-        facts: &Facts,
+        state: &OpenState,
         mode: OpenMode,
     ) -> Result<StoredVotes, StorageError> {
         let found = FoundVotes::read(&link.reader)?;
         let restored = self.config.store.restored;
         // The file stays authoritative until the disk is bound, so after an earlier crash it is imported again.
         let has_file =
-            !facts.binding.is_bound && (mode == OpenMode::Upload || (mode == OpenMode::New && !found.has_records()));
+            !state.binding.is_bound && (mode == OpenMode::Upload || (mode == OpenMode::New && !found.has_records()));
         let in_file = has_file.then(|| VoteLog::open_in(self.engines.files(), self.votes_file, self.engines.cipher()));
         let in_file = in_file.transpose().map_err(file_error)?.map(|opened| opened.records);
         let is_moving_in = mode == OpenMode::Upload && in_file.as_ref().is_some_and(|records| !records.is_empty());
         if is_moving_in {
             blocks.write(&MoveState::MovingIn.batch())?;
         }
-        let is_declared = restored > found.restored.unwrap_or(facts.binding.restored);
+        let is_declared = restored > found.restored.unwrap_or(state.binding.restored);
         let votes = if let Some(records) = in_file {
             found.replace(claim, records, restored)?
-        } else if is_declared || facts.is_restored() || found.is_empty() {
+        } else if is_declared || state.is_restored() || found.is_empty() {
             error!(
                 alarm = "votes_lost",
                 "the database was restored, so its vote log counts as lost: the node abstains until it is safe"

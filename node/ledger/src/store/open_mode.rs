@@ -25,7 +25,7 @@ pub(super) enum OpenMode {
 
 /// The observed state of the disk and the external database, from which the `OpenMode` is chosen.
 #[derive(Debug)]
-pub(super) struct Facts {
+pub(super) struct OpenState {
     pub(super) binding: Binding,
     pub(super) lineage: Lineage,
     /// The height of the ledger on the local disk, or `None` if it has none. `stored` is the height in the external
@@ -41,7 +41,7 @@ pub(super) struct Facts {
     pub(super) restored: u64,
 }
 
-impl Facts {
+impl OpenState {
     /// Returns whether the local disk shows that the external database has lost writes, as after a restore from a
     /// backup.
     pub(super) fn is_restored(&self) -> bool {

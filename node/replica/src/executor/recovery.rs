@@ -9,7 +9,7 @@ use super::Executor;
 use super::import::ImportError;
 use crate::block::assemble::SealedBlock;
 use crate::block::error::AssembleError;
-use crate::recovery::{AdoptedRecovery, BlockRecovery, facts, recording};
+use crate::recovery::{AdoptedRecovery, BlockRecovery, recording, recovery_inputs};
 
 impl Executor {
     /// Returns the quorum-recovery document that the next block must record, if any.
@@ -61,9 +61,10 @@ impl Executor {
             other => ImportError::Fatal(other.into_halt_reason()),
         })?;
         let found = carried.as_ref().map(|carried| carried.digest);
-        let facts = facts(&self.installed, self.adopted.as_ref(), &context.ledger).map_err(ImportError::Fatal)?;
+        let inputs =
+            recovery_inputs(&self.installed, self.adopted.as_ref(), &context.ledger).map_err(ImportError::Fatal)?;
         let height = block.height();
-        match facts.check_import(found) {
+        match inputs.check_import(found) {
             Ok(()) => Ok(carried),
             Err(OtherBranch::NotInstalled(digest)) => {
                 Err(ImportError::NotInstalled(RecoveredHeight { height, digest }))

@@ -8,9 +8,9 @@ use crate::types::Quantity;
 
 /// Handles `web3_clientVersion`: returns the program's name, version and platform.
 pub(super) fn client_version(call: &Call<'_>) -> Answer {
-    let facts = call.session.context.node.client_version();
+    let client = call.session.context.node.client_version();
     let platform = format!("{}-{}", std::env::consts::OS, std::env::consts::ARCH);
-    call.answer(&format!("althing/v{}/{platform}", facts.version))
+    call.answer(&format!("althing/v{}/{platform}", client.version))
 }
 
 /// Handles `web3_sha3`: returns the Keccak-256 of the data, even on a chain that hashes with SM3.

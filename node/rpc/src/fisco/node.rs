@@ -35,16 +35,16 @@ struct VersionObject {
 
 /// Handles FISCO's `getClientVersion`: returns version and build information.
 pub(super) fn client_version(call: &Call<'_>) -> Answer {
-    let facts = call.session.context.node.client_version();
+    let client = call.session.context.node.client_version();
     call.answer(&VersionObject {
-        fisco: format!("{FISCO_VERSION}{}", facts.version_suffix),
+        fisco: format!("{FISCO_VERSION}{}", client.version_suffix),
         supported: FISCO_VERSION,
-        althing: facts.version,
-        chain_id: facts.chain_id.to_string(),
-        build_time: facts.build_time,
-        build_type: facts.build_type,
-        git_branch: facts.git_branch,
-        git_commit: facts.git_commit,
+        althing: client.version,
+        chain_id: client.chain_id.to_string(),
+        build_time: client.build_time,
+        build_type: client.build_type,
+        git_branch: client.git_branch,
+        git_commit: client.git_commit,
     })
 }
 
