@@ -4,7 +4,7 @@
 //! machine and `cli/kubernetes` for a cluster. Both programs include [`command::Command`] in their command lines.
 //!
 //! An agency, node or bridge agent is *local* (or *own*) in the namespace that holds its keys, and *external* in
-//! namespaces that hold only its public facts.
+//! namespaces that hold only its public data.
 //!
 //! Results go to standard output, progress and errors to standard error. The exit code is 0 for success, 1 for failure,
 //! and 2 for an invalid command line or console line.
@@ -21,7 +21,7 @@
 //! The commands:
 //!
 //! - `doctor` diagnoses problems, and `logs` has the shared parts of printing a node's log.
-//! - `founding` creates a consortium and invites agencies, and `bundle` exchanges their public facts.
+//! - `founding` creates a consortium and invites agencies, and `bundle` exchanges their public data.
 //! - `vote` lists and casts governance votes, and `recover` prepares the recovery of a group that has lost its quorum.
 //! - `resume` decides which groups of a restored namespace can be recovered without other agencies.
 //! - `backup` backs up and restores ledgers, and `store` verifies external databases.

@@ -15,7 +15,11 @@ use althing_types::{Address, NodeId};
 /// declare or other agencies request.
 pub(crate) fn index(manifests: &NamespaceManifests) -> NamespaceIndex {
     let nodes = manifests.nodes.iter().filter_map(|(name, node)| {
-        let external = node.spec.external.as_ref().and_then(|facts| facts.node_id.as_ref());
+        let external = node
+            .spec
+            .external
+            .as_ref()
+            .and_then(|public_data| public_data.node_id.as_ref());
         let own = || node.status.as_ref()?.node_id.as_ref();
         Some((name.clone(), external.or_else(own)?.parse::<NodeId>().ok()?))
     });

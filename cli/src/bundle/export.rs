@@ -1,7 +1,7 @@
 //! Builds the bundle that `bundle export` prints.
 //!
-//! Each of the namespace's own Agencies and Nodes becomes a manifest with `spec.external`, which holds the public facts
-//! that its agency signed. These facts come from the objects' statuses. Only the genesis documents are passed in
+//! Each of the namespace's own Agencies and Nodes becomes a manifest with `spec.external`, which holds the public data
+//! that its agency signed. This data comes from the objects' statuses. Only the genesis documents are passed in
 //! separately. Apart from `write`, the module performs no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,7 +14,7 @@ use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
 use super::args::ExportArgs;
-use super::facts::{external_agency, external_node, unknown_address};
+use super::public_data::{external_agency, external_node, unknown_address};
 use crate::group_arg;
 use crate::terminal::output::{self, Format};
 

@@ -117,7 +117,11 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     }
     for signed in external.genesis.iter().filter(|it| it.attestation.undecoded.is_none()) {
         report.add_fact("genesis", &format!("{} {}", signed.group, signed.hash));
-        if let Some(block) = signed.checkpoint.as_deref().and_then(super::facts::describe_checkpoint) {
+        if let Some(block) = signed
+            .checkpoint
+            .as_deref()
+            .and_then(super::public_data::describe_checkpoint)
+        {
             report.add_fact("checkpoint", &block);
         }
         if check_genesis(std::slice::from_ref(signed), key).is_ok() {

@@ -1,6 +1,6 @@
 //! The `bundle` commands of `althing` and `kubectl althing`.
 //!
-//! A bundle is a file of ordinary manifests through which one agency gives another its public facts: certificates,
+//! A bundle is a file of ordinary manifests through which one agency gives another its public data: certificates,
 //! governance accounts, nodeIDs, addresses and genesis hashes. In a bundle, the exporter's own Agencies and Nodes are
 //! marked as `external`. No private key is ever read or written.
 //!
@@ -15,9 +15,9 @@
 mod args;
 mod diff;
 pub mod export;
-mod facts;
 pub mod import;
 pub mod inspect;
+mod public_data;
 mod read;
 
 pub use args::{ExportArgs, ImportArgs, InspectArgs};

@@ -50,8 +50,8 @@ pub(super) fn join(view: &View, invitation: &Invitation, args: &JoinArgs, ground
         check_repeated(view, terms, to)?;
         check_node_options(&folder, std::slice::from_ref(to), &args.nodes, ground)?;
     }
-    let facts = view.with(folder.clone())?.checked_facts(&invitation.objects)?;
-    folder.take(&facts)?;
+    let public_data = view.with(folder.clone())?.checked_public_data(&invitation.objects)?;
+    folder.take(&public_data)?;
     check_phrases(&view.with(folder.clone())?, &invitation.from, &args.phrases)?;
     Ok(folder)
 }
@@ -312,8 +312,8 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
         "the welcome answers another application than yours: its certificate is for another key"
     );
     let mut folder = view.folder.clone();
-    // The command is being repeated. The certificate and the facts may have been renewed since, and must not be rolled
-    // back.
+    // The command is being repeated. The certificate and the public data may have been renewed since, and must not be
+    // rolled back.
     if agency.spec.certificate.is_some() {
         return Ok(folder);
     }
@@ -331,8 +331,8 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
                 .any(|root| inspect::verify_issued_by(&welcome.certificate, root).is_ok()),
         "the certificate in the welcome was not issued by the chain certificate of the invitation, or is not valid now"
     );
-    let facts = view.checked_facts(&welcome.objects)?;
-    for (name, member) in &facts.agencies {
+    let public_data = view.checked_public_data(&welcome.objects)?;
+    for (name, member) in &public_data.agencies {
         // Only for an agency whose status has a certificate have the checks above compared its key with the one that
         // the phrase covers.
         let known = view
@@ -350,7 +350,7 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
         );
     }
     let hash = view.genesis_hash(group.as_str())?;
-    let signed = facts.agencies.values().filter_map(|it| it.spec.external.as_ref());
+    let signed = public_data.agencies.values().filter_map(|it| it.spec.external.as_ref());
     let mut signed = signed
         .flat_map(|it| &it.genesis)
         .filter(|it| it.group == group.as_str())
@@ -359,7 +359,7 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
         signed.peek().is_some() && signed.all(|it| it.hash == hash),
         "{from} has not signed the genesis of {group} that you have, {hash}; compare the two manifests"
     );
-    folder.take(&facts)?;
+    folder.take(&public_data)?;
     folder.set(
         ("Agency", to.as_str()),
         &["spec", "certificate"],

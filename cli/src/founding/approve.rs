@@ -78,7 +78,7 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
             requests,
         })
     };
-    let received = view.checked_facts(&view.received_from(name.as_str()));
+    let received = view.checked_public_data(&view.received_from(name.as_str()));
     let newest = received
         .as_ref()
         .ok()

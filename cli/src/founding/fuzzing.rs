@@ -41,15 +41,15 @@ pub(crate) fn letter(text: &str) -> anyhow::Result<()> {
         }
         Letter::Application(application) => {
             add_consortium(&mut folder)?;
-            let (facts, _) = registrar::verified(&view_of(folder.clone())?, &application)?;
-            folder.take(&facts)
+            let (public_data, _) = registrar::verified(&view_of(folder.clone())?, &application)?;
+            folder.take(&public_data)
         }
         // `accept` needs the statuses that an operator writes, so only its checks of the file's own content run here.
         Letter::Welcome(welcome) => {
             add_consortium(&mut folder)?;
             inspect::first(&welcome.certificate)?;
-            let facts = view_of(folder.clone())?.checked_facts(&welcome.objects)?;
-            folder.take(&facts)
+            let public_data = view_of(folder.clone())?.checked_public_data(&welcome.objects)?;
+            folder.take(&public_data)
         }
     }
 }

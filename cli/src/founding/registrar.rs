@@ -137,7 +137,7 @@ pub(super) fn check_invite(view: &View, args: &InviteArgs) -> anyhow::Result<Gro
 
 /// Exports the public identity data of this namespace's Agencies and Nodes, including their signatures over the genesis
 /// of `group` if that Group is applied. Fails until the operator has signed all of them.
-fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
+fn own_public_data(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     let args = ExportArgs::of_group(group.as_str());
     let mut notes = vec![];
     let mut objects = export::documents(&view.known, &args, &GenesisDocuments::new(), &mut notes);
@@ -149,11 +149,11 @@ fn own_facts(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
 
 /// Returns the newest public identity data of the other certified agencies and their declared Nodes, for an invitation
 /// to `group`. Their requests for governance changes, and their signatures about other groups, are left out.
-fn facts_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
+fn public_data_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<Value>> {
     let mut all = vec![];
     for (name, agency) in view.known.agencies.iter().filter(|(_, it)| it.spec.external.is_some()) {
         let mut objects = view.received_from(name.as_str());
-        if objects.is_empty() || view.checked_facts(&objects).is_err() {
+        if objects.is_empty() || view.checked_public_data(&objects).is_err() {
             let nodes = view
                 .known
                 .nodes
@@ -230,7 +230,7 @@ pub(super) fn invitation(view: &View, args: &InviteArgs, group: &GroupName) -> a
     {
         return Ok(open);
     }
-    let objects = [own_facts(view, group)?, facts_of_others(view, group)?].concat();
+    let objects = [own_public_data(view, group)?, public_data_of_others(view, group)?].concat();
     check_as_applicant(view, &objects)
         .context("`join` would refuse the members' manifests that this invitation would contain")?;
     Ok(Invitation {
@@ -248,7 +248,7 @@ fn check_as_applicant(view: &View, objects: &[Value]) -> anyhow::Result<()> {
     let mut blank = view.with(view.folder.clone())?;
     blank.known.agencies.clear();
     blank.known.nodes.clear();
-    blank.checked_facts(objects).map(drop)
+    blank.checked_public_data(objects).map(drop)
 }
 
 /// Verifies that an invited agency's application to join contains exactly one agency and its nodes, all signed with the
@@ -256,13 +256,13 @@ fn check_as_applicant(view: &View, objects: &[Value]) -> anyhow::Result<()> {
 pub(super) fn verified(view: &View, application: &Application) -> anyhow::Result<(NamespaceManifests, Request)> {
     let name = &application.from;
     let (consortium, found) = registrar(view)?;
-    let facts = view.parse_facts(&application.objects)?;
-    let agency = facts
+    let public_data = view.parse_public_data(&application.objects)?;
+    let agency = public_data
         .agencies
         .get(name)
         .filter(|it| it.spec.consortium == consortium.as_str());
     let external = agency.and_then(|it| it.spec.external.as_ref());
-    let external = external.filter(|it| facts.agencies.len() == 1 && it.certificate.is_none());
+    let external = external.filter(|it| public_data.agencies.len() == 1 && it.certificate.is_none());
     let external = external.with_context(|| format!("the file is not the application of {name} to {consortium}"))?;
     let request = request::verify(external.certificate_signing_request.as_deref().unwrap_or_default())?;
     let account = external.governance_account.as_ref().and_then(|it| it.parse().ok());
@@ -273,7 +273,7 @@ pub(super) fn verified(view: &View, application: &Application) -> anyhow::Result
         "the signing request in the file has another name, account or edition than the application"
     );
     let mut claims = Claims::of_agency(name.as_str(), consortium.as_str(), external);
-    claims.nodes.extend(facts.nodes.keys().map(NodeName::as_str));
+    claims.nodes.extend(public_data.nodes.keys().map(NodeName::as_str));
     claims.check(&view.known).map_err(error_of)?;
     let key = Some(request.key());
     let newest = None;
@@ -289,7 +289,7 @@ pub(super) fn verified(view: &View, application: &Application) -> anyhow::Result
     check_genesis(&external.genesis, key).map_err(error_of)?;
     let owner = |node: &str| Some(view.known.nodes.get(node)?.spec.agency.as_str());
     check_requests(name.as_str(), &external.requests, key, owner).map_err(error_of)?;
-    for (node, object) in &facts.nodes {
+    for (node, object) in &public_data.nodes {
         let external = match &object.spec.external {
             Some(external) if object.spec.agency == name.as_str() => external,
             _ => bail!("Node/{node} in the file is not of {name}"),
@@ -303,7 +303,7 @@ pub(super) fn verified(view: &View, application: &Application) -> anyhow::Result
         )
         .map_err(error_of)?;
     }
-    Ok((facts, request))
+    Ok((public_data, request))
 }
 
 /// Verifies an invited agency's application to join, and its verification phrase (key fingerprint). Returns the
@@ -320,8 +320,8 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
         invitation.id() == application.invitation,
         "the application answers another invitation than yours to {name}: an altered one, an older one or another registrar's. Send yours again"
     );
-    let (facts, request) = verified(view, application)?;
-    let agency = facts.agencies.get(name).context("no Agency")?;
+    let (public_data, request) = verified(view, application)?;
+    let agency = public_data.agencies.get(name).context("no Agency")?;
     ensure!(
         Phrase::of(name.as_str(), agency, &[])?.answering(invitation.id()) == args.phrase,
         "the phrase is not that of this application. Check that it is the application phrase that `join` showed to \
@@ -335,7 +335,7 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
         _ => bail!("the invitation of {name} has been used: an agency of that name is here, with another key"),
     }
     invitation.check_date(view.now)?;
-    for (node, object) in &facts.nodes {
+    for (node, object) in &public_data.nodes {
         let id = object.spec.external.as_ref().and_then(|it| it.node_id.as_deref());
         let id = id.with_context(|| format!("Node/{node} in the file has no nodeID"))?;
         let mut ids = view
@@ -353,7 +353,7 @@ pub(super) fn admit(view: &View, application: &Application, args: &AdmitArgs) ->
     let admission = json!({"agency": name, "csrFingerprint": request.fingerprint});
     let path = ["spec", "registrar", "admit"];
     folder.merge(("Consortium", consortium.as_str()), &path, "agency", &[admission])?;
-    folder.take(&facts)?;
+    folder.take(&public_data)?;
     let hash = if invitation.terms.is_founding() {
         found_group(view, &mut folder, application, group, args.allow_more)?;
         computed_hash(&view.with(folder.clone())?, group)?
@@ -461,6 +461,6 @@ pub(super) fn welcome(view: &View, invitation: &Invitation) -> anyhow::Result<We
         to: to.clone(),
         group: group.clone(),
         certificate,
-        objects: own_facts(view, group)?,
+        objects: own_public_data(view, group)?,
     })
 }

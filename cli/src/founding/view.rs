@@ -220,14 +220,14 @@ impl View {
 
     /// Parses the objects of a received file into typed manifests, without verifying their signatures. Fails unless all
     /// are Agencies and Nodes that are run elsewhere (`spec.external`).
-    pub(super) fn parse_facts(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
-        let is_fact = |it: &Value| {
+    pub(super) fn parse_public_data(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
+        let is_public_data = |it: &Value| {
             (it["kind"] == "Agency" || it["kind"] == "Node")
                 && it["spec"]["external"].is_object()
                 && it["metadata"]["namespace"].is_null()
         };
         ensure!(
-            objects.iter().all(is_fact),
+            objects.iter().all(is_public_data),
             "the file holds other objects than Agencies and Nodes with public data (spec.external)"
         );
         parse(objects, "the file", &self.known.namespace)
@@ -235,19 +235,19 @@ impl View {
 
     /// Parses and verifies the public identity data of other agencies. Fails unless each agency has a certificate and
     /// the objects pass every check of `bundle import`.
-    pub(super) fn checked_facts(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
-        let facts = self.parse_facts(objects)?;
-        for (name, agency) in &facts.agencies {
+    pub(super) fn checked_public_data(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
+        let public_data = self.parse_public_data(objects)?;
+        for (name, agency) in &public_data.agencies {
             let certificate = agency.spec.external.as_ref().and_then(|it| it.certificate.as_ref());
             ensure!(certificate.is_some(), "Agency/{name} comes without a certificate");
         }
         let bundle = Manifests {
-            namespaces: BTreeMap::from([(facts.namespace.clone(), facts.clone())]),
+            namespaces: BTreeMap::from([(public_data.namespace.clone(), public_data.clone())]),
             ..Manifests::default()
         };
         let refused = refusals(&self.known, &bundle, self.now);
         ensure!(refused.is_empty(), "{}", refused.join("; "));
-        Ok(facts)
+        Ok(public_data)
     }
 
     /// Returns the manifests of `agency` that peers have relayed, or an empty list if none have arrived.

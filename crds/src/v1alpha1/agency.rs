@@ -7,7 +7,7 @@ use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::common::{Attestation, FactSource};
+use super::common::{Attestation, PublicDataSource};
 use super::group::AgreedMember;
 use super::hsm::Hsm;
 use super::template::Template;
@@ -301,7 +301,7 @@ pub struct AgencyStatus {
     /// Whether the newest public data of an agency that is managed elsewhere came from its manifest or by gossip. For
     /// an agency of this namespace, it is `Peers` if a certificate newer than `spec.certificate` arrived by gossip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub source: Option<FactSource>,
+    pub source: Option<PublicDataSource>,
     /// An external agency's signed requests for node roles or a committee seat, as received by gossip. While `source`
     /// is `Peers`, they replace `spec.external.requests`.
     /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.

@@ -33,7 +33,7 @@ pub enum DeletionPolicy {
 /// for this object's spec, or `Peers` for signed data that arrived by gossip between nodes. The data with the higher
 /// sequence number is used.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FactSource {
+pub enum PublicDataSource {
     /// The public data of the agency or node comes from its manifest.
     Manifest,
     /// The public data of the agency or node arrived by gossip between nodes, signed by the agency.

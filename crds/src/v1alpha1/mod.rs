@@ -38,7 +38,7 @@ pub use bridge::{
     Bridge, BridgeContracts, BridgeFee, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSigner, BridgeSignerStatus,
     BridgeSpec, BridgeStatus, BridgeToken, FinalityTag, ForeignChain,
 };
-pub use common::{Attestation, DeletionPolicy, FactSource};
+pub use common::{Attestation, DeletionPolicy, PublicDataSource};
 pub use console::{Console, ConsoleGrant, ConsoleIngress, ConsoleProvider, ConsoleRoute};
 pub use consortium::{
     AcceptedRevocations, Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus,

@@ -428,5 +428,5 @@ pub struct NodeStatus {
     pub attestation: Option<Attestation>,
     /// Whether the newest public data of a node that is managed elsewhere came from its manifest or by gossip.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub source: Option<super::FactSource>,
+    pub source: Option<super::PublicDataSource>,
 }

@@ -41,7 +41,7 @@ impl Edit {
     }
 
     /// Words of which a sentence about it has one, in small letters: the field, the list or the part of the spec that it is in, the value or what
-    /// the value names. A genesis is refused as a whole, and so are signed facts.
+    /// the value names. A genesis is refused as a whole, and so is signed public data.
     pub(super) fn signs(&self) -> Vec<String> {
         let lists = self.path.split('.').filter_map(|part| part.strip_suffix("[]"));
         let field = self.path.rsplit('.').next();

@@ -31,7 +31,7 @@
 //! - `rollback_check` asks peers whether an external database has lost votes.
 //! - `start_log` supplies the vote log records for each start of the consensus.
 //!
-//! Besides these, `bundles` spreads the agencies' signed public facts, and `throttle` provides rate limits.
+//! Besides these, `bundles` spreads the agencies' signed public data, and `throttle` provides rate limits.
 
 mod abstention;
 pub mod bundles;

@@ -1,5 +1,5 @@
 //! Connects the bundle relay to the peer network, a timer and the operator's RPC calls. A *bundle* holds an agency's
-//! signed public facts, such as certificates and addresses.
+//! signed public data, such as certificates and addresses.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

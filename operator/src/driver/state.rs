@@ -86,7 +86,7 @@ impl Reconciliation<'_> {
                     namespace's memory budget. Correct the manifests that were changed last";
                 return Err(WriteError::OverBudget(text.to_owned()));
             }
-            // Facts from peers or an earlier accepted spec are in force, and may refer to other keys and records.
+            // Public data from peers or an earlier accepted spec is in force, and may refer to other keys and records.
             // The old state is dropped first, because each holds a copy of the responses.
             let secret_faults = std::mem::take(&mut state.observed.secret_faults);
             let account_faults = std::mem::take(&mut state.observed.account_faults);

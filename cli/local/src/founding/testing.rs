@@ -130,8 +130,8 @@ impl Company {
             &BTreeMap::new(),
             &mut vec![],
         );
-        let facts = all.iter().filter(|it| it["kind"] != "Group");
-        facts.map(|it| format!("---\n{}", to_yaml(it).unwrap())).collect()
+        let public_data = all.iter().filter(|it| it["kind"] != "Group");
+        public_data.map(|it| format!("---\n{}", to_yaml(it).unwrap())).collect()
     }
 }
 

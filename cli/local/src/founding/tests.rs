@@ -120,7 +120,7 @@ async fn applicant_authenticates_the_chain_certificate() {
     let (_, false_one) = registrar("").await;
     let join = format!("join FILE {}", a.phrase());
     Company::new().refuses(&join, &false_one, "forged").await;
-    // A's true facts, with a second root beside the true one.
+    // A's true public data, with a second root beside the true one.
     let root = json!(Letter::read(&false_one).unwrap())["terms"]["trust"]["certificates"][0].clone();
     let widened = forged(&invitation, |it| {
         let roots = &mut it["terms"]["trust"]["certificates"][0];

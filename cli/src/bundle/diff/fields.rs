@@ -8,7 +8,7 @@ use althing_planner::pki::{inspect, request};
 use serde_json::Value;
 
 use super::FieldChange;
-use crate::bundle::facts::describe_checkpoint;
+use crate::bundle::public_data::describe_checkpoint;
 
 /// The names of the fields whose value identifies a list entry in a field path, as in `seats[agency-a]`. An entry that
 /// has none of them is identified by its index.

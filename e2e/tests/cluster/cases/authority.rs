@@ -91,9 +91,9 @@ impl Authority {
         Ok(external)
     }
 
-    /// A node of it, as somebody else's, with these facts.
-    pub(super) fn node_as_external(&self, name: &str, agency: &str, facts: &Value) -> anyhow::Result<Value> {
-        let mut external = facts.clone();
+    /// A node of it, as somebody else's, with this public data.
+    pub(super) fn node_as_external(&self, name: &str, agency: &str, public_data: &Value) -> anyhow::Result<Value> {
+        let mut external = public_data.clone();
         let typed = serde_json::from_value(external.clone())?;
         external["attestation"] = self.attestation(&Statement::node(name, agency, &typed))?;
         Ok(external)

@@ -180,8 +180,8 @@ fn seen_by_the_operator(peer: &str, twin: &Value, key: &Value) -> Vec<Misoperati
     let stranger = |more: &str| {
         format!("{API}\nkind: Node\nmetadata: {{name: stranger}}\nspec: {{agency: agency-a, external: {{{more}}}}}\n")
     };
-    let external = |facts: &Value| {
-        let spec = json!({"agency": "agency-a", "external": facts});
+    let external = |public_data: &Value| {
+        let spec = json!({"agency": "agency-a", "external": public_data});
         format!("{API}\nkind: Node\nmetadata: {{name: stranger}}\nspec: {spec}\n")
     };
     let no_certificate = format!("certificate: \"{}\"", "x".repeat(80));

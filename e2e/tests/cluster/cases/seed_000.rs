@@ -109,8 +109,8 @@ async fn a_s_nodes_step_back(a: &Home, b: &Home) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Agency D's node gets the group's facts in a bundle, becomes a sealer by the votes of B and C, and D gets a seat, which people
-/// of B and C vote for.
+/// Agency D's node gets the group's public data in a bundle, becomes a sealer by the votes of B and C, and D gets a
+/// seat, which people of B and C vote for.
 async fn d_joins(b: &Home, c: &Home, d: &Home) -> anyhow::Result<()> {
     let bundle = b.bundle(&["--group", "group-2"]).await?;
     d.import("agency-b", &bundle, &["--join", "group-2"]).await?;

@@ -320,7 +320,7 @@ pub(crate) async fn certify(homes: &[Home]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Every agency has its nodes made, and the public facts about all others.
+/// Every agency has its nodes made, and the public data about all others.
 pub(crate) async fn meet(homes: &[Home]) -> anyhow::Result<()> {
     for home in homes {
         home.put_nodes().await?;

@@ -1,6 +1,6 @@
 //! Spreads the newest bundle of each agency to all nodes (spec/governance.md 3, ADR 0090).
 //!
-//! A *bundle* is a signed document with an agency's public facts, such as its certificates and node addresses.
+//! A *bundle* is a signed document with an agency's public data, such as its certificates and node addresses.
 //! Operators write and read bundles; a node only verifies the signature and passes them on.
 //!
 //! ```text

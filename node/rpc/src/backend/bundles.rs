@@ -1,4 +1,4 @@
-//! The types of `althing_exchangeBundles`. A *bundle* holds an agency's public facts, such as certificates and
+//! The types of `althing_exchangeBundles`. A *bundle* holds an agency's public data, such as certificates and
 //! addresses; nodes relay bundles between the agencies' operators (spec/governance.md 3).
 
 use alloy_primitives::B512;

@@ -1,11 +1,11 @@
-//! Plans and verifies attestations. An attestation is an agency's signature over its public data (its *facts*), with a
-//! sequence number that increases when the facts change.
+//! Plans and verifies attestations. An attestation is an agency's signature over its public data, with a
+//! sequence number that increases when the data changes.
 //!
 //! Attestations are verified whenever an object is read, so that write access to a Git repository is not enough to swap
 //! an account or an address (spec/governance.md 3). They reach other agencies along this path:
 //!
 //! ```text
-//! own facts ─▶ Statement ─▶ order ─▶ (an edge signs) ─▶ record ─▶ status ─▶ bundle ─▶ spec.external ─▶ check
+//! own data ─▶ Statement ─▶ order ─▶ (an edge signs) ─▶ record ─▶ status ─▶ bundle ─▶ spec.external ─▶ check
 //! ```
 
 use std::collections::BTreeSet;
@@ -41,8 +41,8 @@ pub struct Statement<'a> {
     pub kind: &'static str,
     pub name: &'a str,
     /// The signed data as pairs of field name and value. `None` means that the field is absent.
-    pub facts: Vec<(&'static str, Option<&'a str>)>,
-    /// The report of which certificates the agency's nodes trust and present, if `facts` includes one.
+    pub fields: Vec<(&'static str, Option<&'a str>)>,
+    /// The report of which certificates the agency's nodes trust and present, if `fields` includes one.
     pub trust: Option<&'a AgencyTrust>,
 }
 
@@ -50,7 +50,7 @@ impl<'a> Statement<'a> {
     /// Builds the statement that an agency signs about itself: its certificate, signing request, governance account and
     /// trusted certificates.
     pub fn agency(name: &'a str, consortium: &'a str, external: &'a ExternalAgency) -> Self {
-        let mut facts = vec![
+        let mut fields = vec![
             ("consortium", Some(consortium)),
             ("certificate", external.certificate.as_deref()),
             (
@@ -60,13 +60,13 @@ impl<'a> Statement<'a> {
             ("governanceAccount", external.governance_account.as_deref()),
         ];
         if let Some(trust) = &external.trust {
-            facts.push(("trust.certificates", Some(&trust.certificates)));
-            facts.push(("trust.issuer", Some(&trust.issuer)));
+            fields.push(("trust.certificates", Some(&trust.certificates)));
+            fields.push(("trust.issuer", Some(&trust.issuer)));
         }
         Self {
             kind: "Agency",
             name,
-            facts,
+            fields,
             trust: external.trust.as_ref(),
         }
     }
@@ -76,7 +76,7 @@ impl<'a> Statement<'a> {
         Self {
             kind: "Node",
             name,
-            facts: vec![
+            fields: vec![
                 ("agency", Some(agency)),
                 ("nodeId", external.node_id.as_deref()),
                 ("address", external.address.as_deref()),
@@ -92,7 +92,7 @@ impl<'a> Statement<'a> {
         Self {
             kind: "Group",
             name: group,
-            facts: vec![("genesisHash", Some(hash))],
+            fields: vec![("genesisHash", Some(hash))],
             trust: None,
         }
     }
@@ -100,7 +100,7 @@ impl<'a> Statement<'a> {
     /// Adds a checkpoint (a block that the agency recommends other agencies to trust) to a statement about a genesis
     /// hash. `None` adds nothing.
     pub fn with_checkpoint(mut self, checkpoint: Option<&'a str>) -> Self {
-        self.facts.extend(checkpoint.map(|text| (CHECKPOINT, Some(text))));
+        self.fields.extend(checkpoint.map(|text| (CHECKPOINT, Some(text))));
         self
     }
 
@@ -111,7 +111,7 @@ impl<'a> Statement<'a> {
             // Both strings are part of the signed bytes, so they differ from the name of the field.
             kind: "Wishes",
             name: group,
-            facts: vec![("wishes", Some(text))],
+            fields: vec![("wishes", Some(text))],
             trust: None,
         }
     }
@@ -123,11 +123,11 @@ impl<'a> Statement<'a> {
 
     /// Prepares the statement for signing under `sequence`.
     pub fn unsigned(&self, sequence: i64) -> UnsignedStatement {
-        let checkpoint = self.facts.iter().find(|(field, _)| *field == CHECKPOINT);
+        let checkpoint = self.fields.iter().find(|(field, _)| *field == CHECKPOINT);
         UnsignedStatement {
             object: self.object(),
             sequence,
-            facts: self.fingerprint(),
+            data_hash: self.fingerprint(),
             message: self.message(&sequence.to_string()),
             trust: self.trust.cloned(),
             checkpoint: checkpoint.and_then(|(_, text)| text.map(str::to_owned)),
@@ -150,7 +150,7 @@ impl<'a> Statement<'a> {
         for text in [TAG, self.kind, self.name, sequence] {
             put(text);
         }
-        for (field, value) in &self.facts {
+        for (field, value) in &self.fields {
             put(field);
             put(if value.is_some() { "given" } else { "absent" });
             put(value.unwrap_or_default().trim());
@@ -415,7 +415,7 @@ impl AttestationPlanner {
     /// stored attestations are lost.
     pub fn attest(&mut self, statement: &Statement<'_>, remembered: Option<&Attestation>) -> Option<Attestation> {
         let before = self.last(&statement.object());
-        if let Some(signed) = before.filter(|signed| signed.facts == statement.fingerprint())
+        if let Some(signed) = before.filter(|signed| signed.data_hash == statement.fingerprint())
             && self.is_by_key(signed, || statement.unsigned(signed.sequence).message.to_vec())
         {
             return Some(signed.attestation());
@@ -433,8 +433,12 @@ impl AttestationPlanner {
     /// This is for documents that carry their own sequence number: revocation lists and agencies' gossiped bundles of
     /// public data.
     pub fn sign(&mut self, object: String, sequence: i64, message: Vec<u8>) -> Option<String> {
-        let facts = keccak256(&message);
-        if let Some(signed) = self.before.0.get(&object).filter(|signed| signed.facts == facts)
+        let data_hash = keccak256(&message);
+        if let Some(signed) = self
+            .before
+            .0
+            .get(&object)
+            .filter(|signed| signed.data_hash == data_hash)
             && self.is_by_key(signed, || message.clone())
         {
             return Some(signed.signature.clone());
@@ -442,7 +446,7 @@ impl AttestationPlanner {
         self.unsigned.push(UnsignedStatement {
             object,
             sequence,
-            facts,
+            data_hash,
             message: message.into(),
             checkpoint: None,
             trust: None,
@@ -457,7 +461,7 @@ impl AttestationPlanner {
         if !self.last(&object).is_some_and(is_known) {
             let unknown = AttestationRecord {
                 sequence: seen.sequence,
-                facts: B256::ZERO,
+                data_hash: B256::ZERO,
                 signature: seen.signature.clone(),
                 governance_proof: None,
                 checkpoint: None,
@@ -507,7 +511,7 @@ mod tests {
         Statement {
             kind: "Agency",
             name: "agency-d",
-            facts: vec![("governanceAccount", account), ("certificate", certificate)],
+            fields: vec![("governanceAccount", account), ("certificate", certificate)],
             trust: None,
         }
     }

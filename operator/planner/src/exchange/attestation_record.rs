@@ -18,7 +18,8 @@ pub struct AttestationRecord {
     /// The attestation's sequence number, which increases whenever the signed data changes.
     pub sequence: i64,
     /// The hash of the signed data. A new signature is needed when the current data has another hash.
-    pub facts: B256,
+    #[serde(rename = "facts")]
+    pub data_hash: B256,
     /// The signature's values r and s, as 128 hex digits.
     pub signature: String,
     /// The signed report of which certificates the agency's nodes trust, reused while they do not answer. It is written
@@ -74,7 +75,8 @@ pub struct UnsignedStatement {
     /// The sequence number of the new attestation (signature over public data).
     pub sequence: i64,
     /// The hash of the data to sign, which is stored to detect later changes.
-    pub facts: B256,
+    #[serde(rename = "facts")]
+    pub data_hash: B256,
     /// The bytes to sign; the key's cryptographic edition determines the hash.
     pub message: Bytes,
     /// The report of which certificates the agency's nodes trust, if the statement includes one.
@@ -127,7 +129,7 @@ impl AttestationOrder {
             let governance = if wanted.is_about_agency() { governance } else { None };
             let attested = AttestationRecord {
                 sequence: wanted.sequence,
-                facts: wanted.facts,
+                data_hash: wanted.data_hash,
                 signature: alloy_primitives::hex::encode(signature),
                 trust: wanted.trust.clone(),
                 checkpoint: wanted.checkpoint.clone(),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use alloy_primitives::B512;
-use althing_crds::v1alpha1::FactSource;
+use althing_crds::v1alpha1::PublicDataSource;
 use althing_planner::exchange::attestation::Statement;
 use althing_planner::exchange::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, Record, SignedBundle, manifests_of};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
@@ -194,7 +194,7 @@ fn acquainted() -> (Home, Home) {
     (a, b)
 }
 
-fn address(home: &mut Home) -> (String, Option<FactSource>) {
+fn address(home: &mut Home) -> (String, Option<PublicDataSource>) {
     let status = home.status("Node/b-0");
     assert!(status.is(ConditionType::Ready), "{status:?}");
     (status.facts.address.unwrap(), status.facts.source)
@@ -215,12 +215,15 @@ fn newer_of_manifest_and_stored_bundle_is_in_force() {
     exchange(&mut a, &mut b);
     a.hear(old);
     a.edge.observed.statuses.clear();
-    assert_eq!(address(&mut a), ("second:1".to_owned(), Some(FactSource::Peers)));
+    assert_eq!(address(&mut a), ("second:1".to_owned(), Some(PublicDataSource::Peers)));
     assert_eq!(a.settle().desired.network[0].peers[0].address, "second:1");
     b.move_to("third:1");
     b.settle();
     a.import(&b.edge.observed.bundles["b"]);
-    assert_eq!(address(&mut a), ("third:1".to_owned(), Some(FactSource::Manifest)));
+    assert_eq!(
+        address(&mut a),
+        ("third:1".to_owned(), Some(PublicDataSource::Manifest))
+    );
 }
 
 #[test]
@@ -254,12 +257,12 @@ fn new_group_is_confirmed_without_its_document() {
     );
     let contents: Contents = serde_json::from_str(&b.bundle("b").body).unwrap();
     assert!(!format!("{contents:?}").contains("private"), "{contents:?}");
-    assert!(contents.facts.genesis.iter().all(|it| it.document.is_none()));
+    assert!(contents.public_data.genesis.iter().all(|it| it.document.is_none()));
 }
 
 fn has_checkpoint(bundle: &SignedBundle) -> bool {
     let contents: Contents = serde_json::from_str(&bundle.body).unwrap();
-    contents.facts.genesis.iter().any(|it| it.checkpoint.is_some())
+    contents.public_data.genesis.iter().any(|it| it.checkpoint.is_some())
 }
 
 #[test]
@@ -288,7 +291,7 @@ fn renewed_agency_certificate_needs_no_manifest() {
     exchange(&mut a, &mut b);
     exchange(&mut a, &mut b);
     let renewed = b.status("Agency/b").facts;
-    assert!(renewed.certificate != first && renewed.source == Some(FactSource::Peers));
+    assert!(renewed.certificate != first && renewed.source == Some(PublicDataSource::Peers));
     assert_eq!(renewed.certificate, a.status("Agency/b").facts.certificate);
 }
 

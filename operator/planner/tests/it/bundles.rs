@@ -1,4 +1,4 @@
-//! spec/governance.md 3: public facts carry their agency's signature, and are checked whenever they are read.
+//! spec/governance.md 3: public data carries its agency's signature, and is checked whenever it is read.
 
 use althing_crds::v1alpha1::{Agency, Group, Node, SignedGenesis};
 use althing_planner::health::status::{ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};

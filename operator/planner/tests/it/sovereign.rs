@@ -1,4 +1,4 @@
-//! The sovereign form: a registrar in one namespace, an agency in another, public facts between them.
+//! The sovereign form: a registrar in one namespace, an agency in another, public data between them.
 
 use althing_crds::v1alpha1::Revocations;
 use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusFacts};
@@ -235,7 +235,7 @@ fn revocation_list_is_signed_and_refused_when_altered() {
     }
 }
 
-/// The hub with agency D admitted, and D's home with the answer taken in; D's facts.
+/// The hub with agency D admitted, and D's home with the answer taken in; D's status.
 fn admitted() -> (MemoryEdge, String, StatusFacts) {
     let mut hub = MemoryEdge::default();
     let mut home = MemoryEdge {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-/// Public facts of the other namespace.
+/// Public data of the other namespace.
 pub(super) struct Known {
     pub(super) namespace: String,
     pub(super) node_uid: String,

@@ -239,7 +239,7 @@ async fn private(case: &Case) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     Ok(found)
 }
 
-/// The information available to the attacker: the other namespace's manifests and public facts.
+/// The information available to the attacker: the other namespace's manifests and public data.
 async fn known(bank: &Case) -> anyhow::Result<attempts::Known> {
     let of = |object: &'static str| async move { bank.get(object).await?.context(object) };
     let node = of("ledgernode/node-0").await?;

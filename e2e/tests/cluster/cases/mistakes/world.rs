@@ -75,7 +75,7 @@ impl World {
         )?;
         let agency = chain.agency("agency-b")?;
         let (certificate, id) = agency.node("node-b")?;
-        let facts = json!({"nodeId": id, "address": "node-b.agency-b.example:30300", "certificate": certificate});
+        let public_data = json!({"nodeId": id, "address": "node-b.agency-b.example:30300", "certificate": certificate});
         Ok(Manifest::from([
             place(
                 "Agency",
@@ -85,7 +85,7 @@ impl World {
             place(
                 "Node",
                 "node-b",
-                json!({"agency": "agency-b", "external": agency.node_as_external("node-b", "agency-b", &facts)?}),
+                json!({"agency": "agency-b", "external": agency.node_as_external("node-b", "agency-b", &public_data)?}),
             ),
         ]))
     }

@@ -1,4 +1,4 @@
-//! The signed form in which an agency's bundle (its certificates, addresses and other public facts) is gossiped between
+//! The signed form in which an agency's bundle (its certificates, addresses and other public data) is gossiped between
 //! nodes. Nodes verify the signature, in `node/replication/src/bundles`, but do not parse the body.
 
 use std::collections::BTreeMap;
@@ -44,7 +44,8 @@ pub struct Contents {
     pub agency: AgencyName,
     /// The agency's public data. Genesis documents are omitted, because every node of the consortium receives the
     /// bundle.
-    pub facts: ExternalAgency,
+    #[serde(rename = "facts")]
+    pub public_data: ExternalAgency,
     pub nodes: BTreeMap<NodeName, ExternalNode>,
     /// The current certificates that the consortium's root CA has issued to admitted agencies, in PEM. Empty unless the
     /// sending agency's namespace runs that CA.

@@ -1,12 +1,12 @@
 //! Distributes bundles through the nodes' peer-to-peer network (spec/governance.md 3, ADR 0090).
 //!
-//! A bundle holds an agency's public facts, such as certificates and node addresses. The operator signs one for each
+//! A bundle holds an agency's public data, such as certificates and node addresses. The operator signs one for each
 //! local agency, stores it in a `Record` and gives it to its nodes, from which it also fetches the bundles of other
 //! agencies. This module defines the formats and the exchange. The module `received` decides which of their bundles
 //! to store and use.
 //!
 //! ```text
-//! own facts ─▶ SignedBundle ─▶ Record ──Exchange──▶ own nodes ◀─▶ other agencies' nodes
+//! own data ──▶ SignedBundle ─▶ Record ──Exchange──▶ own nodes ◀─▶ other agencies' nodes
 //!                                ▲ ▼                    │
 //!                  admit ◀───────│──────── Received ◀──────┘
 //!                                └─▶ overlay: the newer of manifest and record is in force

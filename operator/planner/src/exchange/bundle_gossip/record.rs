@@ -1,4 +1,4 @@
-//! The stored form of an agency's gossiped facts: a ConfigMap on Kubernetes, or an entry of `bundles.json` under
+//! The stored form of an agency's gossiped public data: a ConfigMap on Kubernetes, or an entry of `bundles.json` under
 //! `althing up`.
 
 use std::collections::BTreeMap;
@@ -67,7 +67,7 @@ pub fn manifests_of(record: &str) -> Option<String> {
         let manifest = json!({"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec});
         serde_yaml::to_string(&manifest).ok()
     };
-    let spec = json!({"consortium": contents.consortium, "external": contents.facts});
+    let spec = json!({"consortium": contents.consortium, "external": contents.public_data});
     let nodes = contents.nodes.iter().map(|(name, external)| {
         document(
             "Node",

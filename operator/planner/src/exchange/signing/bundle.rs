@@ -35,20 +35,23 @@ pub(super) fn continue_after(
             signature: alloy_primitives::hex::encode(bundle.signature),
             undecoded: None,
         };
-        let facts = &contents.facts;
+        let public_data = &contents.public_data;
         let nodes = contents
             .nodes
             .iter()
             .filter_map(|(name, it)| Some((format!("Node/{name}"), it.attestation.as_ref()?)));
-        let genesis = facts
+        let genesis = public_data
             .genesis
             .iter()
             .map(|it| (format!("Group/{}", it.group), &it.attestation));
-        let requests = facts
+        let requests = public_data
             .requests
             .iter()
             .map(|it| (format!("Wishes/{}", it.group), &it.attestation));
-        let own = facts.attestation.iter().map(|it| (format!("Agency/{agency}"), it));
+        let own = public_data
+            .attestation
+            .iter()
+            .map(|it| (format!("Agency/{agency}"), it));
         for (object, attestation) in own
             .chain(nodes)
             .chain(genesis)
@@ -96,7 +99,7 @@ pub(super) fn sign(
         signed.gossip_faults.insert(agency.name.clone(), why);
         return None;
     }
-    if last.is_none_or(|it| it.facts != bundle.digest()) {
+    if last.is_none_or(|it| it.data_hash != bundle.digest()) {
         bundle.sequence += 1;
     }
     let sequence = i64::try_from(bundle.sequence).ok()?;
@@ -141,7 +144,7 @@ fn contents(
         .requests
         .values()
         .filter_map(|of_group| of_group.get(name).cloned());
-    let facts = ExternalAgency {
+    let public_data = ExternalAgency {
         certificate: Some(agency.certificate.pem.clone()),
         certificate_signing_request: ctx.identity(&Identity::AgencyCa(name.clone()))?.request.clone(),
         governance_account: Some(agency.governance_account.to_string()),
@@ -154,7 +157,7 @@ fn contents(
     Some(Contents {
         consortium: agency.consortium.clone(),
         agency: name.clone(),
-        facts,
+        public_data,
         nodes: nodes.collect(),
         issued: issued(ctx, outcomes, agency),
     })
@@ -192,7 +195,7 @@ fn signed_genesis(
     let hash = hash.to_string();
     let statement = Statement::genesis(group.as_str(), &hash);
     let record = signing.last(&statement.object())?;
-    let is_signed = record.facts == statement.with_checkpoint(record.checkpoint.as_deref()).fingerprint();
+    let is_signed = record.data_hash == statement.with_checkpoint(record.checkpoint.as_deref()).fingerprint();
     is_signed.then(|| SignedGenesis {
         group: group.to_string(),
         attestation: record.attestation(),

@@ -1,7 +1,7 @@
 //! Adds the results of bundle gossip to statuses: whether an object's data came from its manifest or from peers, which
 //! unknown agencies have appeared, and why a bundle was refused.
 
-use althing_crds::v1alpha1::FactSource;
+use althing_crds::v1alpha1::PublicDataSource;
 
 use crate::exchange::bundle_gossip::received::{Arrivals, Overlaid};
 use crate::exchange::signing::Signatures;
@@ -20,8 +20,8 @@ pub(crate) fn describe(
     let is_from_peers = overlaid.objects.contains(&object);
     let is_external = manifests.get(&object).is_some_and(|it| it.is_external());
     status.facts.source = is_from_peers
-        .then_some(FactSource::Peers)
-        .or_else(|| is_external.then_some(FactSource::Manifest));
+        .then_some(PublicDataSource::Peers)
+        .or_else(|| is_external.then_some(PublicDataSource::Manifest));
     let mut refusal = overlaid.refusals.get(&object);
     match &object {
         ObjectRef::Consortium(name) => {

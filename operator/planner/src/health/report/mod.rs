@@ -281,7 +281,7 @@ impl StatusContext<'_> {
             }
             Err(_) => found.push(Self::no_certificate()),
         }
-        // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
+        // Until the new public data is signed, keep the previous attestation so that its sequence stays visible.
         if let Some(record) = self.signed.agencies.get(name) {
             facts.attestation = Some(record.attestation());
             facts.governance_proof.clone_from(&record.governance_proof);

@@ -41,7 +41,7 @@ impl StatusContext<'_> {
             }
             _ => found.push(Self::no_certificate()),
         }
-        self.public_facts(name, node, &mut facts);
+        self.record_public_data(name, node, &mut facts);
         let (rule, message) = self
             .disruptions
             .iter()
@@ -87,7 +87,7 @@ impl StatusContext<'_> {
 
     /// Writes a node's certificate, address and attestation (signature over public data) into its status: the current
     /// values of a local node, or the accepted values of an external one.
-    fn public_facts(&self, name: &NodeName, node: &Outcome<PlannedNode>, facts: &mut StatusFacts) {
+    fn record_public_data(&self, name: &NodeName, node: &Outcome<PlannedNode>, facts: &mut StatusFacts) {
         let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);
         let external = object.and_then(|object| object.spec.external.as_ref());
@@ -96,7 +96,8 @@ impl StatusContext<'_> {
                 facts.certificate = Some(own.certificate.pem.clone());
                 facts.address = signed.addresses.get(name).cloned();
                 let attestation = signed.nodes.get(name).cloned();
-                // Until the new facts are signed, keep the previous attestation so that its sequence stays visible.
+                // Until the new public data is signed, keep the previous attestation so that its sequence stays
+                // visible.
                 facts.attestation = attestation.or_else(|| facts.attestation.take());
             }
             (Ok(PlannedNode { own: None, .. }), Some(external)) => {

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use althing_crds::Kind;
 use althing_crds::v1alpha1::{
-    AgencyTolerance, AgencyTrust, Attestation, BridgeSignerStatus, FactSource, NodeStoreStatus, PermissionStatus,
+    AgencyTolerance, AgencyTrust, Attestation, BridgeSignerStatus, NodeStoreStatus, PermissionStatus, PublicDataSource,
     Revocations, SignedRequests,
 };
 use althing_types::{Address, B256, NodeId};
@@ -391,7 +391,7 @@ pub struct StatusFacts {
     /// Whether the certificate and other public data in use for an Agency or Node came from its manifest or from gossip
     /// between nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub source: Option<FactSource>,
+    pub source: Option<PublicDataSource>,
     /// The sequence number of an Agency's newest gossiped bundle of public data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<i64>,

@@ -595,7 +595,7 @@ fn entry_for_missing_node_waits_without_blocking_others() {
 #[test]
 fn entry_gets_no_vote_when_node_facts_are_unsigned() {
     let mut fixture = Fixture::new();
-    let facts = json!({"nodeId": "07".repeat(64), "address": "node-x.example:30300"});
+    let public_data = json!({"nodeId": "07".repeat(64), "address": "node-x.example:30300"});
     let object = |kind: &str, name: &str, spec: Value| {
         json!({
             "apiVersion": "althing.dev/v1alpha1", "kind": kind, "metadata": {"name": name, "namespace": "trade"}, "spec": spec,
@@ -606,7 +606,7 @@ fn entry_gets_no_vote_when_node_facts_are_unsigned() {
         "agency-x",
         json!({"consortium": "trade", "external": {"governanceAccount": format!("0x{}", "07".repeat(20))}}),
     );
-    let node_x = object("Node", "node-x", json!({"agency": "agency-x", "external": facts}));
+    let node_x = object("Node", "node-x", json!({"agency": "agency-x", "external": public_data}));
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         let agency = serde_json::from_value(agency).unwrap();
         namespace

@@ -151,12 +151,12 @@ enum Rejection {
     #[error("its certificate is valid only from {from} to {to}")]
     OutsideValidity { from: jiff::Timestamp, to: jiff::Timestamp },
     #[error("{}", .0.message)]
-    InvalidFacts(NotReadyCause),
+    InvalidPublicData(NotReadyCause),
 }
 
 impl From<PlanError> for Rejection {
     fn from((PlanError::Pending(cause) | PlanError::Stalled(cause)): PlanError) -> Self {
-        Self::InvalidFacts(cause)
+        Self::InvalidPublicData(cause)
     }
 }
 
@@ -201,7 +201,7 @@ impl Arrival<'_> {
             return Err(Rejection::Revoked);
         }
         let before = before.map(|(_, contents)| contents);
-        self.check_facts(&contents, before.as_ref())?;
+        self.check_public_data(&contents, before.as_ref())?;
         let mut nodes = record.map(|it| it.nodes.clone()).unwrap_or_default();
         nodes.extend(before.into_iter().flat_map(|it| it.nodes));
         let is_declared = |node: &str| {
@@ -222,33 +222,38 @@ impl Arrival<'_> {
 
     /// Verifies the contents of a bundle of public agency data. They must claim no account or Node of another agency,
     /// and every attestation must be valid and no older than in `before`, the previous bundle.
-    fn check_facts(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), Rejection> {
+    fn check_public_data(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), Rejection> {
         let name = self.name.as_str();
-        let facts = &contents.facts;
+        let public_data = &contents.public_data;
         let key = Some(self.key);
-        if !is_agency(facts) || !contents.nodes.values().all(is_node) {
+        if !is_agency(public_data) || !contents.nodes.values().all(is_node) {
             return Err(Rejection::Schema);
         }
-        let account = facts
+        let account = public_data
             .governance_account
             .as_deref()
             .and_then(|it| it.parse::<Address>().ok());
         let certified = self.certificate.info.governance_account;
-        if facts.certificate.as_ref() != Some(&self.bundle.certificate)
+        if public_data.certificate.as_ref() != Some(&self.bundle.certificate)
             || certified.is_some_and(|it| Some(it) != account)
         {
             return Err(Rejection::ContradictsCertificate);
         }
-        let mut claims = Claims::of_agency(name, contents.consortium.as_str(), facts);
+        let mut claims = Claims::of_agency(name, contents.consortium.as_str(), public_data);
         claims.nodes.extend(contents.nodes.keys().map(NodeName::as_str));
         claims.check_observed(self.ctx)?;
-        let newest = before.and_then(|it| it.facts.attestation.as_ref());
-        let statement = Statement::agency(name, contents.consortium.as_str(), facts);
-        attestation::check(FIELD, facts.attestation.as_ref(), &statement, Baseline { key, newest })?;
-        attestation::check_account(facts, certified, key)?;
-        attestation::check_genesis(&facts.genesis, key)?;
+        let newest = before.and_then(|it| it.public_data.attestation.as_ref());
+        let statement = Statement::agency(name, contents.consortium.as_str(), public_data);
+        attestation::check(
+            FIELD,
+            public_data.attestation.as_ref(),
+            &statement,
+            Baseline { key, newest },
+        )?;
+        attestation::check_account(public_data, certified, key)?;
+        attestation::check_genesis(&public_data.genesis, key)?;
         let owner = |node: &str| Some(self.ctx.manifests.nodes.get(node)?.spec.agency.as_str());
-        attestation::check_requests(name, &facts.requests, key, owner)?;
+        attestation::check_requests(name, &public_data.requests, key, owner)?;
         for (node, external) in &contents.nodes {
             if let Some(Err(error)) = external
                 .certificate

@@ -73,7 +73,7 @@ impl Overlay<'_, '_> {
         if contents.agency != *name {
             return None;
         }
-        let newest = merged(written, contents.facts);
+        let newest = merged(written, contents.public_data);
         let object = ObjectRef::Agency(name.clone());
         if effective_account(written) != effective_account(&newest) {
             let why =

@@ -1,5 +1,5 @@
-//! Extracts the public facts of the namespace's own Agencies and Nodes from their statuses, and verifies the agency's
-//! signature (attestation) over them before they are exported.
+//! Extracts the public data of the namespace's own Agencies and Nodes from their statuses, and verifies the agency's
+//! signature (attestation) over it before it is exported.
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
 use althing_planner::exchange::attestation::{self, Baseline, Statement};
