@@ -214,7 +214,7 @@ pub(crate) fn truncate(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::health::status::{NotReadyCause, Progress, StatusFacts, conditions, progress_conditions};
+    use althing_planner::health::status::{NotReadyCause, Progress, StatusDetails, conditions, progress_conditions};
     use althing_planner::name::NodeName;
     use jiff::Timestamp;
 
@@ -224,7 +224,7 @@ mod tests {
         ObjectStatus {
             object: ObjectRef::Node(NodeName::new("n").unwrap()),
             conditions: conditions(&progress_conditions(progress), &[], Some(1), Timestamp::UNIX_EPOCH),
-            facts: StatusFacts::default(),
+            details: StatusDetails::default(),
         }
     }
 

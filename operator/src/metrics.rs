@@ -248,7 +248,7 @@ impl Metrics {
         for status in &plan.statuses {
             let kind = status.object.kind();
             let name = status.object.name();
-            if let Some(end) = status.facts.certificate_not_after {
+            if let Some(end) = status.details.certificate_not_after {
                 let labels = ObjectLabels {
                     namespace: namespace.to_owned(),
                     kind: kind.to_owned(),
@@ -277,7 +277,7 @@ impl Metrics {
                 self.quorum
                     .get_or_create(&labels)
                     .set(i64::from(status.is(ConditionType::QuorumAtRisk)));
-                if let Some(count) = status.facts.faults_tolerated {
+                if let Some(count) = status.details.faults_tolerated {
                     self.tolerable.get_or_create(&labels).set(i64::from(count));
                 }
                 now.quorum.insert(labels);

@@ -205,7 +205,7 @@ impl ClusterBackend {
             let Some(name) = group.name.clone() else { continue };
             let object = ObjectRef::Group(name.clone());
             let status = observation.statuses.iter().find(|status| status.object == object);
-            let Some(hash) = status.and_then(|status| status.facts.genesis_hash) else {
+            let Some(hash) = status.and_then(|status| status.details.genesis_hash) else {
                 continue;
             };
             if !lock(&self.genesis).contains_key(&hash) {

@@ -91,7 +91,7 @@ fn nodes_with_stores(view: &LocalView) -> Vec<String> {
     let mut nodes = vec![];
     for namespace in view.namespaces().unwrap_or_default() {
         let statuses = view.statuses(&namespace).unwrap_or_default();
-        let stored = statuses.iter().filter(|status| status.facts.store.is_some());
+        let stored = statuses.iter().filter(|status| status.details.store.is_some());
         nodes.extend(stored.map(|status| format!("{namespace}/{}", status.object.name())));
     }
     nodes

@@ -136,7 +136,7 @@ impl LocalBackend {
             let recorded = || known(Some(&group.name), self.recorded_genesis(&group.name));
             groups.entry(group.id).or_insert_with(recorded);
         }
-        for status in statuses.iter().filter(|status| status.facts.genesis_hash.is_some()) {
+        for status in statuses.iter().filter(|status| status.details.genesis_hash.is_some()) {
             if let ObjectRef::Group(name) = &status.object
                 && let Some(genesis) = self.recorded_genesis(name)
             {
@@ -317,8 +317,8 @@ pub(crate) fn read_index(local: &LocalView, namespace: &Namespace) -> anyhow::Re
         match status.object {
             ObjectRef::Agency(name) => index
                 .accounts
-                .extend(status.facts.governance_account.map(|it| (name, it))),
-            ObjectRef::Node(name) => index.nodes.extend(status.facts.node_id.map(|it| (name, it))),
+                .extend(status.details.governance_account.map(|it| (name, it))),
+            ObjectRef::Node(name) => index.nodes.extend(status.details.node_id.map(|it| (name, it))),
             _ => {}
         }
     }

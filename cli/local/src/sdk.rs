@@ -81,7 +81,7 @@ fn with_issuers(trust: &str, statuses: &[ObjectStatus]) -> anyhow::Result<String
     let mut all = String::new();
     for der in althing_key_files::certificates(trust.as_bytes())? {
         let pem = althing_key_files::certificate_pem(&der);
-        let mut paths = statuses.iter().flat_map(|status| &status.facts.trusted);
+        let mut paths = statuses.iter().flat_map(|status| &status.details.trusted);
         let path = paths.find(|path| inspect::first(path) == inspect::first(&pem));
         all.push_str(path.unwrap_or(&pem).trim());
         all.push('\n');

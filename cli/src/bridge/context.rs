@@ -113,7 +113,7 @@ impl BridgeContext {
         let (declared, mistake) = validate_leniently(name, object)?;
 
         let recorded = observation.status(&ObjectRef::Bridge(name.clone()));
-        let reported = recorded.into_iter().flat_map(|it| &it.facts.signers);
+        let reported = recorded.into_iter().flat_map(|it| &it.details.signers);
         let reported = reported.filter_map(|it| Some((it.agency.clone(), it.account.parse().ok()?)));
         let given = declared
             .signers

@@ -30,7 +30,8 @@ struct ObjectReport {
     /// The inspected object, written as `Kind/name`.
     object: String,
     /// The lines of the report as pairs of label and value, in display order.
-    facts: Vec<(&'static str, String)>,
+    #[serde(rename = "facts")]
+    details: Vec<(&'static str, String)>,
     problems: Vec<String>,
 }
 
@@ -43,7 +44,7 @@ struct ObjectReport {
 pub fn run(args: &InspectArgs, output: Format) -> anyhow::Result<bool> {
     // The parser requires a namespace, and any name will do.
     let namespace = Namespace::new("bundle").context("a namespace")?;
-    let found = facts(&read::bundle(&args.file, &namespace)?, Timestamp::now());
+    let found = inspect_objects(&read::bundle(&args.file, &namespace)?, Timestamp::now());
     match output {
         Format::Json => output::json(&found)?,
         Format::Table => output::text(&found.iter().map(block).collect::<Vec<_>>().join("\n"))?,
@@ -51,7 +52,7 @@ pub fn run(args: &InspectArgs, output: Format) -> anyhow::Result<bool> {
     Ok(found.iter().all(|report| report.problems.is_empty()))
 }
 
-fn facts(bundle: &Manifests, now: Timestamp) -> Vec<ObjectReport> {
+fn inspect_objects(bundle: &Manifests, now: Timestamp) -> Vec<ObjectReport> {
     let namespaces = bundle.namespaces.values();
     namespaces.flat_map(|manifests| of(manifests, now)).collect()
 }
@@ -82,7 +83,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         object: format!("Agency/{name}"),
         ..ObjectReport::default()
     };
-    report.add_fact("consortium", &agency.spec.consortium);
+    report.add_detail("consortium", &agency.spec.consortium);
     let Some(external) = &agency.spec.external else {
         report.add_problem("it has no spec.external: if applied, it would become an own agency, run in your namespace");
         return report;
@@ -90,43 +91,43 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     report.certificate(external.certificate.as_deref(), now);
     match external.certificate_signing_request.as_deref().map(request::verify) {
         None => {}
-        Some(Ok(request)) => report.add_fact("request", &request.fingerprint),
+        Some(Ok(request)) => report.add_detail("request", &request.fingerprint),
         Some(Err(error)) => report.add_problem(&format!("its request: {error}")),
     }
     let effective = effective_account(external).map(|it| it.to_string());
     let account = external.governance_account.clone().or(effective);
-    report.add_fact("account", account.as_deref().unwrap_or("none"));
+    report.add_detail("account", account.as_deref().unwrap_or("none"));
     let key = external.certificate.as_deref().and_then(|pem| first(pem).ok()?.key());
     let statement = Statement::agency(name, &agency.spec.consortium, external);
     match (&external.certificate, &external.attestation) {
-        (None, None) => report.add_fact(
+        (None, None) => report.add_detail(
             "attestation",
             "none: compare the fingerprint with the agency over another channel",
         ),
         (_, attestation) => report.attestation(attestation.as_ref(), &statement, key),
     }
     if let Some(found) = external.certificate.as_deref().and_then(|pem| first(pem).ok()) {
-        report.add_fact(
+        report.add_detail(
             "subject",
             &format!("{:?} of {:?}", found.common_name, found.organization),
         );
     }
     if let Ok(phrase) = Phrase::of(name, agency, &[]) {
-        report.add_fact("phrase", &phrase.to_string());
-        report.add_fact("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone, and give what you hear to bundle import --phrase.");
+        report.add_detail("phrase", &phrase.to_string());
+        report.add_detail("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone, and give what you hear to bundle import --phrase.");
     }
     for signed in external.genesis.iter().filter(|it| it.attestation.undecoded.is_none()) {
-        report.add_fact("genesis", &format!("{} {}", signed.group, signed.hash));
+        report.add_detail("genesis", &format!("{} {}", signed.group, signed.hash));
         if let Some(block) = signed
             .checkpoint
             .as_deref()
             .and_then(super::public_data::describe_checkpoint)
         {
-            report.add_fact("checkpoint", &block);
+            report.add_detail("checkpoint", &block);
         }
         if check_genesis(std::slice::from_ref(signed), key).is_ok() {
             let sequence = signed.attestation.sequence;
-            report.add_fact(
+            report.add_detail(
                 "",
                 &format!("attestation holds (the agency's signature is valid), sequence {sequence}"),
             );
@@ -136,7 +137,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         report.add_error(error);
     }
     if let Some(trust) = external.trust.as_ref().filter(|it| it.undecoded.is_none()) {
-        report.add_fact(
+        report.add_detail(
             "trusts",
             &format!("{} (SHA-256 of the set of chain certificates)", trust.certificates),
         );
@@ -154,13 +155,13 @@ fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timesta
         object: format!("Node/{name}"),
         ..ObjectReport::default()
     };
-    report.add_fact("agency", &node.spec.agency);
+    report.add_detail("agency", &node.spec.agency);
     let Some(external) = &node.spec.external else {
         report.add_problem("it has no spec.external: if applied, it would become an own node, run in your namespace");
         return report;
     };
-    report.add_fact("nodeID", external.node_id.as_deref().unwrap_or("none"));
-    report.add_fact("address", external.address.as_deref().unwrap_or("none"));
+    report.add_detail("nodeID", external.node_id.as_deref().unwrap_or("none"));
+    report.add_detail("address", external.address.as_deref().unwrap_or("none"));
     report.certificate(external.certificate.as_deref(), now);
     let issuer = manifests.agencies.get(node.spec.agency.as_str());
     let issuer = issuer.and_then(|agency| agency.spec.external.as_ref()?.certificate.as_ref());
@@ -170,7 +171,7 @@ fn of_node(name: &str, node: &Node, manifests: &NamespaceManifests, now: Timesta
             let statement = Statement::node(name, &node.spec.agency, external);
             report.attestation(external.attestation.as_ref(), &statement, key);
         }
-        None => report.add_fact(
+        None => report.add_detail(
             "attestation",
             "not checked: the certificate of its agency is not in this file",
         ),
@@ -202,36 +203,36 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
         object: format!("Group/{name}"),
         ..ObjectReport::default()
     };
-    report.add_fact("consortium", &spec.consortium);
-    report.add_fact("group ID", &spec.group_id.to_string());
-    report.add_fact("sealers", &spec.genesis.sealers.join(", "));
+    report.add_detail("consortium", &spec.consortium);
+    report.add_detail("group ID", &spec.group_id.to_string());
+    report.add_detail("sealers", &spec.genesis.sealers.join(", "));
     for (option, is_on) in [
         ("fiscoSemantics", spec.genesis.fisco_semantics),
         ("privacyContracts", spec.genesis.privacy_contracts),
     ] {
         if is_on {
-            report.add_fact("option", option);
+            report.add_detail("option", option);
         }
     }
     for (permission, entries) in althing_planner::permissions::of_genesis(spec.genesis.permissions.as_ref()) {
-        report.add_fact("permission", &format!("{permission}: [{}]", entries.join(", ")));
+        report.add_detail("permission", &format!("{permission}: [{}]", entries.join(", ")));
     }
     match accounts::of_spec(&spec.genesis.accounts) {
         Ok(found) if found.is_empty() => {}
         Ok(found) => {
-            report.add_fact("accounts", &format!("{} in block 0", spec.genesis.accounts.len()));
+            report.add_detail("accounts", &format!("{} in block 0", spec.genesis.accounts.len()));
             report
-                .facts
+                .details
                 .extend(accounts::key_warning(&found).map(|text| ("warning", text)));
         }
         Err(error) => report.add_error(error),
     }
     match &spec.genesis.hash {
-        Some(hash) => report.add_fact("genesis", hash),
+        Some(hash) => report.add_detail("genesis", hash),
         None => report.add_problem("spec.genesis.hash is not given: nothing pins the genesis"),
     }
     if spec.recovery.is_some() {
-        report.add_fact(
+        report.add_detail(
             "recovery",
             "nodes will follow spec.recovery; confirm it with another agency",
         );
@@ -243,8 +244,8 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
 }
 
 impl ObjectReport {
-    fn add_fact(&mut self, label: &'static str, value: &str) {
-        self.facts.push((label, value.to_owned()));
+    fn add_detail(&mut self, label: &'static str, value: &str) {
+        self.details.push((label, value.to_owned()));
     }
 
     fn add_problem(&mut self, problem: &str) {
@@ -253,13 +254,13 @@ impl ObjectReport {
 
     fn certificate(&mut self, pem: Option<&str>, now: Timestamp) {
         let Some(pem) = pem else {
-            self.add_fact("certificate", "none");
+            self.add_detail("certificate", "none");
             return;
         };
         match first(pem) {
             Ok(found) => {
-                self.add_fact("certificate", &found.fingerprint);
-                self.add_fact("until", &found.not_after.to_string());
+                self.add_detail("certificate", &found.fingerprint);
+                self.add_detail("until", &found.not_after.to_string());
                 if !found.is_valid_at(now) {
                     self.add_problem(&format!(
                         "its certificate is valid from {} to {}",
@@ -276,7 +277,7 @@ impl ObjectReport {
         match check(FIELD, found, statement, before) {
             Ok(()) => {
                 let sequence = found.map(|attestation| attestation.sequence).unwrap_or_default();
-                self.add_fact("attestation", &format!("holds, sequence {sequence}"));
+                self.add_detail("attestation", &format!("holds, sequence {sequence}"));
             }
             Err(error) => self.add_error(error),
         }
@@ -294,7 +295,7 @@ impl ObjectReport {
             )
         });
         let lines: Vec<String> = members.chain(seat).collect();
-        lines.iter().for_each(|line| self.add_fact("asks for", line));
+        lines.iter().for_each(|line| self.add_detail("asks for", line));
     }
 
     fn add_error(&mut self, error: PlanError) {
@@ -305,8 +306,8 @@ impl ObjectReport {
 
 fn block(report: &ObjectReport) -> String {
     let mut text = format!("{}\n", report.object);
-    let facts = report.facts.iter().map(|(label, value)| (*label, value));
-    for (label, value) in facts.chain(report.problems.iter().map(|problem| ("PROBLEM", problem))) {
+    let details = report.details.iter().map(|(label, value)| (*label, value));
+    for (label, value) in details.chain(report.problems.iter().map(|problem| ("PROBLEM", problem))) {
         for (position, line) in wrap(value, WIDTH - MARGIN).into_iter().enumerate() {
             let label = if position == 0 { label } else { "" };
             text.push_str(&format!("  {label:<width$}{line}\n", width = MARGIN - 2));
@@ -325,7 +326,7 @@ mod tests {
     fn at(text: &str, now: &str) -> Vec<ObjectReport> {
         let namespace = Namespace::new("bundle").unwrap();
         let bundle = read::manifests("bundle.yaml", text.to_owned(), &namespace).unwrap();
-        facts(&bundle, now.parse().unwrap())
+        inspect_objects(&bundle, now.parse().unwrap())
     }
 
     fn found(text: &str) -> Vec<ObjectReport> {

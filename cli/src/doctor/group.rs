@@ -272,7 +272,11 @@ pub(super) fn admissions(statuses: &[ObjectStatus]) -> Vec<Admission> {
 
 fn admitted(group: &ObjectStatus) -> impl Iterator<Item = &str> {
     // An outdated entry is the one that admitted the node before its removal.
-    let open = group.facts.changes.iter().filter(|it| it.stage != Stage::StaleManifest);
+    let open = group
+        .details
+        .changes
+        .iter()
+        .filter(|it| it.stage != Stage::StaleManifest);
     let admitting = open.filter(|it| it.from == "Free" && it.to != "Free");
     admitting.map(|it| it.subject.as_str())
 }

@@ -92,7 +92,7 @@ pub(super) fn of_group(
             return vec![];
         }
         let status = observation.status(&ObjectRef::Group(name.clone()));
-        let changes = status.iter().flat_map(|status| &status.facts.changes);
+        let changes = status.iter().flat_map(|status| &status.details.changes);
         return changes
             .filter_map(|change| recorded(observation, owners, name, group, change))
             .collect();

@@ -266,7 +266,7 @@ fn signer(observation: &Observation, bridge: &BridgeName, agency: AgencyName) ->
     let manifests = observation.manifests.as_ref();
     let is_external = manifests.is_some_and(|it| it.agencies.get(&agency).is_some_and(|it| it.spec.external.is_some()));
     let status = observation.status(&ObjectRef::Bridge(bridge.clone()));
-    let recorded = status.and_then(|it| it.facts.signers.iter().find(|it| it.agency == agency.as_str()));
+    let recorded = status.and_then(|it| it.details.signers.iter().find(|it| it.agency == agency.as_str()));
     let agent = observation.agents.get(&AgentName::new(bridge.clone(), agency.clone()));
     let report = agent.map(|it| it.report.as_ref());
     let is_hidden = report.is_some_and(|it| it.is_err_and(|unreachable| !unreachable.is_conclusive()));

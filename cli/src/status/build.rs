@@ -115,7 +115,7 @@ impl Observation {
             return (governance.sealers().as_slice().to_vec(), governance.observers());
         }
         let open = self.by_height(id);
-        let recorded = self.group_status(id).map(|status| &status.facts);
+        let recorded = self.group_status(id).map(|status| &status.details);
         let sealers = open.first().map(|(_, group)| &group.sealers);
         let sealers = sealers.or_else(|| recorded.map(|it| &it.sealers));
         let mut observers: BTreeSet<_> = recorded.iter().flat_map(|it| &it.observers).copied().collect();
@@ -139,7 +139,7 @@ impl Observation {
         let fault_model = chain.map(|chain| chain.governance.fault_model());
         let fault_model = fault_model.or_else(|| known.protocol.map(|kind| kind.fault_model()));
         let fault_model = fault_model.unwrap_or_default();
-        let recorded = || self.group_status(id).map(|status| status.facts.permissions.clone());
+        let recorded = || self.group_status(id).map(|status| status.details.permissions.clone());
         let permissions = chain.map(|chain| self.index.names().permissions(&chain.governance));
         GroupState {
             namespace: self.index.namespace.clone(),
@@ -160,7 +160,7 @@ impl Observation {
             leader: None,
             view: None,
             height: self.by_height(id).first().map(|(_, group)| group.height),
-            had_archive_node: self.group_status(id).is_some_and(|it| it.facts.had_archive_node),
+            had_archive_node: self.group_status(id).is_some_and(|it| it.details.had_archive_node),
             raised: chain.and_then(RaisedVersion::of),
             forked: false,
             stalled: false,
@@ -198,7 +198,7 @@ impl Observation {
             .chain
             .as_ref()
             .map(|it| Shares::of_chain(&it.governance, owners).tolerance());
-        group.tolerance = current.or_else(|| recorded?.facts.tolerance.clone());
+        group.tolerance = current.or_else(|| recorded?.details.tolerance.clone());
         let local = self.group_manifest(group).and_then(|it| it.spec.local.as_ref());
         let accepted = local.map_or(&[][..], |it| &it.accepted_powers);
         group.unaccepted_powers = group.tolerance.iter().flat_map(|it| unaccepted(it, accepted)).collect();
@@ -228,7 +228,7 @@ impl Observation {
         let report = answer.and_then(|answer| answer.report.as_ref().ok());
         let node_id = self.index.nodes.get(name).copied();
         let status = self.status(&ObjectRef::Node(name.clone()));
-        let facts = status.map(|status| &status.facts);
+        let details = status.map(|status| &status.details);
         let is_suspended = report.is_none() && status.is_some_and(|status| status.is(ConditionType::Suspended));
         let spec = self
             .manifests
@@ -239,7 +239,7 @@ impl Observation {
         let is_unstarted = spec.is_some_and(|spec| spec.external.is_none());
         let is_peer = |id| self.reports().any(|(_, report)| report.tls.peers.contains_key(&id));
         let mut listeners = own.map_or_else(Listeners::default, |own| own.listeners.clone());
-        listeners.p2p = listeners.p2p.or_else(|| facts?.address.clone());
+        listeners.p2p = listeners.p2p.or_else(|| details?.address.clone());
         NodeState {
             namespace: self.index.namespace.clone(),
             name: name.clone(),
@@ -258,10 +258,10 @@ impl Observation {
             not_ready: own.and_then(|own| Some(self.with_names(own.not_ready.as_ref()?))),
             cannot_sign: report.is_some_and(|report| report.signer_problem.is_some()),
             version: report.map(|report| report.version.clone()),
-            image: facts.and_then(|facts| facts.image.clone()),
+            image: details.and_then(|details| details.image.clone()),
             pid: own.and_then(|own| own.pid),
             peers: report.map(|report| report.tls.peers.keys().copied().collect()),
-            certificate_not_after: facts.and_then(|facts| facts.certificate_not_after),
+            certificate_not_after: details.and_then(|details| details.certificate_not_after),
             disk: answer.and_then(|answer| super::DiskForecast::of(&answer.samples)),
             encryption: report.and_then(|report| report.encryption.clone()),
             listeners,

@@ -56,7 +56,7 @@ pub(super) fn all(observation: &Observation) -> Vec<Certificate> {
         }));
     };
     for status in &observation.statuses {
-        let facts = &status.facts;
+        let details = &status.details;
         let holder = status.object.name();
         let (kind, is_own) = match &status.object {
             ObjectRef::Consortium(name) => {
@@ -70,10 +70,10 @@ pub(super) fn all(observation: &Observation) -> Vec<Certificate> {
             ObjectRef::Node(name) => (IdentityKind::Node, observation.nodes.contains_key(name)),
             _ => continue,
         };
-        for pem in facts.certificate.iter().chain(&facts.trusted) {
+        for pem in details.certificate.iter().chain(&details.trusted) {
             add(kind, holder, is_own, pem);
         }
-        if let Some(pem) = &facts.client_authority {
+        if let Some(pem) = &details.client_authority {
             add(IdentityKind::ClientAuthority, holder, is_own, pem);
         }
     }

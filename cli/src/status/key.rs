@@ -25,7 +25,7 @@ fn as_text<S: Serializer>(identity: &Identity, serializer: S) -> Result<S::Ok, S
 
 /// Returns the keys that the statuses list.
 pub(super) fn all(observation: &Observation) -> Vec<KeyPlace> {
-    let listed = observation.statuses.iter().flat_map(|status| &status.facts.keys);
+    let listed = observation.statuses.iter().flat_map(|status| &status.details.keys);
     let places = listed.filter_map(|(name, place)| {
         Some(KeyPlace {
             namespace: observation.index.namespace.clone(),

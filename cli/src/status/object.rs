@@ -224,7 +224,7 @@ pub(super) fn all(observation: &Observation) -> Vec<ObjectSummary> {
     let summary = |object: ObjectRef| {
         let manifest = manifests.get(&object);
         let recorded = observation.status(&object);
-        let tolerant = recorded.filter(|it| it.facts.faults_tolerated != Some(0));
+        let tolerant = recorded.filter(|it| it.details.faults_tolerated != Some(0));
         let risk = tolerant.and_then(|it| it.condition(ConditionType::QuorumAtRisk));
         ObjectSummary {
             namespace: manifests.namespace.clone(),
@@ -233,8 +233,8 @@ pub(super) fn all(observation: &Observation) -> Vec<ObjectSummary> {
                 None => ObjectState::missing("other objects refer to it, but it is not in this namespace".to_owned()),
             },
             external: manifest.is_some_and(|it| it.is_external()),
-            certificate_not_after: recorded.and_then(|it| it.facts.certificate_not_after),
-            genesis_hash: recorded.and_then(|it| it.facts.genesis_hash),
+            certificate_not_after: recorded.and_then(|it| it.details.certificate_not_after),
+            genesis_hash: recorded.and_then(|it| it.details.genesis_hash),
             at_risk: risk
                 .filter(|it| it.status == ConditionStatus::True)
                 .map(|it| it.message.clone()),

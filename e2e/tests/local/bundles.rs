@@ -133,10 +133,10 @@ async fn two_agencies_form_and_change_group_through_bundles() {
     let request = b.folder.parent().unwrap().join("bundle");
     let inspected = a.bundle(&["inspect", request.to_str().unwrap(), "-o", "json"]).await;
     let inspected: Value = serde_json::from_str(&inspected).unwrap();
-    let facts = inspected[0]["facts"].as_array().unwrap().iter();
-    let spoken = facts
-        .filter(|fact| fact[0] == "request")
-        .map(|fact| fact[1].as_str().unwrap());
+    let details = inspected[0]["facts"].as_array().unwrap().iter();
+    let spoken = details
+        .filter(|detail| detail[0] == "request")
+        .map(|detail| detail[1].as_str().unwrap());
     let spoken = spoken.collect::<String>();
     let admit = format!(
         "  registrar:\n    managed: {{validity: 87600h}}\n    admit: [{{agency: agency-b, csrFingerprint: \"{spoken}\"}}]\n"

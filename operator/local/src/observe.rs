@@ -67,8 +67,8 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
 /// Adds the previously trusted certificates to `identities`: the chain certificates alone to the chain keys, and with
 /// their issuers to the applications. On one machine, statuses are protected as well as keys are, so they may supply them.
 fn add_trusted(identities: &mut BTreeMap<Identity, ObservedIdentity>, statuses: &[ObjectStatus]) {
-    for status in statuses.iter().filter(|status| !status.facts.trusted.is_empty()) {
-        let paths = &status.facts.trusted;
+    for status in statuses.iter().filter(|status| !status.details.trusted.is_empty()) {
+        let paths = &status.details.trusted;
         for (identity, found) in &mut *identities {
             match identity {
                 Identity::ChainCa(key) if status.object == ObjectRef::Consortium(key.consortium().clone()) => {

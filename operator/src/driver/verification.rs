@@ -8,7 +8,7 @@ use std::time::Duration;
 use althing_planner::backup::access::BackupAccess;
 use althing_planner::backup::target;
 use althing_planner::backup::verification::{self, Candidate, Decision};
-use althing_planner::health::status::{ObjectRef, ObjectStatus, StatusFacts};
+use althing_planner::health::status::{ObjectRef, ObjectStatus, StatusDetails};
 use althing_planner::plan::Process;
 use jiff::SignedDuration;
 use k8s_openapi::api::core::v1::Pod;
@@ -69,16 +69,16 @@ async fn try_advance(
         }
         Err(error) => return Err(error),
     };
-    if let Some(facts) = facts_of(statuses, &ObjectRef::Node(next.node.clone())) {
-        verification::record(facts, result, snapshot.now);
+    if let Some(details) = details_of(statuses, &ObjectRef::Node(next.node.clone())) {
+        verification::record(details, result, snapshot.now);
     }
     context.queue.push_after(namespace, REPLAN);
     Ok(())
 }
 
-fn facts_of<'a>(statuses: &'a mut [ObjectStatus], object: &ObjectRef) -> Option<&'a mut StatusFacts> {
+fn details_of<'a>(statuses: &'a mut [ObjectStatus], object: &ObjectRef) -> Option<&'a mut StatusDetails> {
     let status = statuses.iter_mut().find(|status| status.object == *object)?;
-    Some(&mut status.facts)
+    Some(&mut status.details)
 }
 
 /// Brings the schedule in a node's status up to date. Returns `None` if the node is not to be verified.
@@ -86,14 +86,14 @@ fn candidate(snapshot: &NamespaceSnapshot, process: &Process, statuses: &mut [Ob
     let manifests = &snapshot.cached.manifests;
     let node = &process.node;
     let object = ObjectRef::Node(node.clone());
-    let facts = facts_of(statuses, &object)?;
+    let details = details_of(statuses, &object)?;
     let access = target::of_node(manifests, node).ok()?;
-    verification::follow_target(facts, access.as_ref().map(|it| &it.config), snapshot.now);
+    verification::follow_target(details, access.as_ref().map(|it| &it.config), snapshot.now);
     let is_stopped = snapshot.plan.desired.suspended.contains(node) || snapshot.cached.terminating.contains(&object);
     if is_stopped || process.groups.is_empty() {
         return None;
     }
-    let due = verification::due_time(facts, target::verify_interval(manifests, node).ok()?)?;
+    let due = verification::due_time(details, target::verify_interval(manifests, node).ok()?)?;
     let uid = manifests.metadata(&object)?.uid.as_ref()?;
     let pod = live_pod(snapshot).filter(|pod| !pod.is_terminating);
     let pod = pod.and_then(|pod| pod.backup.as_ref());

@@ -30,7 +30,7 @@ const fn is_measured(reason: Reason) -> bool {
 pub(super) fn examine(status: &NamespaceStatus, statuses: &[ObjectStatus], found: &[Finding]) -> Vec<Finding> {
     let mut findings = vec![];
     for recorded in statuses {
-        let is_external = recorded.facts.source.is_some() && matches!(recorded.object, ObjectRef::Node(_));
+        let is_external = recorded.details.source.is_some() && matches!(recorded.object, ObjectRef::Node(_));
         for (_, condition) in recorded.unhealthy_conditions(is_external) {
             let subject = Subject::Object(recorded.object.clone());
             let is_told = |it: &Finding| it.location.subject == subject && it.why == condition.message;
@@ -65,7 +65,7 @@ fn is_outdated(status: &NamespaceStatus, recorded: &ObjectStatus, condition: &Co
             .groups
             .iter()
             .any(|it| it.name.as_ref() == Some(name) && it.chain.is_some());
-        let mut changes = recorded.facts.changes.iter();
+        let mut changes = recorded.details.changes.iter();
         is_read && changes.any(|it| !it.id.is_empty()) && status.approvals.iter().all(|it| it.group != *name)
     };
     match &recorded.object {

@@ -255,10 +255,10 @@ fn untried_starts(plan: &NamespacePlan) -> Option<String> {
     let nodes = plan.steps.iter().filter_map(|step| {
         let Step::StartProcess(process) = step else { return None };
         let object = ObjectRef::Node(process.node.clone());
-        let facts = &plan.statuses.iter().find(|it| it.object == object)?.facts;
-        let last = facts.image.as_ref()?;
+        let details = &plan.statuses.iter().find(|it| it.object == object)?.details;
+        let last = details.image.as_ref()?;
         let next = process.image()?;
-        (next != last && Some(next) != facts.previous_image.as_ref()).then_some(process.node.as_str())
+        (next != last && Some(next) != details.previous_image.as_ref()).then_some(process.node.as_str())
     });
     let nodes = nodes.collect::<Vec<_>>().join(", ");
     (!nodes.is_empty())
@@ -321,7 +321,7 @@ fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
     groups
         .flat_map(|status| {
             let approved = status
-                .facts
+                .details
                 .changes
                 .iter()
                 .filter(|change| change.stage == Stage::Approved);

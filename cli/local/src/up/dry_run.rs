@@ -178,7 +178,7 @@ fn votes(plan: &NamespacePlan) -> impl Iterator<Item = Action> {
         .filter(|it| matches!(it.object, ObjectRef::Group(_)));
     let by_hand = groups.flat_map(|status| {
         let changes = status
-            .facts
+            .details
             .changes
             .iter()
             .filter(|it| it.stage == Stage::AwaitingApproval);

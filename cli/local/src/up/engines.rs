@@ -21,7 +21,7 @@ pub(super) fn check(settings: &LocalSettings, declaration: &Declaration) -> anyh
     let first_user = local_nodes.find_map(|(name, node)| {
         let object = ObjectRef::Node(name.clone());
         let status = statuses.iter().find(|status| status.object == object);
-        let recorded = status.and_then(|status| status.facts.store);
+        let recorded = status.and_then(|status| status.details.store);
         let engine = node.spec.storage.as_ref().and_then(|storage| storage.engine);
         why_mongodb_is_needed(engine, recorded).map(|reason| (object, reason))
     });

@@ -21,8 +21,10 @@ pub(super) fn find_edit(
     let mut keyless = BTreeSet::new();
     for status in view.statuses(namespace)? {
         let identity = match &status.object {
-            ObjectRef::Node(name) if status.facts.node_id.is_some() => Identity::Node(name.clone()),
-            ObjectRef::Agency(name) if status.facts.governance_account.is_some() => Identity::Governance(name.clone()),
+            ObjectRef::Node(name) if status.details.node_id.is_some() => Identity::Node(name.clone()),
+            ObjectRef::Agency(name) if status.details.governance_account.is_some() => {
+                Identity::Governance(name.clone())
+            }
             _ => continue,
         };
         if !view.layout().key(namespace, &identity).exists() {

@@ -74,7 +74,7 @@ pub(crate) fn check_genesis(ctx: &Context<'_>, name: &GroupName, document: &Gene
     let Some(saved) = &ctx.observed.saved_keys else {
         return Ok(());
     };
-    let status = ctx.facts(&ObjectRef::Group(name.clone()));
+    let status = ctx.status_details(&ObjectRef::Group(name.clone()));
     let is_published = status.is_some_and(|it| it.genesis_hash == Some(document.hash));
     let is_run = || {
         let mut nodes = ctx.observed.processes.keys();
@@ -99,14 +99,14 @@ fn is_in_use(ctx: &Context<'_>) -> bool {
                     .consortiums
                     .get(name)
                     .is_some_and(|it| it.spec.registrar.is_some());
-                is_registrar && status.facts.certificate.is_some()
+                is_registrar && status.details.certificate.is_some()
             }
             ObjectRef::Agency(name) => {
                 let is_own = manifests
                     .agencies
                     .get(name)
                     .is_some_and(|it| it.spec.external.is_none());
-                is_own && status.facts.governance_account.is_some()
+                is_own && status.details.governance_account.is_some()
             }
             _ => false,
         })

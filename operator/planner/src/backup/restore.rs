@@ -37,7 +37,7 @@ pub(crate) fn completed<'a>(ctx: &Context<'a>) -> Option<&'a str> {
     let id = ctx.observed.restore.as_deref()?;
     let mut statuses = ctx.observed.statuses.iter();
     let is_complete = ctx.observed.restore_has_all_keys
-        || statuses.any(|it| it.facts.completed_restore.as_deref() == Some(id))
+        || statuses.any(|it| it.details.completed_restore.as_deref() == Some(id))
         || ctx.manifests.consortiums.values().any(|it| completes(it, id));
     is_complete.then_some(id)
 }

@@ -10,7 +10,7 @@ use althing_types::text::with_ellipsis;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
-use crate::health::status::{Reason, StatusFacts};
+use crate::health::status::{Reason, StatusDetails};
 use crate::name::NodeName;
 
 /// The time from the first backup to its verification, in which a new or restored namespace can finish starting.
@@ -23,14 +23,14 @@ const MESSAGE_CHARS_MAX: usize = 1_000;
 
 /// Begins a node's schedule at its first backup, and again when its target changes. `config` is `None` for a node
 /// without backups, which has no schedule.
-pub fn follow_target(facts: &mut StatusFacts, config: Option<&BackupConfig>, now: Timestamp) {
+pub fn follow_target(details: &mut StatusDetails, config: Option<&BackupConfig>, now: Timestamp) {
     let digest = config.map(|it| keccak256(format!("{} {} {}", it.target, it.endpoint, it.account)).to_string());
-    if facts.verification.as_ref().map(|it| &it.target_digest) == digest.as_ref() {
+    if details.verification.as_ref().map(|it| &it.target_digest) == digest.as_ref() {
         return;
     }
-    facts.last_verified_time = None;
-    facts.verification = match digest {
-        Some(target_digest) if facts.last_backup_time.is_some() => Some(VerificationStatus {
+    details.last_verified_time = None;
+    details.verification = match digest {
+        Some(target_digest) if details.last_backup_time.is_some() => Some(VerificationStatus {
             target_digest,
             since: Time(whole_seconds(now)),
             failure: None,
@@ -40,11 +40,13 @@ pub fn follow_target(facts: &mut StatusFacts, config: Option<&BackupConfig>, now
 }
 
 /// Records the result of a verification that has ended at `now`.
-pub fn record(facts: &mut StatusFacts, result: Result<(), String>, now: Timestamp) {
-    let Some(status) = &mut facts.verification else { return };
+pub fn record(details: &mut StatusDetails, result: Result<(), String>, now: Timestamp) {
+    let Some(status) = &mut details.verification else {
+        return;
+    };
     let now = whole_seconds(now);
     if result.is_ok() {
-        facts.last_verified_time = Some(now);
+        details.last_verified_time = Some(now);
     }
     status.failure = result.err().map(|why| FailedVerification {
         time: Time(now),
@@ -58,9 +60,9 @@ fn whole_seconds(time: Timestamp) -> Timestamp {
 }
 
 /// Returns the time of a node's next verification, or `None` if its schedule has not begun.
-pub fn due_time(facts: &StatusFacts, interval: SignedDuration) -> Option<Timestamp> {
-    let status = facts.verification.as_ref()?;
-    let due = match (&status.failure, facts.last_verified_time) {
+pub fn due_time(details: &StatusDetails, interval: SignedDuration) -> Option<Timestamp> {
+    let status = details.verification.as_ref()?;
+    let due = match (&status.failure, details.last_verified_time) {
         (Some(failure), _) => failure.time.0.checked_add(interval.min(RETRY_PAUSE)),
         (None, Some(verified)) => verified.checked_add(interval),
         (None, None) => status.since.0.checked_add(interval.min(FIRST_DELAY)),
@@ -69,8 +71,8 @@ pub fn due_time(facts: &StatusFacts, interval: SignedDuration) -> Option<Timesta
 }
 
 /// Returns the reason and message for `LedgersBackedUp=False`, if a node's verification has failed or is overdue.
-pub(crate) fn fault(facts: &StatusFacts, interval: SignedDuration, now: Timestamp) -> Option<(Reason, String)> {
-    let status = facts.verification.as_ref()?;
+pub(crate) fn fault(details: &StatusDetails, interval: SignedDuration, now: Timestamp) -> Option<(Reason, String)> {
+    let status = details.verification.as_ref()?;
     if let Some(failure) = &status.failure {
         let text = format!(
             "the verification of the backups has failed, and is repeated within an hour: {}",
@@ -78,7 +80,7 @@ pub(crate) fn fault(facts: &StatusFacts, interval: SignedDuration, now: Timestam
         );
         return Some((Reason::BackupFailed, text));
     }
-    let age = now.duration_since(facts.last_verified_time.unwrap_or(status.since.0));
+    let age = now.duration_since(details.last_verified_time.unwrap_or(status.since.0));
     let text = "the backups have not been verified for more than twice spec.backup.schedule.verifyEvery; check that the \
                 node waits for no restart, and how long the pod althing-verify takes for each node";
     (age > interval.saturating_mul(2).saturating_add(OVERDUE_GRACE)).then(|| (Reason::BackupOverdue, text.to_owned()))
@@ -128,48 +130,48 @@ mod tests {
         Timestamp::UNIX_EPOCH + SignedDuration::from_hours(number)
     }
 
-    fn follow(facts: &mut StatusFacts, target: &str, now: Timestamp) {
+    fn follow(details: &mut StatusDetails, target: &str, now: Timestamp) {
         let config = BackupConfig {
             target: target.to_owned(),
             ..BackupConfig::default()
         };
-        follow_target(facts, Some(&config), now);
+        follow_target(details, Some(&config), now);
     }
 
     #[test]
     fn schedule_begins_with_the_first_backup_in_each_target() {
-        let mut facts = StatusFacts::default();
-        follow(&mut facts, "s3://one", hour(0));
-        assert_eq!(due_time(&facts, DAY), None);
-        facts.last_backup_time = Some(hour(1));
-        follow(&mut facts, "s3://one", hour(1));
-        assert_eq!(due_time(&facts, DAY), Some(hour(1) + FIRST_DELAY));
-        record(&mut facts, Ok(()), hour(2));
-        follow(&mut facts, "s3://one", hour(3));
-        assert_eq!(due_time(&facts, DAY), Some(hour(26)));
-        follow(&mut facts, "s3://two", hour(4));
-        assert_eq!(due_time(&facts, DAY), Some(hour(4) + FIRST_DELAY));
-        follow_target(&mut facts, None, hour(5));
-        assert_eq!(due_time(&facts, DAY), None);
+        let mut details = StatusDetails::default();
+        follow(&mut details, "s3://one", hour(0));
+        assert_eq!(due_time(&details, DAY), None);
+        details.last_backup_time = Some(hour(1));
+        follow(&mut details, "s3://one", hour(1));
+        assert_eq!(due_time(&details, DAY), Some(hour(1) + FIRST_DELAY));
+        record(&mut details, Ok(()), hour(2));
+        follow(&mut details, "s3://one", hour(3));
+        assert_eq!(due_time(&details, DAY), Some(hour(26)));
+        follow(&mut details, "s3://two", hour(4));
+        assert_eq!(due_time(&details, DAY), Some(hour(4) + FIRST_DELAY));
+        follow_target(&mut details, None, hour(5));
+        assert_eq!(due_time(&details, DAY), None);
     }
 
     #[test]
     fn failure_is_retried_after_a_pause_and_only_success_ends_a_fault() {
-        let mut facts = StatusFacts {
+        let mut details = StatusDetails {
             last_backup_time: Some(hour(0)),
-            ..StatusFacts::default()
+            ..StatusDetails::default()
         };
-        follow(&mut facts, "s3://one", hour(0));
-        let reason = |facts: &StatusFacts, at| fault(facts, DAY, hour(at)).map(|(reason, _)| reason);
-        assert_eq!(reason(&facts, 72), None);
-        assert_eq!(reason(&facts, 73), Some(Reason::BackupOverdue));
-        record(&mut facts, Err("a part is missing".to_owned()), hour(80));
-        assert_eq!(due_time(&facts, DAY), Some(hour(81)));
-        assert_eq!(reason(&facts, 90), Some(Reason::BackupFailed));
-        assert_eq!(facts.last_verified_time, None);
-        record(&mut facts, Ok(()), hour(100));
-        assert_eq!(reason(&facts, 172), None);
-        assert_eq!(reason(&facts, 173), Some(Reason::BackupOverdue));
+        follow(&mut details, "s3://one", hour(0));
+        let reason = |details: &StatusDetails, at| fault(details, DAY, hour(at)).map(|(reason, _)| reason);
+        assert_eq!(reason(&details, 72), None);
+        assert_eq!(reason(&details, 73), Some(Reason::BackupOverdue));
+        record(&mut details, Err("a part is missing".to_owned()), hour(80));
+        assert_eq!(due_time(&details, DAY), Some(hour(81)));
+        assert_eq!(reason(&details, 90), Some(Reason::BackupFailed));
+        assert_eq!(details.last_verified_time, None);
+        record(&mut details, Ok(()), hour(100));
+        assert_eq!(reason(&details, 172), None);
+        assert_eq!(reason(&details, 173), Some(Reason::BackupOverdue));
     }
 
     #[test]

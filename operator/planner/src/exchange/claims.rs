@@ -54,7 +54,7 @@ impl<'a> Claims<'a> {
     /// accounts from the observed statuses and keys in `ctx`.
     pub(crate) fn check_observed(&self, ctx: &Context<'_>) -> Outcome<()> {
         self.check_with(ctx.manifests, |name, _| {
-            let recorded = ctx.facts(&ObjectRef::Agency(name.clone()));
+            let recorded = ctx.status_details(&ObjectRef::Agency(name.clone()));
             let own = || {
                 ctx.identity(&Identity::Governance(name.clone()))?
                     .key

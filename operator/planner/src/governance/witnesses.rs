@@ -14,7 +14,7 @@ use althing_types::recovery::parse_recovery;
 
 use super::view::ChainView;
 use crate::genesis::consensus_kind;
-use crate::health::status::StatusFacts;
+use crate::health::status::StatusDetails;
 use crate::manifest::NamespaceManifests;
 use crate::name::NodeName;
 
@@ -37,7 +37,7 @@ impl Witnesses {
     pub fn new(
         manifests: &NamespaceManifests,
         group: &Group,
-        last: Option<&StatusFacts>,
+        last: Option<&StatusDetails>,
         id_of: impl Fn(&NodeName) -> Option<NodeId>,
     ) -> Self {
         let spec = &group.spec;
@@ -86,8 +86,8 @@ impl Witnesses {
 
     /// Finds the witnesses of `group` from the statuses that are stored in the manifests.
     pub fn from_statuses(manifests: &NamespaceManifests, group: &Group) -> Self {
-        let last = group.status.as_ref().map(StatusFacts::from);
-        let id_of = |node: &NodeName| StatusFacts::from(manifests.nodes.get(node)?.status.as_ref()?).node_id;
+        let last = group.status.as_ref().map(StatusDetails::from);
+        let id_of = |node: &NodeName| StatusDetails::from(manifests.nodes.get(node)?.status.as_ref()?).node_id;
         Self::new(manifests, group, last.as_ref(), id_of)
     }
 
@@ -154,7 +154,7 @@ struct Members {
 
 /// Returns the members in a group's last status, or `None` if it lists no sealers. The sealers of `spec.recovery`
 /// replace them until the status shows that recovery, because the lost sealers will never confirm it.
-fn known_members(group: &Group, last: Option<&StatusFacts>) -> Option<Members> {
+fn known_members(group: &Group, last: Option<&StatusDetails>) -> Option<Members> {
     let recorded = last.and_then(|it| it.recoveries).unwrap_or(0);
     let text = group.spec.recovery.as_deref();
     let recovery = text.and_then(|text| parse_recovery("spec.recovery", text).ok());

@@ -28,7 +28,7 @@ pub mod template;
 
 use jiff::Timestamp;
 
-use crate::health::status::{NotReadyCause, ObjectRef, Progress, Reason, StatusFacts};
+use crate::health::status::{NotReadyCause, ObjectRef, Progress, Reason, StatusDetails};
 use crate::manifest::NamespaceManifests;
 use crate::name::ConsortiumName;
 use crate::plan::{Identity, Observed, ObservedIdentity, Placement};
@@ -59,12 +59,12 @@ impl<'a> Context<'a> {
     }
 
     /// Returns the data in the object's most recently written status, or `None` if it has no status.
-    pub fn facts(&self, object: &ObjectRef) -> Option<&'a StatusFacts> {
+    pub fn status_details(&self, object: &ObjectRef) -> Option<&'a StatusDetails> {
         self.observed
             .statuses
             .iter()
             .find(|status| status.object == *object)
-            .map(|status| &status.facts)
+            .map(|status| &status.details)
     }
 }
 

@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use super::declared::Declared;
 use super::read::read_spec;
-use crate::health::status::{ObjectRef, StatusFacts};
+use crate::health::status::{ObjectRef, StatusDetails};
 use crate::name::{self, ConsortiumName, NameError, Namespace};
 
 /// The interface common to all manifest kinds. It is implemented for each kind listed in `althing_crds::kinds!`.
@@ -25,7 +25,7 @@ pub trait Object: Declared + Debug {
     /// Returns the conditions in the object's status, or an empty slice if it has no status.
     fn conditions(&self) -> &[Condition];
     /// Returns the status fields other than conditions, or `None` if the object has no status.
-    fn facts(&self) -> Option<StatusFacts>;
+    fn details(&self) -> Option<StatusDetails>;
     /// Returns the spec as JSON with ordered keys, so that equal specs give equal strings.
     fn spec_text(&self) -> Option<String>;
     /// Replaces the spec with the JSON in `text`. Returns `None`, and changes nothing, if the text fails schema
@@ -56,8 +56,8 @@ macro_rules! objects {
                 self.status.as_ref().map_or(&[], |status| &status.conditions)
             }
 
-            fn facts(&self) -> Option<StatusFacts> {
-                self.status.as_ref().map(StatusFacts::from)
+            fn details(&self) -> Option<StatusDetails> {
+                self.status.as_ref().map(StatusDetails::from)
             }
 
             fn spec_text(&self) -> Option<String> {

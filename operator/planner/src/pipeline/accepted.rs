@@ -92,7 +92,10 @@ fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
     let changed = accepted.filter(|(object, before)| spec_of(ctx.manifests, object).is_some_and(|now| now != **before));
     // A Group without a genesis has nothing to keep in force, and a forged accepted spec would determine its genesis.
     let is_new_group = |object: &ObjectRef| {
-        matches!(object, ObjectRef::Group(_)) && ctx.facts(object).is_none_or(|facts| facts.genesis_hash.is_none())
+        matches!(object, ObjectRef::Group(_))
+            && ctx
+                .status_details(object)
+                .is_none_or(|details| details.genesis_hash.is_none())
     };
     changed
         .map(|(object, _)| object.clone())

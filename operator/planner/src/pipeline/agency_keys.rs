@@ -58,7 +58,7 @@ impl Outcomes {
                 &planned.governance_proof,
             )
         } else {
-            let last = ctx.facts(&ObjectRef::Agency(name.clone()))?;
+            let last = ctx.status_details(&ObjectRef::Agency(name.clone()))?;
             (
                 last.certificate.as_ref()?,
                 last.governance_account?,

@@ -32,7 +32,7 @@ impl Outcomes {
                 let current = self
                     .chain_view(ctx, group)
                     .map(|it| Shares::of_chain(&it.governance, &owners).tolerance());
-                let recorded = || ctx.facts(&ObjectRef::Group(group.clone()))?.tolerance.clone();
+                let recorded = || ctx.status_details(&ObjectRef::Group(group.clone()))?.tolerance.clone();
                 let initial = || {
                     // A group that has a bridge's contracts may have changed since its genesis. The agents check its
                     // sealers too.
@@ -87,8 +87,8 @@ impl Outcomes {
                 // The Bridge cannot be planned, so its agents keep running unchanged. The spec is consulted too,
                 // because a restored namespace has no status yet.
                 Err(_) => {
-                    let facts = ctx.facts(&ObjectRef::Bridge(name.clone()));
-                    let recorded = recorded_agents(name, facts.map_or(&[], |it| &it.signers)).map(|(agent, _)| agent);
+                    let details = ctx.status_details(&ObjectRef::Bridge(name.clone()));
+                    let recorded = recorded_agents(name, details.map_or(&[], |it| &it.signers)).map(|(agent, _)| agent);
                     agents.extend(recorded.chain(ctx.manifests.agents_of(name)).map(|agent| (agent, None)));
                 }
             }

@@ -131,7 +131,7 @@ impl Outcomes {
             // Fall back on the status, or stopping all nodes would put a refused edit in force. The status has no
             // timeout, so use that of the genesis.
             None => {
-                let last = ctx.facts(&ObjectRef::Group(name.clone()));
+                let last = ctx.status_details(&ObjectRef::Group(name.clone()));
                 let last = last.filter(|last| last.genesis_hash == Some(planned.genesis.hash))?;
                 (genesis.consensus.timeout_ms, SealerSet::new(last.sealers.clone()))
             }

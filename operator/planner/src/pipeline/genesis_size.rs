@@ -76,7 +76,7 @@ impl Outcomes {
         };
         // A lost record is rewritten regardless of its size, because its copies already exist.
         let can_be_refused = |planned: &PlannedGroup| {
-            let status = ctx.facts(&ObjectRef::Group(planned.group.name.clone()));
+            let status = ctx.status_details(&ObjectRef::Group(planned.group.name.clone()));
             let runs_it = |node: &NodeName| groups_run(ctx, node).contains(&planned.group.id);
             has_accounts(planned)
                 && status.is_none_or(|it| it.genesis_hash.is_none())

@@ -44,7 +44,7 @@ impl Outcomes {
 
     /// Returns the local nodes that must agree on a claim about a group.
     pub(crate) fn witnesses(&self, ctx: &Context<'_>, name: &GroupName) -> Witnesses {
-        let last = ctx.facts(&ObjectRef::Group(name.clone()));
+        let last = ctx.status_details(&ObjectRef::Group(name.clone()));
         let id_of = |node: &NodeName| self.node_ids.get(node).copied();
         let group = ctx.manifests.groups.get(name);
         group.map_or_else(Witnesses::default, |it| Witnesses::new(ctx.manifests, it, last, id_of))
@@ -76,9 +76,9 @@ fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, chain_view
 /// Returns whether the node is absent from the group's last known sealers and observers, according to the Group's
 /// status. Returns false if the status lists no sealers.
 pub(super) fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> bool {
-    let facts = ctx.facts(&ObjectRef::Group(group.clone()));
-    facts.is_some_and(|facts| {
-        !facts.sealers.is_empty() && !facts.sealers.contains(node) && !facts.observers.contains(node)
+    let details = ctx.status_details(&ObjectRef::Group(group.clone()));
+    details.is_some_and(|details| {
+        !details.sealers.is_empty() && !details.sealers.contains(node) && !details.observers.contains(node)
     })
 }
 

@@ -59,7 +59,10 @@ impl Outcomes {
     fn sealers_of(&self, ctx: &Context<'_>, planned: &PlannedGroup) -> GroupSealers {
         let name = &planned.group.name;
         let object = ObjectRef::Group(name.clone());
-        let last_known = ctx.facts(&object).map(|it| &it.sealers).filter(|it| !it.is_empty());
+        let last_known = ctx
+            .status_details(&object)
+            .map(|it| &it.sealers)
+            .filter(|it| !it.is_empty());
         let present = match (self.chain_view(ctx, name), last_known) {
             (Some(chain), _) => chain.governance.sealers().as_slice().to_vec(),
             (None, Some(sealers)) => sealers.clone(),

@@ -137,8 +137,8 @@ fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsor
     // The entries that may wait.
     let mut open = BTreeSet::new();
     if !consortium.revokes_by_force {
-        let facts = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
-        let before = facts.and_then(|it| it.accepted_revocations.as_ref());
+        let details = ctx.status_details(&ObjectRef::Consortium(consortium.name.clone()));
+        let before = details.and_then(|it| it.accepted_revocations.as_ref());
         open.clone_from(&entries);
         for entry in before.iter().flat_map(|it| &it.enforced) {
             open.remove(entry);
@@ -217,7 +217,7 @@ fn known_agencies(
         let (account, key) = if let Some(Ok(planned)) = outcomes.agencies.get(name) {
             (planned.governance_account, planned.certificate.info.key_hash)
         } else {
-            let last = ctx.facts(&ObjectRef::Agency(name.clone()))?;
+            let last = ctx.status_details(&ObjectRef::Agency(name.clone()))?;
             (last.governance_account?, key_hash(last.certificate.as_deref()?)?)
         };
         let authority = ctx.manifests.client_authority(name);
@@ -331,7 +331,9 @@ pub(crate) fn sealers_of(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupNa
 /// Returns the sealers in a Group's status, or else those of its genesis. The status comes first, so that a sealer that
 /// was voted out is not readmitted just because no node is reporting.
 fn last_sealers(ctx: &Context<'_>, group: &GroupName) -> Vec<NodeId> {
-    let last = ctx.facts(&ObjectRef::Group(group.clone())).map(|facts| &facts.sealers);
+    let last = ctx
+        .status_details(&ObjectRef::Group(group.clone()))
+        .map(|details| &details.sealers);
     let recorded = || GenesisDocument::recorded(ctx.observed.genesis.get(group)?).ok();
     match last.filter(|sealers| !sealers.is_empty()) {
         Some(sealers) => sealers.clone(),

@@ -20,8 +20,8 @@ const END_FORGOTTEN_AFTER: SignedDuration = SignedDuration::from_hours(1);
 pub fn images(observed: &Observed, node: &NodeName) -> (Option<String>, Option<String>) {
     let object = ObjectRef::Node(node.clone());
     let status = observed.statuses.iter().find(|status| status.object == object);
-    let last = status.and_then(|status| status.facts.image.as_ref());
-    let previous = status.and_then(|status| status.facts.previous_image.as_ref());
+    let last = status.and_then(|status| status.details.image.as_ref());
+    let previous = status.and_then(|status| status.details.previous_image.as_ref());
     let current = observed
         .processes
         .get(node)

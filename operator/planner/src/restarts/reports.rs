@@ -70,7 +70,7 @@ pub fn take_snapshot(
             .condition(ConditionType::Suspended)
             .filter(|it| it.status == ConditionStatus::True);
         let since = suspension.map(|it| it.last_transition_time);
-        Some((name.clone(), (status.facts.image.clone()?, since)))
+        Some((name.clone(), (status.details.image.clone()?, since)))
     };
     let absent = own.iter().filter(|name| !observed.processes.contains_key(*name));
     NamespaceSnapshot {
@@ -317,7 +317,7 @@ impl<'a> ReportIndex<'a> {
     fn last_sealers(&self, group: &DeclaredGroup) -> Option<Vec<NodeId>> {
         let object = ObjectRef::Group(group.name.clone());
         let status = self.observed.statuses.iter().find(|status| status.object == object)?;
-        Some(status.facts.sealers.clone()).filter(|sealers| !sealers.is_empty())
+        Some(status.details.sealers.clone()).filter(|sealers| !sealers.is_empty())
     }
 
     fn observers(&self, reports_of: impl Iterator<Item = MemberReport<'a>>) -> Vec<NodeId> {

@@ -144,7 +144,7 @@ fn status_has_the_oldest_good_backup() {
         report.backups.insert(group.try_into().unwrap(), backups);
         status(&edge.converge(&all, "trade", now()).1).clone()
     };
-    let second = |status: &ObjectStatus| status.facts.last_backup_time.map(|it| it.as_second());
+    let second = |status: &ObjectStatus| status.details.last_backup_time.map(|it| it.as_second());
     assert_eq!(second(&report(1, 2_000, None)), None, "group 2 has none");
     let failing = report(2, 1_000, Some("the target is full"));
     assert_eq!(second(&failing), Some(1_000));
@@ -215,7 +215,7 @@ fn backups_in_the_former_target_do_not_count() {
     // One of the node's groups tolerates no fault, so the restart waits for a person.
     assert_eq!(condition.reason, Reason::BackupFailed);
     assert!(condition.message.contains("pauseUntil"), "{condition:?}");
-    assert_eq!(status(&plan).facts.last_backup_time, None);
+    assert_eq!(status(&plan).details.last_backup_time, None);
 }
 
 #[test]

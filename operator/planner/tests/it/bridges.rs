@@ -75,7 +75,7 @@ fn working(listed: usize) -> Option<MemoryEdge> {
         assert!(!edge.keys.contains_key(&Identity::Agent(agent('a'))));
         return None;
     }
-    let accounts = status(&plan).facts.signers.iter().take(listed);
+    let accounts = status(&plan).details.signers.iter().take(listed);
     let in_force = InForce {
         validators: accounts.map(|it| it.account.parse().unwrap()).collect(),
         threshold: 2,
@@ -117,7 +117,7 @@ fn accounts_are_known_before_the_deployment() {
         (Reason::NotDeployed, 0)
     );
     assert!(ready(&plan).message.contains("althing bridge deploy --bridge rlc"));
-    assert_eq!(status(&plan).facts.signers.len(), 3);
+    assert_eq!(status(&plan).details.signers.len(), 3);
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn deployed_bridge_keeps_its_agents_and_is_reported_once_one_agency_decides_vote
         .iter_mut()
         .find(|it| it.object.name() == "group-1");
     let alone = serde_json::from_value(json!([{"agency": "agency-a", "powers": ["DecideVote"]}])).unwrap();
-    group.unwrap().facts.tolerance = Some(AgencyTolerance {
+    group.unwrap().details.tolerance = Some(AgencyTolerance {
         alone,
         has_committee: true,
         ..AgencyTolerance::default()

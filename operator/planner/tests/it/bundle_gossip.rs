@@ -116,8 +116,8 @@ impl Home {
 
     /// Records that a node has reached a block whose only sealer is `sealer`.
     fn reach(&mut self, name: &str, height: u64, sealer: &str) -> CheckpointFile {
-        let sealers = vec![self.status(&format!("Node/{sealer}")).facts.node_id.unwrap()].into();
-        let mut file = CheckpointFile::new(self.status("Group/shared").facts.genesis_hash.unwrap());
+        let sealers = vec![self.status(&format!("Node/{sealer}")).details.node_id.unwrap()].into();
+        let mut file = CheckpointFile::new(self.status("Group/shared").details.genesis_hash.unwrap());
         file.refresh_from_own_node(&Checkpoint {
             sealers,
             ..checkpoint(height)
@@ -164,14 +164,14 @@ fn acquainted() -> (Home, Home) {
     a.put("Consortium", "trade", consortium("registrar", json!({"managed": {}})));
     a.put("Agency", "a", json!({"consortium": "trade"}));
     a.put("Node", "a-0", json!({"agency": "a"}));
-    let trusted = a.status("Consortium/trade").facts.trusted;
+    let trusted = a.status("Consortium/trade").details.trusted;
     b.put(
         "Consortium",
         "trade",
         consortium("trust", json!({"certificates": trusted})),
     );
     b.put("Agency", "b", json!({"consortium": "trade"}));
-    let asked = b.status("Agency/b").facts;
+    let asked = b.status("Agency/b").details;
     let admit = json!([{"agency": "b", "csrFingerprint": asked.csr_fingerprint}]);
     a.put(
         "Consortium",
@@ -180,7 +180,7 @@ fn acquainted() -> (Home, Home) {
     );
     let external = json!({"certificateSigningRequest": asked.certificate_signing_request});
     a.put("Agency", "b", json!({"consortium": "trade", "external": external}));
-    let certificate = a.status("Agency/b").facts.certificate;
+    let certificate = a.status("Agency/b").details.certificate;
     b.put(
         "Agency",
         "b",
@@ -197,7 +197,7 @@ fn acquainted() -> (Home, Home) {
 fn address(home: &mut Home) -> (String, Option<PublicDataSource>) {
     let status = home.status("Node/b-0");
     assert!(status.is(ConditionType::Ready), "{status:?}");
-    (status.facts.address.unwrap(), status.facts.source)
+    (status.details.address.unwrap(), status.details.source)
 }
 
 fn exchange(a: &mut Home, b: &mut Home) {
@@ -283,16 +283,16 @@ fn differing_groups_stall_both_sides_for_good() {
 #[test]
 fn renewed_agency_certificate_needs_no_manifest() {
     let (mut a, mut b) = acquainted();
-    let first = b.status("Agency/b").facts.certificate;
+    let first = b.status("Agency/b").details.certificate;
     (a.now, b.now) = (
         now() + SignedDuration::from_hours(3 * 365 * 24),
         now() + SignedDuration::from_hours(3 * 365 * 24),
     );
     exchange(&mut a, &mut b);
     exchange(&mut a, &mut b);
-    let renewed = b.status("Agency/b").facts;
+    let renewed = b.status("Agency/b").details;
     assert!(renewed.certificate != first && renewed.source == Some(PublicDataSource::Peers));
-    assert_eq!(renewed.certificate, a.status("Agency/b").facts.certificate);
+    assert_eq!(renewed.certificate, a.status("Agency/b").details.certificate);
 }
 
 /// The serial number of the certificates that [`reissue`] issues.
@@ -300,8 +300,8 @@ const OFFERED_SERIAL: [u8; 16] = [0x55; 16];
 
 /// Lets the registrar issue an agency's certificate again, with the changes of `alter`.
 fn reissue(a: &mut Home, agency: &str, alter: impl FnOnce(&mut CertificateOrder)) -> String {
-    let present = inspect::first(&a.status(&format!("Agency/{agency}")).facts.certificate.unwrap()).unwrap();
-    let root = a.status("Consortium/trade").facts.trusted.remove(0);
+    let present = inspect::first(&a.status(&format!("Agency/{agency}")).details.certificate.unwrap()).unwrap();
+    let root = a.status("Consortium/trade").details.trusted.remove(0);
     let (issuer, key) = a
         .edge
         .keys
@@ -351,7 +351,7 @@ fn registrar_cannot_disconnect_an_agency_with_a_renewal() {
         let (mut a, mut b) = acquainted();
         let offered = offer_renewal(&mut a, &mut b, alter);
         let status = b.status("Agency/b");
-        status.notes().is_some_and(|it| it.contains(reason)) && status.facts.certificate != Some(offered)
+        status.notes().is_some_and(|it| it.contains(reason)) && status.details.certificate != Some(offered)
     };
     assert!(is_refused("expires earlier", |order| order.not_after =
         now() + SignedDuration::from_secs(60)));
@@ -360,7 +360,7 @@ fn registrar_cannot_disconnect_an_agency_with_a_renewal() {
 
     let (mut a, mut b) = acquainted();
     let harmless = offer_renewal(&mut a, &mut b, |_| {});
-    assert_eq!(b.status("Agency/b").facts.certificate, Some(harmless));
+    assert_eq!(b.status("Agency/b").details.certificate, Some(harmless));
 }
 
 #[test]
@@ -397,7 +397,7 @@ fn newcomer_with_a_taken_account_is_held_alone() {
     a.put("Agency", "ab", spec);
     let status = a.status("Agency/ab");
     assert!(format!("{status:?}").contains("which Agency/b has"), "{status:?}");
-    assert_eq!(status.facts.governance_account, None);
+    assert_eq!(status.details.governance_account, None);
     assert!(a.status("Agency/b").is(ConditionType::Ready));
 }
 
@@ -446,7 +446,7 @@ fn account_is_pinned_when_only_the_certificate_names_it() {
 #[test]
 fn registrar_cannot_certify_a_second_account_for_itself() {
     let (mut a, mut b) = acquainted();
-    let first = b.status("Agency/a").facts.governance_account;
+    let first = b.status("Agency/a").details.governance_account;
     let name = AgencyName::new("a").unwrap();
     let kind = a.edge.keys[&Identity::Governance(name.clone())].kind();
     let second_key = pki::PrivateKey::generate(kind, &mut |bytes| bytes.fill(7)).unwrap();
@@ -462,7 +462,7 @@ fn registrar_cannot_certify_a_second_account_for_itself() {
     external["attestation"] = encoded_attestation(50, signed);
     b.put("Agency", "a", json!({"consortium": "trade", "external": external}));
     let status = b.status("Agency/a");
-    assert_eq!(status.facts.governance_account, first);
+    assert_eq!(status.details.governance_account, first);
     assert!(format!("{status:?}").contains("account never changes"), "{status:?}");
 }
 
@@ -485,7 +485,7 @@ fn undeclared_agency_is_kept_and_is_not_in_force() {
     let (mut a, mut b) = acquainted();
     b.documents.retain(|it| it["spec"]["external"].is_null());
     b.hear(a.bundle("a"));
-    assert_eq!(b.status("Consortium/trade").facts.unknown_agencies, ["a"]);
+    assert_eq!(b.status("Consortium/trade").details.unknown_agencies, ["a"]);
     assert!(b.settle().desired.network[0].peers.is_empty());
     let record = b.edge.observed.bundles["a"].clone();
     b.import(&record);
@@ -499,7 +499,10 @@ fn new_node_counts_once_a_manifest_names_it() {
     exchange(&mut a, &mut b);
     assert_eq!(a.settle().desired.network[0].peers.len(), 1);
     a.put("Node", "b-1", json!({"agency": "b", "external": {}}));
-    assert_eq!(a.status("Node/b-1").facts.node_id, b.status("Node/b-1").facts.node_id);
+    assert_eq!(
+        a.status("Node/b-1").details.node_id,
+        b.status("Node/b-1").details.node_id
+    );
 }
 
 #[test]
@@ -560,7 +563,7 @@ fn bundle_supplies_and_corrects_a_checkpoint_until_an_own_node_confirms_it() {
     a.reach("a-0", 900, "a-0");
     b.hear(a.bundle("a"));
     assert_eq!(b.trusted_height(), Some(50));
-    assert!(b.status("Group/shared").facts.checkpoints["b"].contains("\"height\":50"));
+    assert!(b.status("Group/shared").details.checkpoints["b"].contains("\"height\":50"));
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! spec/governance.md 3: public data carries its agency's signature, and is checked whenever it is read.
 
 use althing_crds::v1alpha1::{Agency, Group, Node, SignedGenesis};
-use althing_planner::health::status::{ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
+use althing_planner::health::status::{ConditionType, ObjectRef, ObjectStatus, Reason, StatusDetails};
 use althing_planner::manifest::{ManifestError, Manifests, SourceFile, read};
 use althing_planner::name::{AgencyName, GroupName, Namespace};
 use althing_planner::plan::{Identity, NamespacePlan};
@@ -29,8 +29,8 @@ fn status(plan: &NamespacePlan, object: &ObjectRef) -> ObjectStatus {
         .clone()
 }
 
-fn facts(plan: &NamespacePlan, object: &ObjectRef) -> StatusFacts {
-    status(plan, object).facts
+fn details(plan: &NamespacePlan, object: &ObjectRef) -> StatusDetails {
+    status(plan, object).details
 }
 
 fn document(kind: &str, name: &str, spec: &Value) -> Value {
@@ -42,9 +42,9 @@ fn document(kind: &str, name: &str, spec: &Value) -> Value {
 
 /// The bundle of agency-a: the agency, node-0 and its hash of group-1.
 fn bundle(plan: &NamespacePlan) -> Vec<Value> {
-    let of_agency = facts(plan, &agency());
-    let of_node = facts(plan, &node_0());
-    let of_group = facts(plan, &group_1());
+    let of_agency = details(plan, &agency());
+    let of_node = details(plan, &node_0());
+    let of_group = details(plan, &group_1());
     let signed = &of_group.attestations[&AgencyName::new("agency-a").unwrap()];
     let genesis = plan
         .desired
@@ -112,7 +112,7 @@ fn fixture() -> Fixture {
     exporter.report_certificates(&plan);
     let (_, plan) = exporter.converge(&all, "trade", now());
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    let chain = facts(&plan, &consortium).certificate.unwrap();
+    let chain = details(&plan, &consortium).certificate.unwrap();
     let bundle = bundle(&plan);
     Fixture {
         exporter,
@@ -157,9 +157,9 @@ fn bundle_signs_agencies_nodes_and_genesis_and_is_accepted() {
         "{:#?}",
         plan.statuses
     );
-    let found = facts(&plan, &node_0());
-    assert_eq!(found.attestation, facts(&fixture.plan, &node_0()).attestation);
-    assert_eq!(found.address, facts(&fixture.plan, &node_0()).address);
+    let found = details(&plan, &node_0());
+    assert_eq!(found.attestation, details(&fixture.plan, &node_0()).attestation);
+    assert_eq!(found.address, details(&fixture.plan, &node_0()).address);
 }
 
 /// The paths of all texts and numbers of a value.
@@ -267,7 +267,7 @@ fn facts_are_refused_when_attestation_is_missing() {
             message.contains(&object.to_string()) && message.contains("spec.external.attestation: found none"),
             "{message}"
         );
-        assert_eq!(facts(&plan, &node_0()).node_id, None);
+        assert_eq!(details(&plan, &node_0()).node_id, None);
     }
 }
 
@@ -278,7 +278,10 @@ fn an_older_bundle_is_refused_and_what_was_known_stays_in_force() {
     let mut edge = MemoryEdge::default();
     let new = fixture.moved();
     let plan = fixture.read_by(&mut edge, &new);
-    assert_eq!(facts(&plan, &node_0()).address.as_deref(), Some("moved.example:30300"));
+    assert_eq!(
+        details(&plan, &node_0()).address.as_deref(),
+        Some("moved.example:30300")
+    );
     let plan = fixture.read_by(&mut edge, &old);
     let (reason, message) = reason_and_message(&plan, &node_0());
     assert_eq!(reason, Reason::AttestationInvalid, "{message}");
@@ -286,7 +289,7 @@ fn an_older_bundle_is_refused_and_what_was_known_stays_in_force() {
         message.contains("sequence: found 1") && message.contains("accepted: 2 or more"),
         "{message}"
     );
-    let known = facts(&plan, &node_0());
+    let known = details(&plan, &node_0());
     assert_eq!(known.address.as_deref(), Some("moved.example:30300"));
     assert_eq!(known.attestation.unwrap().sequence, 2);
     assert!(is_ready(&plan, &agency()), "what did not change is as good as it was");
@@ -334,14 +337,14 @@ fn attestation_is_refused_when_swapped_after_import() {
 fn an_account_swapped_in_git_is_refused_and_the_known_one_stays() {
     let fixture = fixture();
     let mut edge = MemoryEdge::default();
-    let known = facts(&fixture.read_by(&mut edge, &fixture.bundle), &agency()).governance_account;
+    let known = details(&fixture.read_by(&mut edge, &fixture.bundle), &agency()).governance_account;
     let mut swapped = fixture.bundle.clone();
     *swapped[0].pointer_mut("/spec/external/governanceAccount").unwrap() = json!(format!("0x{}", "07".repeat(20)));
     let plan = fixture.read_by(&mut edge, &swapped);
     let (reason, message) = reason_and_message(&plan, &agency());
     assert_eq!(reason, Reason::InvalidSpec);
     assert!(message.contains("spec.external.governanceAccount"), "{message}");
-    assert_eq!(facts(&plan, &agency()).governance_account, known);
+    assert_eq!(details(&plan, &agency()).governance_account, known);
     assert!(is_ready(&plan, &node_0()), "its nodes do not suffer for it");
 }
 
@@ -363,12 +366,12 @@ fn facts_that_cannot_be_read_leave_the_known_ones_in_force() {
             "x".repeat(80)
         };
         mistyped[number]["spec"]["external"][field] = json!(text);
-        let before = facts(&fixture.read_by(&mut edge, &fixture.bundle), &object);
+        let before = details(&fixture.read_by(&mut edge, &fixture.bundle), &object);
         let plan = fixture.read_by(&mut edge, &mistyped);
         let (reason, message) = reason_and_message(&plan, &object);
         assert_eq!(reason, Reason::InvalidSpec, "{field}: {message}");
         assert!(message.contains(field), "{field}: {message}");
-        assert_eq!(facts(&plan, &object).address, before.address, "{field}");
+        assert_eq!(details(&plan, &object).address, before.address, "{field}");
         let other = if number == 0 { node_0() } else { agency() };
         assert!(
             is_ready(&plan, &other),
@@ -391,7 +394,7 @@ fn an_undecodable_value_stalls_only_its_object_and_accepted_facts_stay() {
         (1, "attestation", json!("v2.AAAA")),
     ] {
         let object = &objects[number];
-        let before = facts(&fixture.read_by(&mut edge, &fixture.bundle), object);
+        let before = details(&fixture.read_by(&mut edge, &fixture.bundle), object);
         let mut bundle = fixture.bundle.clone();
         bundle[number]["spec"]["external"][field] = value;
         let plan = fixture.read_by(&mut edge, &bundle);
@@ -401,7 +404,7 @@ fn an_undecodable_value_stalls_only_its_object_and_accepted_facts_stay() {
             message.contains(field) && message.contains("cannot be decoded"),
             "{message}"
         );
-        assert_eq!(facts(&plan, object).attestation, before.attestation, "{field}");
+        assert_eq!(details(&plan, object).attestation, before.attestation, "{field}");
         assert!(is_ready(&plan, &objects[1 - number]), "{field}");
     }
 }
@@ -447,7 +450,7 @@ fn small_fixture() -> Fixture {
     fixture.exporter = MemoryEdge::default();
     fixture.plan = fixture.exporter.converge(&all, "trade", now()).1;
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    fixture.chain = facts(&fixture.plan, &consortium).certificate.unwrap();
+    fixture.chain = details(&fixture.plan, &consortium).certificate.unwrap();
     fixture.bundle = bundle(&fixture.plan);
     fixture
 }
@@ -517,7 +520,7 @@ fn two_agencies_that_claim_one_name_are_told_apart() {
     };
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
     let plan = exporter.converge(&all, "trade", now()).1;
-    let chain = facts(&plan, &consortium).certificate.unwrap();
+    let chain = details(&plan, &consortium).certificate.unwrap();
     let mut manifests = reader(&first.chain, &bundle(&plan));
     let trusted = manifests.namespaces.values_mut().next().unwrap();
     let trust = trusted
@@ -530,15 +533,15 @@ fn two_agencies_that_claim_one_name_are_told_apart() {
         .as_mut()
         .unwrap();
     trust.certificates.push(chain);
-    trust.issuing = facts(&first.plan, &consortium).fingerprint;
+    trust.issuing = details(&first.plan, &consortium).fingerprint;
     let claimed = edge.converge(&manifests, "reader", now()).1;
     let (reason, message) = reason_and_message(&claimed, &agency());
     assert_eq!(reason, Reason::KeyMismatch, "{message}");
     assert!(message.contains("Two agencies claim one name"), "{message}");
-    let known = facts(&claimed, &agency());
+    let known = details(&claimed, &agency());
     assert_eq!(
         known.certificate,
-        facts(&first.plan, &agency()).certificate,
+        details(&first.plan, &agency()).certificate,
         "the first one stays"
     );
 }
@@ -552,7 +555,7 @@ fn manifests_of_a_bundle_are_those_of_somebody_else() {
 }
 
 fn trust_of(plan: &NamespacePlan, name: &str) -> Option<althing_crds::v1alpha1::AgencyTrust> {
-    facts(plan, &ObjectRef::Agency(AgencyName::new(name).unwrap())).trust
+    details(plan, &ObjectRef::Agency(AgencyName::new(name).unwrap())).trust
 }
 
 #[test]
@@ -597,14 +600,14 @@ fn forged_record_is_not_signed_by_the_agency() {
 fn operator_does_not_sign_again_when_killed_before_status() {
     let Fixture { mut exporter, plan, .. } = fixture();
     let said = trust_of(&plan, "agency-a").unwrap();
-    let signed = facts(&plan, &agency()).attestation;
+    let signed = details(&plan, &agency()).attestation;
     // No node has reported since the start, and the status was never written.
     exporter.observed.tls.clear();
     for status in &mut exporter.observed.statuses {
-        (status.facts.attestation, status.facts.trust) = (None, None);
+        (status.details.attestation, status.details.trust) = (None, None);
     }
     let (steps, plan) = exporter.converge(&sample(), "trade", now());
     assert!(steps.is_empty(), "{steps:#?}");
     assert_eq!(trust_of(&plan, "agency-a"), Some(said));
-    assert_eq!(facts(&plan, &agency()).attestation, signed);
+    assert_eq!(details(&plan, &agency()).attestation, signed);
 }

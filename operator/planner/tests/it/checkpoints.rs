@@ -2,7 +2,7 @@
 //!
 //! In group 1 of the sample, node-0 to node-2 belong to agency-a, and node-3 belongs to agency-b.
 
-use althing_planner::health::status::{ConditionType, StatusFacts};
+use althing_planner::health::status::{ConditionType, StatusDetails};
 use althing_planner::manifest::Manifests;
 use althing_types::{B256, Checkpoint, CheckpointFile, NodeId};
 use serde_json::json;
@@ -152,7 +152,7 @@ fn one_sealer_keeps_no_other_from_starting_a_group() {
 #[test]
 fn one_sealer_below_its_checkpoint_does_not_freeze_the_members() {
     let (all, mut edge) = running_in_cluster();
-    let mut sealers = group_facts(&mut edge, &all).sealers;
+    let mut sealers = group_details(&mut edge, &all).sealers;
     sealers.pop();
     for number in 0..3 {
         edge.group_report(&format!("node-{number}"), 1)
@@ -162,20 +162,20 @@ fn one_sealer_below_its_checkpoint_does_not_freeze_the_members() {
     let lie = edge.group_report("node-3", 1);
     lie.height = 1_000_000;
     lie.history.trusted_checkpoint = Some(checkpoint(2_000_000));
-    assert_eq!(group_facts(&mut edge, &all).sealers, sealers);
+    assert_eq!(group_details(&mut edge, &all).sealers, sealers);
 }
 
 #[test]
 fn one_sealer_reports_no_other_out_of_the_group() {
     let (all, mut edge) = running_in_cluster();
-    let sealers = group_facts(&mut edge, &all).sealers;
+    let sealers = group_details(&mut edge, &all).sealers;
     let liar = edge.observed.processes[&crate::support::node("node-3")].process.node_id;
     let report = edge.group_report("node-3", 1);
     report.height = 1_000_000;
     report.sealers = vec![liar];
-    let facts = group_facts(&mut edge, &all);
-    assert_eq!(facts.sealers, sealers);
-    assert!(facts.voted_out.is_empty());
+    let details = group_details(&mut edge, &all);
+    assert_eq!(details.sealers, sealers);
+    assert!(details.voted_out.is_empty());
 }
 
 #[test]
@@ -266,41 +266,41 @@ fn malformed_file_of_a_node_in_sync_is_repaired_on_one_machine() {
     assert_eq!(settle(&mut edge, &all), [(900, 900); 4]);
 }
 
-fn group_facts(edge: &mut MemoryEdge, all: &Manifests) -> StatusFacts {
+fn group_details(edge: &mut MemoryEdge, all: &Manifests) -> StatusDetails {
     let (_, plan) = edge.converge(all, "trade", now());
     plan.statuses
         .into_iter()
         .find(|it| it.object.name() == "group-1")
         .unwrap()
-        .facts
+        .details
 }
 
 #[test]
 fn ledger_below_its_checkpoint_removes_no_member() {
     for (height, removed) in [(5, 0), (900, 1)] {
         let (all, mut edge) = running_in_cluster();
-        let sealers = group_facts(&mut edge, &all).sealers;
+        let sealers = group_details(&mut edge, &all).sealers;
         for number in 0..4 {
             let report = edge.group_report(&format!("node-{number}"), 1);
             report.height = height;
             report.sealers = sealers[1..].to_vec();
             report.history.trusted_checkpoint = Some(checkpoint(900));
         }
-        assert_eq!(group_facts(&mut edge, &all).voted_out.len(), removed);
+        assert_eq!(group_details(&mut edge, &all).voted_out.len(), removed);
     }
 }
 
 #[test]
 fn archive_node_is_remembered_until_a_person_dismisses_it() {
     let (all, mut edge) = running_in_cluster();
-    assert!(!group_facts(&mut edge, &all).had_archive_node);
+    assert!(!group_details(&mut edge, &all).had_archive_node);
     for nodes in [vec![NodeId::new([7; 64])], vec![]] {
         edge.group_report("node-0", 1).history.archive_nodes = nodes;
-        assert!(group_facts(&mut edge, &all).had_archive_node);
+        assert!(group_details(&mut edge, &all).had_archive_node);
     }
     let dismissed = changed(&all, "trade", |namespace| {
         let spec = &mut namespace.groups.get_mut("group-1").unwrap().spec;
         spec.local.get_or_insert_default().allow_no_archive = true;
     });
-    assert!(!group_facts(&mut edge, &dismissed).had_archive_node);
+    assert!(!group_details(&mut edge, &dismissed).had_archive_node);
 }

@@ -199,7 +199,7 @@ fn second_set_exists_in_the_sm_edition_on_both_edges() {
         let files = fixture.plan.desired.files.iter();
         let second = files.filter(|file| file.at.path.contains("origin_cert")).count();
         assert_eq!(second, if expected.contains(&listener()) { 3 } else { 0 });
-        let reported = of_agency(&fixture.plan).facts.client_authority;
+        let reported = of_agency(&fixture.plan).details.client_authority;
         assert_eq!(reported.is_some(), !expected.is_empty());
     }
 }
@@ -362,7 +362,7 @@ fn client_authority_renewal_reissues_nothing_and_keeps_trust() {
     for trust in [&old, &new] {
         inspect::verify_issued_by(&fixture.certificate(&listener()), trust).unwrap();
     }
-    assert_eq!(of_agency(&plan).facts.client_authority, Some(new));
+    assert_eq!(of_agency(&plan).details.client_authority, Some(new));
 }
 
 #[test]
@@ -376,7 +376,7 @@ fn node_status_reports_the_earliest_expiry() {
     let second = fixture.certificate_info(&own).not_after;
     assert!(first < second, "the node's was issued a day later");
     let reported = status(&plan, &ObjectRef::Node(node("node-0")));
-    assert_eq!(reported.facts.certificate_not_after, Some(first));
+    assert_eq!(reported.details.certificate_not_after, Some(first));
     let valid = reported.condition(ConditionType::CertificatesValid).unwrap();
     assert!(valid.message.contains(&first.to_string()), "{}", valid.message);
 }

@@ -102,7 +102,7 @@ fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
         .condition(ConditionType::RestartPending)
         .unwrap();
     assert_eq!(waiting.reason, Reason::DisruptionBlocked);
-    let rule = status(&plan, "node-0").facts.blocked_by.as_deref();
+    let rule = status(&plan, "node-0").details.blocked_by.as_deref();
     assert_eq!(rule, Some("NewImageProvenFirst"));
     assert!(
         waiting.message.contains("a new image runs on one node first: node-5"),
@@ -399,7 +399,7 @@ fn group_is_not_ready_when_its_only_own_sealer_is_isolated() {
     let sealers: Vec<_> = partners.chain([own]).collect();
     let mut statuses = edge.observed.statuses.iter_mut();
     let last = statuses.find(|it| it.object.name() == "group-1").unwrap();
-    last.facts.sealers.clone_from(&sealers);
+    last.details.sealers.clone_from(&sealers);
     let group_report = edge.group_report("node-0", 1);
     group_report.sealers = sealers;
     group_report.live = [own].into();
@@ -459,7 +459,7 @@ fn a_sealer_takes_part_in_a_group_without_a_manifest() {
     let plan = edge.plan(&without, "trade", now());
     let groups = |name: &str| {
         status(&plan, name)
-            .facts
+            .details
             .groups
             .iter()
             .map(ToString::to_string)

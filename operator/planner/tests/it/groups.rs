@@ -312,7 +312,7 @@ fn chain_determines_sealers_and_tolerated_faults() {
     let risk = |plan: &NamespacePlan| condition(plan, "Group/group-1", ConditionType::QuorumAtRisk).status;
     let plan = edge.plan(&all, "trade", now());
     assert_eq!(
-        (status(&plan, "Group/group-1").facts.faults_tolerated, risk(&plan)),
+        (status(&plan, "Group/group-1").details.faults_tolerated, risk(&plan)),
         (Some(1), ConditionStatus::False)
     );
     // Three sealers have joined from elsewhere, of whom one is silent.
@@ -323,9 +323,9 @@ fn chain_determines_sealers_and_tolerated_faults() {
         group_report.live.extend(&others[..2]);
     }
     let plan = edge.plan(&all, "trade", now());
-    let facts = &status(&plan, "Group/group-1").facts;
+    let details = &status(&plan, "Group/group-1").details;
     assert_eq!(
-        (facts.sealers.len(), facts.faults_tolerated, risk(&plan)),
+        (details.sealers.len(), details.faults_tolerated, risk(&plan)),
         (7, Some(2), ConditionStatus::False)
     );
     edge.group_report("node-2", 1).in_sync = false;
@@ -345,12 +345,12 @@ fn an_observer_is_shown_as_it_says_itself() {
     }
     edge.group_report("node-2", 1).role = Some(GroupRole::Observer);
     let plan = edge.plan(&all, "trade", now());
-    let facts = &status(&plan, "Group/group-1").facts;
+    let details = &status(&plan, "Group/group-1").details;
     assert_eq!(
-        (facts.sealers.len(), facts.observers.as_slice()),
+        (details.sealers.len(), details.observers.as_slice()),
         (3, [observer].as_slice())
     );
-    assert_eq!(facts.faults_tolerated, Some(0));
+    assert_eq!(details.faults_tolerated, Some(0));
 }
 
 #[test]
@@ -426,7 +426,7 @@ fn joining_and_removed_nodes_are_not_shown_as_observers() {
         let (all, mut edge) = running_in_cluster();
         edge.group_report("node-2", 1).role = Some(role);
         let plan = edge.plan(&all, "trade", now());
-        assert_eq!(status(&plan, "Group/group-1").facts.observers, []);
+        assert_eq!(status(&plan, "Group/group-1").details.observers, []);
         let in_sync = condition(&plan, "Node/node-2", ConditionType::InSync);
         assert!(
             in_sync.status == truth && in_sync.message.contains(words),

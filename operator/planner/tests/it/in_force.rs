@@ -406,7 +406,7 @@ fn record_is_ignored_when_the_schema_refuses_it() {
 fn record_is_refused_when_it_differs_and_no_node_has_run_it() {
     let (all, mut edge) = running_in_cluster();
     let planted = status(&edge.plan(&all, "trade", now()), "Group/group-1")
-        .facts
+        .details
         .genesis_hash;
     edge.observed.processes.clear();
     edge.observed.statuses.clear();
@@ -417,7 +417,7 @@ fn record_is_refused_when_it_differs_and_no_node_has_run_it() {
             genesis.hash = pin.map(|hash| hash.to_string());
         });
         let plan = edge.plan(&other, "trade", now());
-        assert_eq!(status(&plan, "Group/group-1").facts.genesis_hash, pin);
+        assert_eq!(status(&plan, "Group/group-1").details.genesis_hash, pin);
     }
 }
 

@@ -28,8 +28,8 @@ fn keys_and_genesis_are_used_only_after_their_backups() {
         steps.iter().all(|it| it == "--" || it.starts_with("make key")),
         "{steps:?}"
     );
-    for facts in plan.statuses.iter().map(|it| &it.facts) {
-        assert!(facts.node_id.is_none() && facts.governance_account.is_none() && facts.certificate.is_none());
+    for details in plan.statuses.iter().map(|it| &it.details) {
+        assert!(details.node_id.is_none() && details.governance_account.is_none() && details.certificate.is_none());
     }
 
     back_up(&mut edge);
@@ -39,7 +39,7 @@ fn keys_and_genesis_are_used_only_after_their_backups() {
         !steps.iter().any(|it| it.contains(".genesis") || it.contains("Group/")),
         "{steps:?}"
     );
-    assert!(plan.statuses.iter().all(|it| it.facts.genesis_hash.is_none()));
+    assert!(plan.statuses.iter().all(|it| it.details.genesis_hash.is_none()));
 
     back_up(&mut edge);
     edge.converge(&all, "trade", now());

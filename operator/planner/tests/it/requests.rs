@@ -5,7 +5,7 @@ use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance, Governanc
 use althing_planner::exchange::attestation::{Statement, requests_text};
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::governance::{Call, ChainView, Stage};
-use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusFacts};
+use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusDetails};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::plan::{Identity, NamespacePlan};
@@ -22,9 +22,9 @@ fn agency_d() -> AgencyName {
     AgencyName::new("agency-d").unwrap()
 }
 
-fn facts(plan: &NamespacePlan, object: &ObjectRef) -> StatusFacts {
+fn details(plan: &NamespacePlan, object: &ObjectRef) -> StatusDetails {
     let found = plan.statuses.iter().find(|status| status.object == *object);
-    found.unwrap().facts.clone()
+    found.unwrap().details.clone()
 }
 
 /// The sample, and the chain of group 2, in which agencies B and C have seats.
@@ -73,7 +73,7 @@ impl Fixture {
 
     fn requests(&mut self) -> Option<SignedRequests> {
         let plan = self.plan();
-        facts(&plan, &ObjectRef::Group(group())).requests.remove(&agency_d())
+        details(&plan, &ObjectRef::Group(group())).requests.remove(&agency_d())
     }
 
     fn id(&self, name: &str) -> NodeId {
@@ -88,8 +88,8 @@ impl Fixture {
     /// Agency D becomes somebody else's, node-5 its node, and its bundle carries these requests.
     fn read_from_elsewhere(&mut self, requests: Vec<SignedRequests>) {
         let plan = self.plan();
-        let reported = facts(&plan, &ObjectRef::Agency(agency_d()));
-        let of_node = facts(&plan, &ObjectRef::Node(node("node-5")));
+        let reported = details(&plan, &ObjectRef::Agency(agency_d()));
+        let of_node = details(&plan, &ObjectRef::Node(node("node-5")));
         let external = json!({
             "consortium": "trade",
             "external": {
@@ -132,7 +132,7 @@ fn joins(change: i64) -> Value {
 }
 
 fn stages(plan: &NamespacePlan) -> Vec<(String, Stage)> {
-    let changes = facts(plan, &ObjectRef::Group(group())).changes;
+    let changes = details(plan, &ObjectRef::Group(group())).changes;
     changes
         .into_iter()
         .map(|change| (change.subject, change.stage))
@@ -151,7 +151,7 @@ fn seatless_agency_requests_only_its_own_nodes_and_seat() {
         "systemConfig": [{"key": "tx_count_limit", "value": "500", "change": 1}],
     }));
     let plan = fixture.plan();
-    let of_group = facts(&plan, &ObjectRef::Group(group()));
+    let of_group = details(&plan, &ObjectRef::Group(group()));
     assert!(
         !of_group.requests.contains_key("agency-b") && !of_group.requests.contains_key("agency-c"),
         "who has a seat votes"
@@ -199,7 +199,7 @@ fn request_is_shown_but_gets_no_vote_unless_declared() {
     fixture.publish_reports();
     let plan = fixture.plan();
     assert_eq!(stages(&plan), [("node-5".to_owned(), Stage::Asked)]);
-    let why = facts(&plan, &ObjectRef::Group(group())).changes[0]
+    let why = details(&plan, &ObjectRef::Group(group())).changes[0]
         .blocked_by
         .clone()
         .unwrap();

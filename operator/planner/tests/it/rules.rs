@@ -441,7 +441,7 @@ fn group_needs_pinned_hash_when_a_sealer_is_external() {
         .unwrap();
     let ready = status.condition(ConditionType::Ready).unwrap();
     assert_eq!(ready.reason, Reason::GenesisUnconfirmed);
-    let hash = status.facts.genesis_hash.unwrap().to_string();
+    let hash = status.details.genesis_hash.unwrap().to_string();
     assert!(ready.message.contains(&hash), "{}", ready.message);
     let runs = |plan: &NamespacePlan| {
         let members = plan.desired.processes.iter().filter(|p| !p.groups.is_empty());

@@ -1,7 +1,7 @@
 //! The sovereign form: a registrar in one namespace, an agency in another, public data between them.
 
 use althing_crds::v1alpha1::Revocations;
-use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusFacts};
+use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusDetails};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{IssuerMaterial, Profile, Role, issue, request};
@@ -40,12 +40,12 @@ fn sovereign(chain: &str, certificate: Option<&str>) -> Manifests {
     manifests(&[file(text)])
 }
 
-fn facts(plan: &NamespacePlan, object: &ObjectRef) -> StatusFacts {
+fn details(plan: &NamespacePlan, object: &ObjectRef) -> StatusDetails {
     plan.statuses
         .iter()
         .find(|status| status.object == *object)
         .unwrap()
-        .facts
+        .details
         .clone()
 }
 
@@ -67,7 +67,7 @@ fn agency_requests_certificate_when_chain_key_is_remote() {
     };
     let (_, plan) = hub.converge(&registrar("", ""), "hub", now());
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    let chain = facts(&plan, &consortium).certificate.unwrap();
+    let chain = details(&plan, &consortium).certificate.unwrap();
 
     let (steps, plan) = home.converge(&sovereign(&chain, None), "home", now());
     assert!(
@@ -76,7 +76,7 @@ fn agency_requests_certificate_when_chain_key_is_remote() {
     );
     assert_eq!(reason(&plan, &agency_d()), Reason::AwaitingCertificate);
     assert!(format!("{:?}", plan.statuses).contains("`accept` on the welcome file"));
-    let asked = facts(&plan, &agency_d());
+    let asked = details(&plan, &agency_d());
     let request = asked.certificate_signing_request.unwrap();
 
     let external = format!(
@@ -101,7 +101,7 @@ fn agency_requests_certificate_when_chain_key_is_remote() {
         steps,
         ["issue certificate of agency-ca/agency-d by chain-ca/trade", "--"]
     );
-    let answer = facts(&plan, &agency_d());
+    let answer = details(&plan, &agency_d());
     assert_eq!(
         answer.governance_account, asked.governance_account,
         "the account came through the request"
@@ -151,17 +151,17 @@ fn answer_without_account_is_accepted_and_own_account_reported() {
     let mut authority = MemoryEdge::default();
     let (_, plan) = authority.converge(&registrar("", ""), "hub", now());
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    let chain = facts(&plan, &consortium).certificate.unwrap();
+    let chain = details(&plan, &consortium).certificate.unwrap();
     let mut home = MemoryEdge {
         draws: 1000,
         ..MemoryEdge::default()
     };
     let (_, plan) = home.converge(&sovereign(&chain, None), "home", now());
-    let asked = facts(&plan, &agency_d());
+    let asked = details(&plan, &agency_d());
     let answer = signed_elsewhere(&mut authority, &asked.certificate_signing_request.unwrap());
     let (_, plan) = home.converge(&sovereign(&chain, Some(&answer)), "home", now());
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
-    let reported = facts(&plan, &agency_d());
+    let reported = details(&plan, &agency_d());
     assert!(reported.governance_account.is_some());
     assert_eq!(reported.governance_account, asked.governance_account);
 }
@@ -176,7 +176,7 @@ fn agency_stalls_when_answer_has_wrong_chain_or_key() {
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
     let chain_of = |edge: &mut MemoryEdge| {
         let (_, plan) = edge.converge(&registrar("", ""), "hub", now());
-        facts(&plan, &consortium).certificate.unwrap()
+        details(&plan, &consortium).certificate.unwrap()
     };
     let chain = chain_of(&mut hub);
     let foreign = chain_of(&mut other);
@@ -205,7 +205,7 @@ fn revocation_list_is_signed_and_refused_when_altered() {
         "{steps:#?}"
     );
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    let reported = facts(&plan, &consortium);
+    let reported = details(&plan, &consortium);
     let chain = reported.certificate.unwrap();
     let signed = reported.revocations.unwrap();
     let (steps, _) = hub.converge(&registrar("", &list), "hub", now());
@@ -236,17 +236,17 @@ fn revocation_list_is_signed_and_refused_when_altered() {
 }
 
 /// The hub with agency D admitted, and D's home with the answer taken in; D's status.
-fn admitted() -> (MemoryEdge, String, StatusFacts) {
+fn admitted() -> (MemoryEdge, String, StatusDetails) {
     let mut hub = MemoryEdge::default();
     let mut home = MemoryEdge {
         draws: 1000,
         ..MemoryEdge::default()
     };
     let consortium = ObjectRef::Consortium("trade".to_owned().try_into().unwrap());
-    let chain = facts(&hub.converge(&registrar("", ""), "hub", now()).1, &consortium)
+    let chain = details(&hub.converge(&registrar("", ""), "hub", now()).1, &consortium)
         .certificate
         .unwrap();
-    let asked = facts(&home.converge(&sovereign(&chain, None), "home", now()).1, &agency_d());
+    let asked = details(&home.converge(&sovereign(&chain, None), "home", now()).1, &agency_d());
     let admit = format!(
         "    admit: [{{agency: agency-d, csrFingerprint: \"{}\"}}]\n",
         asked.csr_fingerprint.unwrap()
@@ -254,9 +254,9 @@ fn admitted() -> (MemoryEdge, String, StatusFacts) {
     let request = asked.certificate_signing_request.unwrap();
     let external = format!("    certificateSigningRequest: |\n{}", indent(&request, 6));
     let plan = hub.converge(&registrar(&external_d(&external), &admit), "hub", now()).1;
-    let answer = facts(&plan, &agency_d()).certificate.unwrap();
+    let answer = details(&plan, &agency_d()).certificate.unwrap();
     let plan = home.converge(&sovereign(&chain, Some(&answer)), "home", now()).1;
-    (hub, admit, facts(&plan, &agency_d()))
+    (hub, admit, details(&plan, &agency_d()))
 }
 
 fn external_d(external: &str) -> String {
@@ -266,7 +266,7 @@ fn external_d(external: &str) -> String {
 }
 
 /// Agency D's manifest in its bundle, once it has a certificate.
-fn bundle_of_d(reported: &StatusFacts) -> String {
+fn bundle_of_d(reported: &StatusDetails) -> String {
     let attestation = reported.attestation.as_ref().unwrap();
     external_d(&format!(
         "    certificate: |\n{}    certificateSigningRequest: |\n{}    governanceAccount: \"{}\"\n    governanceProof: \"{}\"\n    attestation: {}\n",
@@ -291,7 +291,7 @@ fn registrar_renews_when_bundle_carries_current_certificate() {
         steps.contains(&"issue certificate of agency-ca/agency-d by chain-ca/trade".to_owned()),
         "{steps:#?}"
     );
-    let renewed = facts(&plan, &agency_d()).certificate;
+    let renewed = details(&plan, &agency_d()).certificate;
     assert!(
         renewed.is_some() && renewed != reported.certificate,
         "it is told for D to take home"
@@ -361,12 +361,12 @@ fn bundle_is_refused_when_its_request_was_swapped() {
         draws: 5000,
         ..MemoryEdge::default()
     };
-    let chain = facts(&plan, &ObjectRef::Consortium("trade".to_owned().try_into().unwrap())).certificate;
-    let asked = facts(
+    let chain = details(&plan, &ObjectRef::Consortium("trade".to_owned().try_into().unwrap())).certificate;
+    let asked = details(
         &other.converge(&sovereign(&chain.unwrap(), None), "home", now()).1,
         &agency_d(),
     );
-    let swapped = StatusFacts {
+    let swapped = StatusDetails {
         certificate_signing_request: asked.certificate_signing_request,
         ..reported
     };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{AgencyTrust, RequestedSeat, SignedRequests};
 use althing_planner::governance::{Change, Stage};
 use althing_planner::health::status::{
-    Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts, conditions,
+    Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Progress, Reason, StatusDetails, conditions,
     progress_conditions,
 };
 use althing_planner::manifest::NamespaceManifests;
@@ -103,7 +103,7 @@ fn status_differs_by_generation_message_or_fact_not_subseconds() {
     other.conditions[0].message.push('!');
     assert!(!is_current(&manifests, &other));
     let mut lost = status.clone();
-    lost.facts.groups.clear();
+    lost.details.groups.clear();
     assert!(!is_current(&manifests, &lost));
     manifests.nodes.get_mut(&node("node-0")).unwrap().metadata.generation = Some(2);
     assert!(!is_current(&manifests, status));
@@ -133,8 +133,8 @@ fn status_reader_skips_invalid_values() {
     ];
     let node_0 = ObjectRef::Node(node("node-0"));
     let read = read_back(&manifests, &node_0);
-    assert_eq!(read.facts.node_id, None);
-    assert_eq!(read.facts.groups, [GroupName::new("group-1").unwrap()]);
+    assert_eq!(read.details.node_id, None);
+    assert_eq!(read.details.groups, [GroupName::new("group-1").unwrap()]);
     let [ready] = read.conditions.as_slice() else {
         panic!("{:?}", read.conditions);
     };
@@ -163,7 +163,7 @@ fn status_is_written_when_only_pending_changes_differ() {
     let (mut manifests, mut status) = group_1();
     write(&mut manifests, &status.object, &status_body(&status, Some(1)));
     assert!(is_current(&manifests, &status));
-    status.facts.changes = vec![Change {
+    status.details.changes = vec![Change {
         id: "0x01".to_owned(),
         subject: "node-2".to_owned(),
         from: "Sealer".to_owned(),
@@ -196,10 +196,10 @@ fn status_omits_only_values_that_schema_refuses() {
             Some(1),
             Timestamp::UNIX_EPOCH,
         ),
-        facts: StatusFacts {
+        details: StatusDetails {
             certificate: Some("x".repeat(8193)),
             fingerprint: Some("ab".repeat(32)),
-            ..StatusFacts::default()
+            ..StatusDetails::default()
         },
     };
     let mut long = status;
@@ -270,7 +270,7 @@ fn node_id() -> impl Strategy<Value = NodeId> {
     any::<[u8; 64]>().prop_map(|bytes| alloy_primitives::hex::encode(bytes).parse().unwrap())
 }
 
-/// Facts that each kind can hold.
+/// The status details that each kind can hold.
 fn any_status() -> impl Strategy<Value = ObjectStatus> {
     let objects = prop::sample::select(vec![
         ObjectRef::Consortium(althing_planner::name::ConsortiumName::new("trade").unwrap()),
@@ -300,7 +300,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
         |(object, conditions, texts, ids, numbers, groups)| {
             let (certificate, fingerprint, request) = texts;
             let (account, hash, faults, until, changes) = numbers;
-            let all = StatusFacts {
+            let all = StatusDetails {
                 signers: vec![],
                 keys: Default::default(),
                 source: None,
@@ -357,11 +357,11 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 changes,
                 groups: groups.into_iter().map(|name| GroupName::new(name).unwrap()).collect(),
             };
-            let facts = only(&object, all);
+            let details = only(&object, all);
             ObjectStatus {
                 object,
                 conditions,
-                facts,
+                details,
             }
         },
     )
@@ -422,17 +422,17 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
     prop::collection::vec(change, 0..3)
 }
 
-fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
-    let none = StatusFacts::default();
+fn only(object: &ObjectRef, all: StatusDetails) -> StatusDetails {
+    let none = StatusDetails::default();
     match object {
-        ObjectRef::Consortium(_) => StatusFacts {
+        ObjectRef::Consortium(_) => StatusDetails {
             certificate: all.certificate,
             fingerprint: all.fingerprint,
             trusted: all.trusted,
             certificate_not_after: all.certificate_not_after,
             ..none
         },
-        ObjectRef::Agency(_) => StatusFacts {
+        ObjectRef::Agency(_) => StatusDetails {
             governance_account: all.governance_account,
             certificate: all.certificate,
             client_authority: all.client_authority,
@@ -445,7 +445,7 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             attestation: all.attestation,
             ..none
         },
-        ObjectRef::Group(_) => StatusFacts {
+        ObjectRef::Group(_) => StatusDetails {
             genesis_hash: all.genesis_hash,
             sealers: all.sealers,
             observers: all.observers,
@@ -462,11 +462,11 @@ fn only(object: &ObjectRef, all: StatusFacts) -> StatusFacts {
             requests: all.requests,
             ..none
         },
-        ObjectRef::Bridge(_) => StatusFacts {
+        ObjectRef::Bridge(_) => StatusDetails {
             signers: all.signers,
             ..none
         },
-        ObjectRef::Node(_) => StatusFacts {
+        ObjectRef::Node(_) => StatusDetails {
             node_id: all.node_id,
             certificate_not_after: all.certificate_not_after,
             groups: all.groups,

@@ -48,7 +48,7 @@ fn status<'a>(plan: &'a NamespacePlan, name: &str) -> &'a ObjectStatus {
 fn converge(edge: &mut MemoryEdge, all: &Manifests) -> (Option<StorePhase>, Condition) {
     let (_, plan) = edge.converge(all, "trade", now());
     let status = status(&plan, "node-3");
-    let phase = status.facts.store.map(|store| store.phase);
+    let phase = status.details.store.map(|store| store.phase);
     assert_eq!(plan.desired.stores.get(&node("node-3")).map(|it| it.phase), phase);
     (phase, status.condition(ConditionType::Ready).unwrap().clone())
 }

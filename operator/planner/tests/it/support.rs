@@ -420,7 +420,7 @@ pub(crate) fn running_in_cluster() -> (Manifests, MemoryEdge) {
 impl MemoryEdge {
     /// Every node says that it trusts what was given out, and shows its certificate.
     pub(crate) fn report_certificates(&mut self, plan: &NamespacePlan) {
-        let trusted = plan.statuses.iter().flat_map(|status| &status.facts.trusted);
+        let trusted = plan.statuses.iter().flat_map(|status| &status.details.trusted);
         let trust = trust_hash(trusted.map(String::as_str));
         for (node, found) in &self.observed.processes {
             let agency = &self.observed.identities[&Identity::AgencyCa(found.process.agency.clone())];

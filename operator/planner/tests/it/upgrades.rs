@@ -39,8 +39,8 @@ fn restarted(steps: &[String]) -> Vec<&str> {
 }
 
 fn images<'a>(plan: &'a NamespacePlan, name: &str) -> (Option<&'a str>, Option<&'a str>) {
-    let facts = &status(plan, name).facts;
-    (facts.image.as_deref(), facts.previous_image.as_deref())
+    let details = &status(plan, name).details;
+    (details.image.as_deref(), details.previous_image.as_deref())
 }
 
 #[test]

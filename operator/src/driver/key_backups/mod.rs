@@ -46,7 +46,7 @@ pub(super) async fn advance(reconciliation: &mut Reconciliation<'_>, snapshot: &
     let context = reconciliation.context;
     let failure = &mut reconciliation.key_backup;
     for status in &mut snapshot.plan.statuses {
-        status.facts.key_backup = None;
+        status.details.key_backup = None;
     }
     let Some(transfer) = transfer_of(context, snapshot) else {
         *failure = None;
@@ -98,7 +98,7 @@ pub(super) async fn advance(reconciliation: &mut Reconciliation<'_>, snapshot: &
     }
 
     let last = transfer.record.last.as_ref();
-    let facts = KeyBackupStatus {
+    let key_backup = KeyBackupStatus {
         name: last.map(|it| transfer.record.file_name(it.number)),
         time: last.map(|it| Time(it.time)),
         image: transfer.image,
@@ -110,7 +110,7 @@ pub(super) async fn advance(reconciliation: &mut Reconciliation<'_>, snapshot: &
             .conditions
             .extend(conditions(&[update], before, generation, snapshot.now));
         status.conditions.sort_by_key(|it| it.kind);
-        status.facts.key_backup = Some(facts);
+        status.details.key_backup = Some(key_backup);
     }
     false
 }

@@ -76,7 +76,7 @@ impl Survey {
                 needed.insert(title);
             }
         }
-        let is_completed = statuses.iter().any(|it| it.facts.completed_restore.is_some());
+        let is_completed = statuses.iter().any(|it| it.details.completed_restore.is_some());
         let situation = Situation {
             uid: stored(&snapshot.objects).map(|(entry, _)| entry.uid.clone()),
             contents: summarise(spec, &items, &fingerprints(&state.locations, &state.observed), record),

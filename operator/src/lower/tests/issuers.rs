@@ -61,6 +61,6 @@ fn issuers_of_a_chain_certificate_reach_applications_and_members_but_no_node() {
         assert_eq!(trusted(secret), ["trade", "chain"], "{secret}");
     }
     let statuses = fixture.plan.as_ref().unwrap().statuses.iter();
-    let published: Vec<_> = statuses.flat_map(|it| &it.facts.trusted).collect();
+    let published: Vec<_> = statuses.flat_map(|it| &it.details.trusted).collect();
     assert_eq!(names(published[1]), ["chain", "intermediate", "root"]);
 }

@@ -51,9 +51,9 @@ impl Outcomes {
             requests: vec![],
         };
         let mut signing = signing_of(ctx, identity);
-        let known = ctx.facts(&ObjectRef::Agency(name.clone()));
+        let known = ctx.status_details(&ObjectRef::Agency(name.clone()));
         let statement = Statement::agency(name.as_str(), &spec.consortium, &external);
-        let attestation = signing.attest(&statement, known.and_then(|facts| facts.attestation.as_ref()));
+        let attestation = signing.attest(&statement, known.and_then(|details| details.attestation.as_ref()));
         let record = attestation.and_then(|_| signing.last(&statement.object()));
         signed.agencies.extend(record.map(|it| (name.clone(), it.clone())));
         for node in self.validated_nodes.values().filter(|node| node.agency == *name) {

@@ -190,7 +190,7 @@ fn signed_genesis(
 ) -> Option<SignedGenesis> {
     let hash = match outcomes.groups.get(group)? {
         Ok(known) => known.genesis.hash,
-        Err(_) => ctx.facts(&ObjectRef::Group(group.clone()))?.genesis_hash?,
+        Err(_) => ctx.status_details(&ObjectRef::Group(group.clone()))?.genesis_hash?,
     };
     let hash = hash.to_string();
     let statement = Statement::genesis(group.as_str(), &hash);

@@ -234,8 +234,8 @@ fn sign_agency(ctx: &Context<'_>, agency: &PlannedAgency, signing: &mut Attestat
     };
     external.trust = trust::trust(ctx, agency, &external, signing);
     let statement = Statement::agency(agency.name.as_str(), agency.consortium.as_str(), &external);
-    let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
-    let attestation = signing.attest(&statement, known.and_then(|facts| facts.attestation.as_ref()));
+    let known = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
+    let attestation = signing.attest(&statement, known.and_then(|details| details.attestation.as_ref()));
     let record = attestation.and_then(|_| signing.last(&statement.object()));
     signed.agencies.extend(record.map(|it| {
         (
@@ -272,8 +272,8 @@ fn sign_external_node(
     signed: &mut Signatures,
 ) {
     let statement = Statement::node(name.as_str(), agency.as_str(), &external);
-    let known = ctx.facts(&ObjectRef::Node(name.clone()));
-    let attestation = signing.attest(&statement, known.and_then(|facts| facts.attestation.as_ref()));
+    let known = ctx.status_details(&ObjectRef::Node(name.clone()));
+    let attestation = signing.attest(&statement, known.and_then(|details| details.attestation.as_ref()));
     signed.nodes.extend(attestation.map(|it| (name.clone(), it)));
     signed
         .addresses
@@ -290,8 +290,8 @@ fn sign_genesis(
 ) {
     let name = &group.group.name;
     let hash = group.genesis.hash.to_string();
-    let known = ctx.facts(&ObjectRef::Group(name.clone()));
-    let known = known.and_then(|facts| facts.attestations.get(&agency.name));
+    let known = ctx.status_details(&ObjectRef::Group(name.clone()));
+    let known = known.and_then(|details| details.attestations.get(&agency.name));
     let statement = Statement::genesis(name.as_str(), &hash).with_checkpoint(checkpoint.as_deref());
     if let Some(attestation) = signing.attest(&statement, known) {
         let of_group = signed.groups.entry(name.clone()).or_default();

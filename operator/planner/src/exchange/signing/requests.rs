@@ -39,8 +39,8 @@ pub(super) fn sign(
     if members.is_empty() && seat.is_none() {
         return;
     }
-    let known = ctx.facts(&ObjectRef::Group(name.clone()));
-    let known = known.and_then(|facts| facts.requests.get(&agency.name));
+    let known = ctx.status_details(&ObjectRef::Group(name.clone()));
+    let known = known.and_then(|details| details.requests.get(&agency.name));
     let text = requests_text(&members, seat);
     let statement = Statement::requests(name.as_str(), &text);
     if let Some(attestation) = signing.attest(&statement, known.map(|known| &known.attestation)) {

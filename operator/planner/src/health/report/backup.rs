@@ -10,7 +10,7 @@ use super::StatusContext;
 use crate::backup::target;
 use crate::backup::verification;
 use crate::health::status::{
-    ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, Reason, StatusFacts,
+    ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, Reason, StatusDetails,
 };
 use crate::name::NodeName;
 use crate::restarts::Rule;
@@ -49,15 +49,15 @@ impl StatusContext<'_> {
         found.is_some_and(|it| it.process.backup_place != wanted)
     }
 
-    /// Builds a Node's `LedgersBackedUp` condition from its report and the new `facts` of its status. Returns `None` if
-    /// the node is not expected to take backups, or if the edge does not follow the nodes' reports.
+    /// Builds a Node's `LedgersBackedUp` condition from its report and the new `details` of its status. Returns `None`
+    /// if the node is not expected to take backups, or if the edge does not follow the nodes' reports.
     ///
     /// The messages contain no age, because the status would then change with every reconciliation.
-    pub(super) fn ledgers_backed_up(&self, node: &NodeName, facts: &StatusFacts) -> Option<ConditionUpdate> {
+    pub(super) fn ledgers_backed_up(&self, node: &NodeName, details: &StatusDetails) -> Option<ConditionUpdate> {
         let config = target::of_node(self.ctx.manifests, node).ok()??.config;
         let observed = self.ctx.observed;
         let is_observed = observed.queries_nodes || !observed.reports.is_empty();
-        if !is_observed || facts.groups.is_empty() || self.suspended.contains(node) {
+        if !is_observed || details.groups.is_empty() || self.suspended.contains(node) {
             return None;
         }
         let kind = ConditionType::LedgersBackedUp;
@@ -71,7 +71,7 @@ impl StatusContext<'_> {
         };
 
         // Unlike a rolling restart, this wait does not end by itself.
-        if self.has_outdated_target(node) && facts.blocked_by.as_deref() == Some(Rule::AnnouncedPauseOnly.id()) {
+        if self.has_outdated_target(node) && details.blocked_by.as_deref() == Some(Rule::AnnouncedPauseOnly.id()) {
             let text = "the node writes no backup to this target until it is restarted; set spec.local.pauseUntil on the Group that its condition RestartPending names";
             return update(ConditionStatus::False, Reason::BackupFailed, text);
         }
@@ -93,18 +93,18 @@ impl StatusContext<'_> {
             .saturating_mul(2)
             .saturating_add(OVERDUE_GRACE_SECONDS);
         let pending_since = previous(Reason::BackupPending).map(|it| it.last_transition_time);
-        let is_overdue = match facts.last_backup_time.or(pending_since) {
+        let is_overdue = match details.last_backup_time.or(pending_since) {
             Some(since) => u64::try_from(self.ctx.now.duration_since(since).as_secs()).is_ok_and(|age| age > limit),
             None => previous(Reason::BackupOverdue).is_some(),
         };
         let interval = crate::backup::target::verify_interval(self.ctx.manifests, node).ok();
-        let unverified = interval.and_then(|interval| verification::fault(facts, interval, self.ctx.now));
+        let unverified = interval.and_then(|interval| verification::fault(details, interval, self.ctx.now));
         if is_overdue {
             let text = "a ledger has had no good backup for more than twice spec.backup.schedule.every; check that the node runs all its groups and waits for no restart, and whether a full backup takes that long";
             update(ConditionStatus::False, Reason::BackupOverdue, text)
         } else if let Some((reason, text)) = unverified {
             update(ConditionStatus::False, reason, &text)
-        } else if facts.last_backup_time.is_some() {
+        } else if details.last_backup_time.is_some() {
             update(
                 ConditionStatus::True,
                 Reason::BackedUp,

@@ -8,7 +8,7 @@ use althing_types::permissions::{Grantee, Permission, Permissions};
 use super::StatusContext;
 use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
-    StatusFacts, progress_conditions,
+    StatusDetails, progress_conditions,
 };
 use crate::kinds::bridge::PlannedBridge;
 use crate::kinds::{Outcome, PlanError, inherited, progress};
@@ -23,7 +23,7 @@ impl StatusContext<'_> {
     pub(super) fn bridge(&self, name: &BridgeName, outcome: &Outcome<PlannedBridge>) -> ObjectStatus {
         let object = ObjectRef::Bridge(name.clone());
         let Ok(planned) = outcome else {
-            let last = self.last_facts(&object);
+            let last = self.last_details(&object);
             return self.status(object, progress_conditions(&progress(outcome)).to_vec(), last);
         };
         let errors: Vec<_> = planned
@@ -70,11 +70,11 @@ impl StatusContext<'_> {
         let mut found = progress_conditions(&state).to_vec();
         found.extend(planned.lack().is_none().then(|| in_sync(planned, &reports)));
         found.extend(disturbed(&reports));
-        let facts = StatusFacts {
+        let details = StatusDetails {
             signers,
-            ..StatusFacts::default()
+            ..StatusDetails::default()
         };
-        self.status(object, found, facts)
+        self.status(object, found, details)
     }
 
     /// Returns a finding if suspended agencies leave a bridge with fewer signers than its threshold. Returns `None` if

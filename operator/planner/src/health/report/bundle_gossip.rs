@@ -19,7 +19,7 @@ pub(crate) fn describe(
     let manifests = ctx.manifests;
     let is_from_peers = overlaid.objects.contains(&object);
     let is_external = manifests.get(&object).is_some_and(|it| it.is_external());
-    status.facts.source = is_from_peers
+    status.details.source = is_from_peers
         .then_some(PublicDataSource::Peers)
         .or_else(|| is_external.then_some(PublicDataSource::Manifest));
     let mut refusal = overlaid.refusals.get(&object);
@@ -29,17 +29,17 @@ pub(crate) fn describe(
                 .records
                 .iter()
                 .filter(|(agency, it)| it.consortium == *name && !manifests.agencies.contains_key(*agency));
-            status.facts.unknown_agencies = unknown.map(|(agency, _)| agency.to_string()).collect();
+            status.details.unknown_agencies = unknown.map(|(agency, _)| agency.to_string()).collect();
         }
         ObjectRef::Agency(name) => {
             let bundle = arrivals.records.get(name).and_then(|it| it.bundle.as_ref());
-            status.facts.bundle = bundle.and_then(|it| i64::try_from(it.sequence).ok());
+            status.details.bundle = bundle.and_then(|it| i64::try_from(it.sequence).ok());
             let known = ctx
                 .manifests
                 .agencies
                 .get(name)
                 .and_then(|it| it.spec.external.as_ref());
-            status.facts.asks = match known {
+            status.details.asks = match known {
                 Some(known) if is_from_peers => known.requests.clone(),
                 _ => Vec::new(),
             };

@@ -14,7 +14,7 @@ use crate::governance::tolerance::Shares;
 use crate::governance::{ChainView, Unresolved, VotePlan};
 use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
-    StatusFacts, progress_conditions,
+    StatusDetails, progress_conditions,
 };
 use crate::kinds::group::PlannedGroup;
 use crate::kinds::{Outcome, progress};
@@ -26,7 +26,7 @@ use crate::restarts::{GroupSnapshot, NonParticipants, Sealer};
 impl StatusContext<'_> {
     pub(super) fn group(&self, name: &GroupName, group: &Outcome<PlannedGroup>) -> ObjectStatus {
         let object = ObjectRef::Group(name.clone());
-        let mut facts = self.last_facts(&object);
+        let mut details = self.last_details(&object);
         let snapshot = self.snapshot.groups.get(name);
         let vote_plan = self.vote_plans.get(name);
         let fork = match snapshot {
@@ -62,64 +62,64 @@ impl StatusContext<'_> {
         );
         found.extend(group.as_ref().ok().and_then(well_known_key));
         if let (Ok(group), Some(snapshot)) = (group, snapshot) {
-            facts.genesis_hash = Some(group.genesis.hash);
-            self.record_attestations(name, &mut facts);
-            self.record_archive(name, &mut facts);
-            facts.requests = self.signed.requests.get(name).cloned().unwrap_or_default();
+            details.genesis_hash = Some(group.genesis.hash);
+            self.record_attestations(name, &mut details);
+            self.record_archive(name, &mut details);
+            details.requests = self.signed.requests.get(name).cloned().unwrap_or_default();
             // A vote plan exists only if the reported chain has this Group's genesis.
             let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
             let is_current = !self.checkpoints.get(name).is_some_and(|it| it.is_ledger_outdated());
             if is_current && let Some(chain) = chain {
                 // The chain state is the newest source: it is fetched after the reports.
-                facts.sealers = chain.governance.sealers().as_slice().to_vec();
-                facts.observers = chain.governance.observers();
-                facts.protocol_version = Some(chain.governance.protocol_version());
+                details.sealers = chain.governance.sealers().as_slice().to_vec();
+                details.observers = chain.governance.observers();
+                details.protocol_version = Some(chain.governance.protocol_version());
                 let recoveries = chain.governance.recoveries().len();
-                facts.recoveries = u32::try_from(recoveries).ok().filter(|count| *count > 0);
-                facts.permissions = self.outcomes.names().permissions(&chain.governance);
-                facts.tolerance = Some(Shares::of_chain(&chain.governance, &self.outcomes.owners()).tolerance());
+                details.recoveries = u32::try_from(recoveries).ok().filter(|count| *count > 0);
+                details.permissions = self.outcomes.names().permissions(&chain.governance);
+                details.tolerance = Some(Shares::of_chain(&chain.governance, &self.outcomes.owners()).tolerance());
             } else if snapshot.is_reported && is_current {
                 let sealers: Vec<_> = snapshot.sealers.iter().filter_map(|sealer| sealer.id).collect();
                 // The reports do not list the seats, so the tolerance of other sealers cannot be computed from them.
-                if BTreeSet::from_iter(&sealers) != BTreeSet::from_iter(&facts.sealers) {
-                    facts.tolerance = None;
+                if BTreeSet::from_iter(&sealers) != BTreeSet::from_iter(&details.sealers) {
+                    details.tolerance = None;
                 }
-                facts.sealers = sealers;
-                facts.observers = self.observers(snapshot, &facts);
-            } else if facts.sealers.is_empty() {
-                facts.sealers = group.genesis.genesis.sealers.as_slice().to_vec();
+                details.sealers = sealers;
+                details.observers = self.observers(snapshot, &details);
+            } else if details.sealers.is_empty() {
+                details.sealers = group.genesis.genesis.sealers.as_slice().to_vec();
             }
-            facts.faults_tolerated = u32::try_from(snapshot.fault_model.faults_tolerated(facts.sealers.len())).ok();
+            details.faults_tolerated = u32::try_from(snapshot.fault_model.faults_tolerated(details.sealers.len())).ok();
             if let Some(vote_plan) = vote_plan {
-                facts.changes = vote_plan.changes.clone();
+                details.changes = vote_plan.changes.clone();
             }
             found.extend([
                 group_in_sync(group, snapshot, self.suspended, chain, vote_plan, self.halt(snapshot)),
                 self.quorum_at_risk(&object, snapshot),
             ]);
-            facts.voted_out = self.voted_out(name, &facts);
-            facts.voted_out_by = self.voted_out_by(name, &facts.voted_out);
-            found.extend(voted_out::condition(&facts.voted_out, &facts.voted_out_by));
+            details.voted_out = self.voted_out(name, &details);
+            details.voted_out_by = self.voted_out_by(name, &details.voted_out);
+            found.extend(voted_out::condition(&details.voted_out, &details.voted_out_by));
         }
-        let note = self.unknown_readers(name, &facts);
-        let mut status = self.status(object, found, facts);
+        let note = self.unknown_readers(name, &details);
+        let mut status = self.status(object, found, details);
         let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note(self.ctx));
         note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
     }
 
     /// Returns a group's observers while its governance state is unknown: the nodes that report that role, and the
-    /// observers in `facts` that have neither become sealers nor reported their removal. An observer that is merely
+    /// observers in `details` that have neither become sealers nor reported their removal. An observer that is merely
     /// silent stays, so that the other nodes are not believed without it.
-    fn observers(&self, snapshot: &GroupSnapshot, facts: &StatusFacts) -> Vec<NodeId> {
+    fn observers(&self, snapshot: &GroupSnapshot, details: &StatusDetails) -> Vec<NodeId> {
         let is_removed = |node: &NodeName| {
             let report = self.current_report(node).and_then(|it| it.groups.get(&snapshot.id));
             report.is_some_and(|it| it.role == Some(GroupRole::Removed))
         };
         let removed = self.outcomes.node_ids.iter().filter(|(node, _)| is_removed(node));
         let removed: Vec<NodeId> = removed.map(|(_, id)| *id).collect();
-        let mut observers = facts.observers.clone();
-        observers.retain(|id| !facts.sealers.contains(id) && !removed.contains(id));
+        let mut observers = details.observers.clone();
+        observers.retain(|id| !details.sealers.contains(id) && !removed.contains(id));
         for id in &snapshot.observers {
             if !observers.contains(id) {
                 observers.push(*id);
@@ -129,31 +129,31 @@ impl StatusContext<'_> {
     }
 
     /// Records in the status that the group has had an archive node, unless its manifest declares that it needs none.
-    fn record_archive(&self, name: &GroupName, facts: &mut StatusFacts) {
+    fn record_archive(&self, name: &GroupName, details: &mut StatusDetails) {
         let object = self.ctx.manifests.groups.get(name);
         let local = object.and_then(|it| it.spec.local.as_ref());
         let mut reports = self.checkpoints.get(name).into_iter().flat_map(|it| it.reports());
-        facts.had_archive_node |= reports.any(|it| !it.history.archive_nodes.is_empty());
-        facts.had_archive_node &= local.is_none_or(|it| !it.allow_no_archive);
+        details.had_archive_node |= reports.any(|it| !it.history.archive_nodes.is_empty());
+        details.had_archive_node &= local.is_none_or(|it| !it.allow_no_archive);
     }
 
     /// Copies each local agency's signature over the genesis hash into the Group's status, with the checkpoint (trusted
     /// block) that it covers. While a new signature is pending, the previous pair stays.
-    fn record_attestations(&self, name: &GroupName, facts: &mut StatusFacts) {
+    fn record_attestations(&self, name: &GroupName, details: &mut StatusDetails) {
         for (agency, (attestation, checkpoint)) in self.signed.groups.get(name).into_iter().flatten() {
-            facts.attestations.insert(agency.clone(), attestation.clone());
+            details.attestations.insert(agency.clone(), attestation.clone());
             match checkpoint {
-                Some(text) => facts.checkpoints.insert(agency.clone(), text.clone()),
-                None => facts.checkpoints.remove(agency),
+                Some(text) => details.checkpoints.insert(agency.clone(), text.clone()),
+                None => details.checkpoints.remove(agency),
             };
         }
     }
 
     /// Returns a warning if the group's declared or current read permission names an unknown agency or certificate. The
     /// genesis is checked only until the chain's state is known, because it keeps a mistake that a vote has corrected.
-    fn unknown_readers(&self, name: &GroupName, facts: &StatusFacts) -> Option<String> {
+    fn unknown_readers(&self, name: &GroupName, details: &StatusDetails) -> Option<String> {
         let spec = &self.ctx.manifests.groups.get(name)?.spec;
-        let on_chain = facts
+        let on_chain = details
             .permissions
             .iter()
             .find(|it| it.permission == PermissionName::Read);

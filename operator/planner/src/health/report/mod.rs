@@ -21,7 +21,7 @@ use crate::backup::restore;
 use crate::exchange::signing::Signatures;
 use crate::governance::VotePlan;
 use crate::health::status::{
-    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Progress, Reason, StatusFacts,
+    ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, ObjectStatus, Progress, Reason, StatusDetails,
     abridge_list, conditions, progress_conditions,
 };
 use crate::kinds::agency::PlannedAgency;
@@ -73,7 +73,7 @@ impl StatusContext<'_> {
             .collect();
         let agencies = outcomes.agencies.iter().map(|(name, agency)| {
             let mut status = self.agency(name, agency);
-            status.facts.node_sequences = self.node_sequences(&status.object, &nodes);
+            status.details.node_sequences = self.node_sequences(&status.object, &nodes);
             status
         });
         let agencies: Vec<_> = agencies.collect();
@@ -95,10 +95,10 @@ impl StatusContext<'_> {
             }
             Some((
                 status.object.name().to_owned(),
-                status.facts.attestation.as_ref()?.sequence,
+                status.details.attestation.as_ref()?.sequence,
             ))
         });
-        let mut sequences = self.last_facts(agency).node_sequences;
+        let mut sequences = self.last_details(agency).node_sequences;
         sequences.extend(accepted);
         sequences.into_iter().take(NODE_SEQUENCES_MAX).collect()
     }
@@ -107,7 +107,7 @@ impl StatusContext<'_> {
         &self,
         object: ObjectRef,
         mut found: Vec<ConditionUpdate>,
-        facts: StatusFacts,
+        details: StatusDetails,
     ) -> ObjectStatus {
         self.note_suspension(&object, &mut found);
         if let Some(error) = self.refused.get(&object) {
@@ -125,14 +125,14 @@ impl StatusContext<'_> {
         ObjectStatus {
             conditions: conditions(&found, before, generation, self.ctx.now),
             object,
-            facts,
+            details,
         }
     }
 
     /// Returns the data in an object's previous status. The new status starts from it, so that known values survive
     /// while the object cannot be planned.
-    pub(super) fn last_facts(&self, object: &ObjectRef) -> StatusFacts {
-        self.ctx.facts(object).cloned().unwrap_or_default()
+    pub(super) fn last_details(&self, object: &ObjectRef) -> StatusDetails {
+        self.ctx.status_details(object).cloned().unwrap_or_default()
     }
 
     /// Returns the `CertificatesValid` condition for an object's certificates, and the earliest time at which one of
@@ -175,25 +175,25 @@ impl StatusContext<'_> {
         let signer = SignerName::of_consortium(name);
         let progress = self.with_signer(&signer, held.map_or_else(|| progress(chain), PlanError::progress));
         let mut found = progress_conditions(&progress).to_vec();
-        let mut facts = self.last_facts(&object);
-        facts.keys = key_places(self.ctx, &signer);
+        let mut details = self.last_details(&object);
+        details.keys = key_places(self.ctx, &signer);
         match chain {
             Ok(chain) => {
                 let (valid, end) = self.certificates(&[&chain.issuing]);
                 found.push(valid);
-                facts.certificate = Some(chain.issuing.pem.clone());
-                facts.fingerprint = Some(chain.issuing.info.fingerprint.clone());
-                facts.revocations = self.signed.revocations.get(name).cloned();
-                facts.accepted_revocations = self.revocations.get(name).and_then(|it| it.accepted.clone());
-                facts.trusted = chain.trusted.iter().map(Certificate::pem_with_issuers).collect();
-                facts.certificate_not_after = end;
+                details.certificate = Some(chain.issuing.pem.clone());
+                details.fingerprint = Some(chain.issuing.info.fingerprint.clone());
+                details.revocations = self.signed.revocations.get(name).cloned();
+                details.accepted_revocations = self.revocations.get(name).and_then(|it| it.accepted.clone());
+                details.trusted = chain.trusted.iter().map(Certificate::pem_with_issuers).collect();
+                details.certificate_not_after = end;
             }
             Err(_) => found.push(Self::no_certificate()),
         }
         found.extend(self.trust_in_sync(name));
         found.extend(chain.as_ref().ok().map(|chain| self.renewal_needed(chain)));
-        facts.completed_restore = restore::completed(self.ctx).map(str::to_owned);
-        let mut status = self.status(object, found, facts);
+        details.completed_restore = restore::completed(self.ctx).map(str::to_owned);
+        let mut status = self.status(object, found, details);
         if let Some(id) = restore::open(self.ctx) {
             status.add_note(&restore::how_to_complete(id));
         }
@@ -254,15 +254,15 @@ impl StatusContext<'_> {
         let signer = SignerName::of_agency(name);
         let progress = self.with_signer(&signer, held.map_or_else(|| progress(agency), PlanError::progress));
         let mut found = progress_conditions(&progress).to_vec();
-        let mut facts = self.last_facts(&object);
-        facts.keys = key_places(self.ctx, &signer);
+        let mut details = self.last_details(&object);
+        details.keys = key_places(self.ctx, &signer);
         if let Some(account) = self.outcomes.accounts.get(name) {
-            facts.governance_account = Some(*account);
+            details.governance_account = Some(*account);
         }
         let observed = self.ctx.identity(&Identity::AgencyCa(name.clone()));
         if let Some(pem) = observed.and_then(|observed| observed.request.as_ref()) {
-            facts.csr_fingerprint = request::verify(pem).ok().map(|request| request.fingerprint);
-            facts.certificate_signing_request = Some(pem.clone());
+            details.csr_fingerprint = request::verify(pem).ok().map(|request| request.fingerprint);
+            details.certificate_signing_request = Some(pem.clone());
         }
         match agency {
             Ok(agency) => {
@@ -270,24 +270,24 @@ impl StatusContext<'_> {
                 let all: Vec<_> = iter::once(&agency.certificate).chain(authority).collect();
                 let (valid, end) = self.certificates(&all);
                 found.push(valid);
-                facts.certificate = Some(agency.certificate.pem.clone());
-                facts.client_authority = authority.map(|certificate| certificate.pem.clone());
-                facts.certificate_not_after = end;
+                details.certificate = Some(agency.certificate.pem.clone());
+                details.client_authority = authority.map(|certificate| certificate.pem.clone());
+                details.certificate_not_after = end;
                 if !agency.is_own {
-                    facts.governance_proof.clone_from(&agency.governance_proof);
-                    facts.attestation = agency.attestation.clone().or_else(|| facts.attestation.take());
-                    facts.trust = None;
+                    details.governance_proof.clone_from(&agency.governance_proof);
+                    details.attestation = agency.attestation.clone().or_else(|| details.attestation.take());
+                    details.trust = None;
                 }
             }
             Err(_) => found.push(Self::no_certificate()),
         }
         // Until the new public data is signed, keep the previous attestation so that its sequence stays visible.
         if let Some(record) = self.signed.agencies.get(name) {
-            facts.attestation = Some(record.attestation());
-            facts.governance_proof.clone_from(&record.governance_proof);
-            facts.trust.clone_from(&record.trust);
+            details.attestation = Some(record.attestation());
+            details.governance_proof.clone_from(&record.governance_proof);
+            details.trust.clone_from(&record.trust);
         }
-        self.status(object, found, facts)
+        self.status(object, found, details)
     }
 }
 

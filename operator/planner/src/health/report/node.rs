@@ -7,7 +7,7 @@ use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 use super::StatusContext;
 use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
-    StatusFacts, progress_conditions,
+    StatusDetails, progress_conditions,
 };
 use crate::kinds::group::inventory;
 use crate::kinds::node::PlannedNode;
@@ -21,12 +21,12 @@ use crate::restarts::{NodeSnapshot, Rule, data_key_warning, images};
 impl StatusContext<'_> {
     pub(super) fn node(&self, name: &NodeName, node: &Outcome<PlannedNode>) -> ObjectStatus {
         let object = ObjectRef::Node(name.clone());
-        let mut facts = self.last_facts(&object);
+        let mut details = self.last_details(&object);
         if let Some(id) = self.outcomes.node_ids.get(name) {
-            facts.node_id = Some(*id);
+            details.node_id = Some(*id);
         }
         let groups = self.outcomes.groups_of(self.ctx, name).into_iter();
-        facts.groups = groups.chain(self.sealed_undeclared(name)).collect();
+        details.groups = groups.chain(self.sealed_undeclared(name)).collect();
         let mut found = progress_conditions(&self.node_progress(name, node)).to_vec();
         match node {
             Ok(PlannedNode { own: Some(own), .. }) => {
@@ -34,28 +34,28 @@ impl StatusContext<'_> {
                 let all: Vec<_> = [&own.certificate, &own.channel].into_iter().chain(listener).collect();
                 let (valid, end) = self.certificates(&all);
                 found.push(valid);
-                facts.certificate_not_after = end;
-                facts.store = own.store;
-                let last = self.last_backup_time(name, facts.last_backup_time);
-                facts.last_backup_time = if own.spec.config.backup.is_set() { last } else { None };
+                details.certificate_not_after = end;
+                details.store = own.store;
+                let last = self.last_backup_time(name, details.last_backup_time);
+                details.last_backup_time = if own.spec.config.backup.is_set() { last } else { None };
             }
             _ => found.push(Self::no_certificate()),
         }
-        self.record_public_data(name, node, &mut facts);
+        self.record_public_data(name, node, &mut details);
         let (rule, message) = self
             .disruptions
             .iter()
             .filter(|it| it.node == *name)
             .find_map(waiting)
             .unzip();
-        facts.blocked_by = rule.map(|rule| rule.id().to_owned());
-        (facts.image, facts.previous_image) = images(self.ctx.observed, name);
+        details.blocked_by = rule.map(|rule| rule.id().to_owned());
+        (details.image, details.previous_image) = images(self.ctx.observed, name);
         found.extend([self.node_in_sync(name), Self::restart_pending(rule, message)]);
         found.extend(self.crash_loop(name));
-        found.extend(self.ledgers_backed_up(name, &facts));
-        let mut status = self.status(object, found, facts);
+        found.extend(self.ledgers_backed_up(name, &details));
+        let mut status = self.status(object, found, details);
         if let Some(Ok(run)) = self.runtimes.get(name) {
-            let of_store = self.store_note(name, status.facts.store);
+            let of_store = self.store_note(name, status.details.store);
             run.notes.iter().chain(&of_store).for_each(|note| status.add_note(note));
         }
         if let Some(note) = &self
@@ -87,28 +87,28 @@ impl StatusContext<'_> {
 
     /// Writes a node's certificate, address and attestation (signature over public data) into its status: the current
     /// values of a local node, or the accepted values of an external one.
-    fn record_public_data(&self, name: &NodeName, node: &Outcome<PlannedNode>, facts: &mut StatusFacts) {
+    fn record_public_data(&self, name: &NodeName, node: &Outcome<PlannedNode>, details: &mut StatusDetails) {
         let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);
         let external = object.and_then(|object| object.spec.external.as_ref());
         match (node, external) {
             (Ok(PlannedNode { own: Some(own), .. }), _) => {
-                facts.certificate = Some(own.certificate.pem.clone());
-                facts.address = signed.addresses.get(name).cloned();
+                details.certificate = Some(own.certificate.pem.clone());
+                details.address = signed.addresses.get(name).cloned();
                 let attestation = signed.nodes.get(name).cloned();
                 // Until the new public data is signed, keep the previous attestation so that its sequence stays
                 // visible.
-                facts.attestation = attestation.or_else(|| facts.attestation.take());
+                details.attestation = attestation.or_else(|| details.attestation.take());
             }
             (Ok(PlannedNode { own: None, .. }), Some(external)) => {
-                facts.certificate = external.certificate.clone();
-                facts.address = external.address.clone();
-                facts.attestation = external.attestation.clone();
+                details.certificate = external.certificate.clone();
+                details.address = external.address.clone();
+                details.attestation = external.attestation.clone();
             }
             // The node's agency has signed it, but has no certificate yet.
             (Err(_), None) if signed.nodes.contains_key(name) => {
-                facts.address = signed.addresses.get(name).cloned();
-                facts.attestation = signed.nodes.get(name).cloned();
+                details.address = signed.addresses.get(name).cloned();
+                details.attestation = signed.nodes.get(name).cloned();
             }
             _ => {}
         }

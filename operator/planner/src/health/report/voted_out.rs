@@ -7,15 +7,15 @@ use std::collections::BTreeSet;
 use althing_crds::v1alpha1::MemberRole;
 
 use super::StatusContext;
-use crate::health::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, StatusFacts};
+use crate::health::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, StatusDetails};
 use crate::name::{GroupName, NodeName};
 
 impl StatusContext<'_> {
     /// Returns the local nodes that were removed from the group without being declared `Free`, by comparing the members
-    /// in `facts` with those of the previous status.
-    pub(super) fn voted_out(&self, group: &GroupName, facts: &StatusFacts) -> Vec<NodeName> {
+    /// in `details` with those of the previous status.
+    pub(super) fn voted_out(&self, group: &GroupName, details: &StatusDetails) -> Vec<NodeName> {
         let manifests = self.ctx.manifests;
-        let before = self.last_facts(&ObjectRef::Group(group.clone()));
+        let before = self.last_details(&ObjectRef::Group(group.clone()));
         let agreed = manifests.groups.get(group).and_then(|group| group.spec.agreed.as_ref());
         // A node that has lost its ledger reports the founders until it has met a peer.
         let is_genesis = self
@@ -25,7 +25,7 @@ impl StatusContext<'_> {
             .get(group)
             .is_some_and(|chain| chain.now.height == 0);
         let removed = self.outcomes.node_ids.iter().filter(|(node, id)| {
-            let is_member = |facts: &StatusFacts| facts.sealers.contains(id) || facts.observers.contains(id);
+            let is_member = |details: &StatusDetails| details.sealers.contains(id) || details.observers.contains(id);
             let mut entries = agreed.iter().flat_map(|agreed| &agreed.members);
             let is_declared = entries.any(|entry| entry.node == node.as_str() && entry.role == MemberRole::Free);
             let is_own = manifests
@@ -33,7 +33,7 @@ impl StatusContext<'_> {
                 .get(*node)
                 .is_some_and(|node| node.spec.external.is_none());
             let was_member = before.voted_out.contains(node) || (is_member(&before) && !is_genesis);
-            is_own && was_member && !is_member(facts) && !is_declared
+            is_own && was_member && !is_member(details) && !is_declared
         });
         removed.map(|(node, _)| node.clone()).collect()
     }
@@ -41,7 +41,7 @@ impl StatusContext<'_> {
     /// Returns the agencies or accounts that voted to remove the nodes in `removed`. Returns an empty list whenever
     /// that set changes, which makes the operator read the votes again.
     pub(super) fn voted_out_by(&self, group: &GroupName, removed: &[NodeName]) -> Vec<String> {
-        let before = self.last_facts(&ObjectRef::Group(group.clone()));
+        let before = self.last_details(&ObjectRef::Group(group.clone()));
         if before.voted_out != removed {
             return vec![];
         }

@@ -228,7 +228,8 @@ pub struct ObjectStatus {
     /// The object's conditions, in the order of [`ConditionType`].
     pub conditions: Vec<Condition>,
     /// The status fields other than conditions.
-    pub facts: StatusFacts,
+    #[serde(rename = "facts")]
+    pub details: StatusDetails,
 }
 
 /// The maximum length of a condition's message, in bytes.
@@ -327,7 +328,7 @@ impl std::fmt::Display for ObjectRef {
 /// private key (spec/safety.md 3).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct StatusFacts {
+pub struct StatusDetails {
     /// A Node's nodeID. It is kept once known, so that another key under the same name is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node_id: Option<NodeId>,

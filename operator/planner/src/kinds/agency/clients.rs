@@ -35,8 +35,8 @@ pub(super) fn issuer<'a>(
 /// Collects evidence that the key of the agency's separate CA for RPC clients has existed, so that a lost key is not
 /// replaced. The evidence is its certificate in the Agency's status, and any certificate that it has issued.
 pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEvidence<NodeId> {
-    let recorded = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
-    let recorded = recorded.and_then(|facts| Certificate::read(facts.client_authority.as_deref()?).ok());
+    let recorded = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
+    let recorded = recorded.and_then(|details| Certificate::read(details.client_authority.as_deref()?).ok());
     let own = [Identity::Sdk, Identity::Admin].map(|kind| kind(agency.name.clone()));
     let nodes = ctx.manifests.nodes.iter();
     let nodes = nodes.filter(|(_, node)| node.spec.agency == agency.name.as_str());

@@ -16,7 +16,7 @@ use super::plan::{
 };
 use crate::exchange::attestation::{self, Baseline, Statement};
 use crate::exchange::claims::{Claims, check_account_unchanged};
-use crate::health::status::{ObjectRef, Reason, StatusFacts};
+use crate::health::status::{ObjectRef, Reason, StatusDetails};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
 use crate::kinds::consortium::PlannedConsortium;
 use crate::kinds::{Context, Outcome, PlanError, edition};
@@ -139,7 +139,7 @@ fn check_attested(
     external: &ExternalAgency,
     certificate: &Certificate,
 ) -> Outcome<()> {
-    let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
+    let known = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
     let key = certificate.info.key();
     let known_key = known.and_then(known_certificate).and_then(|it| it.info.key());
     if let Some(known) = known_key.filter(|known| Some(*known) != key) {
@@ -152,7 +152,7 @@ fn check_attested(
         return Err(PlanError::stalled(Reason::KeyMismatch, text));
     }
     // A first signing request needs no attestation, because the registrar has confirmed its fingerprint.
-    let newest = known.and_then(|facts| facts.attestation.as_ref());
+    let newest = known.and_then(|details| details.attestation.as_ref());
     let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
     if !is_first {
         let before = Baseline { key, newest };
@@ -166,12 +166,12 @@ fn check_attested(
     attestation::check_requests(agency.name.as_str(), &external.requests, key, owner)
 }
 
-fn known_certificate(known: &StatusFacts) -> Option<Certificate> {
+fn known_certificate(known: &StatusDetails) -> Option<Certificate> {
     Certificate::read(known.certificate.as_deref()?).ok()
 }
 
 /// Returns the last accepted governance account. The one in the certificate comes first, because it is signed.
-fn known_account(known: &StatusFacts) -> Option<Address> {
+fn known_account(known: &StatusDetails) -> Option<Address> {
     known_certificate(known)?
         .info
         .governance_account
@@ -187,7 +187,7 @@ pub(super) fn in_force(
     chain: &PlannedConsortium,
     error: PlanError,
 ) -> Outcome<PlannedAgency> {
-    let known = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
+    let known = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
     let certificate = known.and_then(known_certificate);
     let account = known.and_then(known_account);
     let (Some(certificate), Some(governance_account)) = (certificate, account) else {
@@ -202,8 +202,8 @@ pub(super) fn in_force(
         is_own: false,
         client_authority: None,
         tokens: None,
-        governance_proof: known.and_then(|facts| facts.governance_proof.clone()),
-        attestation: known.and_then(|facts| facts.attestation.clone()),
+        governance_proof: known.and_then(|details| details.governance_proof.clone()),
+        attestation: known.and_then(|details| details.attestation.clone()),
         genesis: vec![],
         requests: vec![],
         held: Some(error),

@@ -178,9 +178,9 @@ struct OwnKeys {
 
 /// Returns the public keys of a local agency, and plans the creation of all missing keys in one pass.
 fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) -> Outcome<OwnKeys> {
-    let facts = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
-    let recorded = facts.and_then(|facts| facts.governance_account);
-    let recorded_key = facts.and_then(|facts| facts.certificate.as_deref());
+    let details = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
+    let recorded = details.and_then(|details| details.governance_account);
+    let recorded_key = details.and_then(|details| details.certificate.as_deref());
     let recorded_key = recorded_key
         .and_then(|pem| Certificate::read(pem).ok())
         .and_then(|c| c.info.public_key);
@@ -370,7 +370,7 @@ fn certificate_from_elsewhere(
     let fits = |request: &Request| request.public_key == key && request.governance_account == keys.governance_account;
     let is_fitting = |pem: &&str| request::verify(pem).is_ok_and(|request| fits(&request));
     if made.filter(is_fitting).is_none() {
-        let status = ctx.facts(&ObjectRef::Agency(agency.name.clone()));
+        let status = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
         let published = status.and_then(|it| it.certificate_signing_request.as_deref());
         orders.requests.push(RequestOrder {
             identity: identity.clone(),

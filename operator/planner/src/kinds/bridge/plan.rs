@@ -218,8 +218,8 @@ fn is_own(ctx: &Context<'_>, agency: &AgencyName) -> bool {
 }
 
 fn recorded(ctx: &Context<'_>, bridge: &BridgeName) -> BTreeMap<AgencyName, Address> {
-    let facts = ctx.facts(&ObjectRef::Bridge(bridge.clone()));
-    let agents = recorded_agents(bridge, facts.map_or(&[], |it| &it.signers));
+    let details = ctx.status_details(&ObjectRef::Bridge(bridge.clone()));
+    let agents = recorded_agents(bridge, details.map_or(&[], |it| &it.signers));
     agents
         .filter_map(|(name, account)| Some((name.agency().clone(), account.parse().ok()?)))
         .collect()

@@ -37,7 +37,7 @@ pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outc
 /// Returns whether the Group's status or a node's process shows that the group is in use. A genesis record alone is no
 /// proof, because anyone who may create a ConfigMap could have written it.
 fn is_used(ctx: &Context<'_>, group: &GroupName) -> bool {
-    let status = ctx.facts(&ObjectRef::Group(group.clone()));
+    let status = ctx.status_details(&ObjectRef::Group(group.clone()));
     let mut run = ctx.observed.processes.values().flat_map(|found| &found.process.groups);
-    status.is_some_and(|facts| facts.genesis_hash.is_some()) || run.any(|it| it.name == *group)
+    status.is_some_and(|details| details.genesis_hash.is_some()) || run.any(|it| it.name == *group)
 }

@@ -280,7 +280,9 @@ fn chain_key(
 ) -> Outcome<NodeId> {
     let others: Vec<Certificate> = chain_certificates(ctx, consortium, identity);
     let object = ObjectRef::Consortium(consortium.name.clone());
-    let recorded = ctx.facts(&object).and_then(|facts| facts.certificate.as_deref());
+    let recorded = ctx
+        .status_details(&object)
+        .and_then(|details| details.certificate.as_deref());
     let recorded = recorded
         .and_then(|pem| Certificate::read(pem).ok())
         .and_then(|c| c.info.public_key)
@@ -338,7 +340,7 @@ fn provided(
         return Err(PlanError::stalled(Reason::CertificateExpired, text));
     }
     if certificate.info.key() == Some(*key) && certificate.info.is_ca {
-        let status = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
+        let status = ctx.status_details(&ObjectRef::Consortium(consortium.name.clone()));
         let issuing = status.and_then(|it| Certificate::read(it.certificate.as_deref()?).ok());
         let mut published = issuing.into_iter().chain(handed_out(ctx, consortium));
         key_backup::check_key(ctx, identity, key, published.any(|it| it.info.key() == Some(*key)))?;

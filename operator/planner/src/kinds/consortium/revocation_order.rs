@@ -11,8 +11,8 @@ use crate::kinds::{Context, Outcome, PlanError};
 /// The list in force is read from the status. A refusal puts the stored spec in force, which anyone who may write a
 /// ConfigMap can forge, so that spec must not be able to cause the refusal.
 pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outcome<()> {
-    let facts = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
-    let Some(before) = facts.and_then(|it| it.accepted_revocations.as_ref()) else {
+    let details = ctx.status_details(&ObjectRef::Consortium(consortium.name.clone()));
+    let Some(before) = details.and_then(|it| it.accepted_revocations.as_ref()) else {
         return Ok(());
     };
     let refuse = |found: String| {

@@ -406,8 +406,8 @@ impl<'a> Members<'a> {
         consortium: &ValidatedConsortium,
         trusted: &'c [Certificate],
     ) -> Option<&'c Certificate> {
-        let facts = ctx.facts(&ObjectRef::Consortium(consortium.name.clone()));
-        let stated = facts.and_then(|facts| facts.fingerprint.as_ref());
+        let details = ctx.status_details(&ObjectRef::Consortium(consortium.name.clone()));
+        let stated = details.and_then(|details| details.fingerprint.as_ref());
         let stated = stated.and_then(|stated| trusted.iter().find(|it| it.info.fingerprint == *stated));
         stated.or_else(|| {
             let mut certificates = self.agencies.values().filter_map(|member| member.certificate.as_ref());
@@ -436,10 +436,10 @@ fn attested_trust(
     certificate: &Certificate,
 ) -> Option<CertificateStatus> {
     let trust = external.trust.as_ref()?;
-    let known = ctx.facts(&ObjectRef::Agency(name.clone()));
+    let known = ctx.status_details(&ObjectRef::Agency(name.clone()));
     let before = Baseline {
         key: certificate.info.key(),
-        newest: known.and_then(|facts| facts.attestation.as_ref()),
+        newest: known.and_then(|details| details.attestation.as_ref()),
     };
     let statement = Statement::agency(name.as_str(), &agency.spec.consortium, external);
     attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before).ok()?;

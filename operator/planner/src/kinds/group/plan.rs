@@ -211,10 +211,10 @@ fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u3
 /// Returns whether a recorded genesis can be trusted without comparing it with the manifest: its hash is pinned, it was
 /// accepted before, or a node runs the group. Anyone who may create a ConfigMap could have written any other record.
 fn is_proven(ctx: &Context<'_>, group: &ValidatedGroup, record: &GenesisDocument) -> bool {
-    let status = ctx.facts(&ObjectRef::Group(group.name.clone()));
+    let status = ctx.status_details(&ObjectRef::Group(group.name.clone()));
     let mut run = ctx.observed.processes.values().flat_map(|found| &found.process.groups);
     group.pin.is_some()
-        || status.is_some_and(|facts| facts.genesis_hash == Some(record.hash))
+        || status.is_some_and(|details| details.genesis_hash == Some(record.hash))
         || run.any(|it| it.id == group.id && it.name == group.name)
 }
 

@@ -62,17 +62,17 @@ fn check(
             PlanError::stalled(Reason::CertificateInvalid, text)
         })?;
     }
-    let known = ctx.facts(&ObjectRef::Node(node.name.clone()));
+    let known = ctx.status_details(&ObjectRef::Node(node.name.clone()));
     let before = Baseline {
         key: agency.certificate.info.key(),
-        newest: known.and_then(|facts| facts.attestation.as_ref()),
+        newest: known.and_then(|details| details.attestation.as_ref()),
     };
     let statement = Statement::node(node.name.as_str(), node.agency.as_str(), external);
     attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
     // A Node's status is deleted with it, so the Agency's status keeps the sequence number to prevent the replay of an
     // old manifest.
-    let of_agency = ctx.facts(&ObjectRef::Agency(node.agency.clone()));
-    let newest = of_agency.and_then(|facts| facts.node_sequences.get(node.name.as_str()));
+    let of_agency = ctx.status_details(&ObjectRef::Agency(node.agency.clone()));
+    let newest = of_agency.and_then(|details| details.node_sequences.get(node.name.as_str()));
     match external.attestation.as_ref().zip(newest) {
         Some((found, newest)) if found.sequence < *newest => {
             let text = format!(
@@ -90,12 +90,12 @@ fn check(
 /// Rebuilds an external node from the last accepted nodeID and address in its status. Returns `None` if none were ever
 /// accepted.
 fn last_accepted(ctx: &Context<'_>, node: ValidatedNode) -> Option<ValidatedNode> {
-    let facts = ctx.facts(&ObjectRef::Node(node.name.clone()))?;
+    let details = ctx.status_details(&ObjectRef::Node(node.name.clone()))?;
     let form = NodeForm::External {
-        node_id: Some(facts.node_id?),
-        address: facts.address.as_deref().and_then(|address| address.parse().ok()),
+        node_id: Some(details.node_id?),
+        address: details.address.as_deref().and_then(|address| address.parse().ok()),
         certificate: None,
     };
     // A status without an attestation does not count. An operator that required none may have written it.
-    facts.attestation.as_ref().map(|_| ValidatedNode { form, ..node })
+    details.attestation.as_ref().map(|_| ValidatedNode { form, ..node })
 }

@@ -75,8 +75,8 @@ pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) ->
         NodeForm::Unreadable(error) => Err(error.clone()),
         NodeForm::Own(_) => {
             let recorded = ctx
-                .facts(&ObjectRef::Node(node.name.clone()))
-                .and_then(|facts| facts.node_id);
+                .status_details(&ObjectRef::Node(node.name.clone()))
+                .and_then(|details| details.node_id);
             let evidence = KeyEvidence {
                 found: evidence(ctx, node),
                 recorded,

@@ -27,7 +27,9 @@ fn server(storage: &NodeStorage) -> Option<StorageEngine> {
 /// Returns the phase of the node's move into or out of an external database, or `None` if it uses none. Fails if
 /// `storage` would leave the node without its ledgers.
 pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) -> Outcome<Option<NodeStoreStatus>> {
-    let recorded = ctx.facts(&ObjectRef::Node(node.clone())).and_then(|facts| facts.store);
+    let recorded = ctx
+        .status_details(&ObjectRef::Node(node.clone()))
+        .and_then(|details| details.store);
     let recorded = recorded.map(|status| advanced(ctx, node, status));
     let is_superseded = ctx.observed.superseded.contains(node);
     let engine = recorded.and_then(|it| it.engine);

@@ -13,11 +13,13 @@ use serde::de::IntoDeserializer;
 use serde::de::value::{Error, StrDeserializer};
 
 use crate::governance::Change;
-use crate::health::status::{Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason, StatusFacts};
+use crate::health::status::{
+    Condition, ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason, StatusDetails,
+};
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, GroupName};
 
-impl From<&ConsortiumStatus> for StatusFacts {
+impl From<&ConsortiumStatus> for StatusDetails {
     fn from(status: &ConsortiumStatus) -> Self {
         Self {
             certificate: status.certificate.clone(),
@@ -35,7 +37,7 @@ impl From<&ConsortiumStatus> for StatusFacts {
     }
 }
 
-impl From<&AgencyStatus> for StatusFacts {
+impl From<&AgencyStatus> for StatusDetails {
     fn from(status: &AgencyStatus) -> Self {
         Self {
             governance_account: parsed(status.governance_account.as_ref()),
@@ -57,7 +59,7 @@ impl From<&AgencyStatus> for StatusFacts {
     }
 }
 
-impl From<&GroupStatus> for StatusFacts {
+impl From<&GroupStatus> for StatusDetails {
     fn from(status: &GroupStatus) -> Self {
         let members = |ids: &[String]| ids.iter().filter_map(|id| id.parse().ok()).collect();
         Self {
@@ -85,7 +87,7 @@ impl From<&GroupStatus> for StatusFacts {
     }
 }
 
-impl From<&NodeStatus> for StatusFacts {
+impl From<&NodeStatus> for StatusDetails {
     fn from(status: &NodeStatus) -> Self {
         Self {
             node_id: parsed(status.node_id.as_ref()),
@@ -111,7 +113,7 @@ impl From<&NodeStatus> for StatusFacts {
     }
 }
 
-impl From<&BridgeStatus> for StatusFacts {
+impl From<&BridgeStatus> for StatusDetails {
     fn from(status: &BridgeStatus) -> Self {
         Self {
             signers: status.signers.clone(),
@@ -129,7 +131,7 @@ pub fn read(manifests: &NamespaceManifests, object: &ObjectRef) -> Option<Object
     Some(ObjectStatus {
         object: object.clone(),
         conditions,
-        facts: found.facts()?,
+        details: found.details()?,
     })
 }
 

@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition as LiveCondition,
 use serde_json::Value;
 
 use crate::governance::Change;
-use crate::health::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusFacts, abridge};
+use crate::health::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusDetails, abridge};
 use crate::name::AgencyName;
 use crate::pki::inspect;
 use crate::pki::issuers::PATH_BYTES_MAX;
@@ -26,12 +26,12 @@ const GROUPS_MAX: usize = 1024;
 
 /// Renders the status for the object's kind. Values that the schema would refuse are omitted, so that the rest is accepted.
 pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
-    let facts = &status.facts;
+    let details = &status.details;
     let conditions = status.conditions.iter().map(condition).collect();
     macro_rules! render {
         ($($kind:ident, $status:ident, $name:ident, $field:ident, $role:literal;)*) => {
             match status.object {
-                $(ObjectRef::$kind(_) => serde_json::to_value($status { observed_generation: generation, conditions, ..facts.into() }),)*
+                $(ObjectRef::$kind(_) => serde_json::to_value($status { observed_generation: generation, conditions, ..details.into() }),)*
             }
         };
     }
@@ -39,122 +39,127 @@ pub(super) fn status(status: &ObjectStatus, generation: Option<i64>) -> Value {
     althing_crds::kinds!(render).unwrap_or_default()
 }
 
-impl From<&StatusFacts> for ConsortiumStatus {
-    fn from(facts: &StatusFacts) -> Self {
+impl From<&StatusDetails> for ConsortiumStatus {
+    fn from(details: &StatusDetails) -> Self {
         Self {
-            certificate: pem(facts.certificate.as_ref()),
-            fingerprint: facts.fingerprint.clone(),
-            revocations: facts.revocations.clone(),
-            accepted_revocations: facts.accepted_revocations.clone(),
-            unknown_agencies: facts.unknown_agencies.clone(),
-            completed_restore: facts.completed_restore.clone(),
-            key_backup: facts.key_backup.clone(),
-            keys: facts.keys.clone(),
-            trusted: facts
+            certificate: pem(details.certificate.as_ref()),
+            fingerprint: details.fingerprint.clone(),
+            revocations: details.revocations.clone(),
+            accepted_revocations: details.accepted_revocations.clone(),
+            unknown_agencies: details.unknown_agencies.clone(),
+            completed_restore: details.completed_restore.clone(),
+            key_backup: details.key_backup.clone(),
+            keys: details.keys.clone(),
+            trusted: details
                 .trusted
                 .iter()
                 .filter(|text| text.len() <= PATH_BYTES_MAX)
                 .cloned()
                 .collect(),
-            certificate_not_after: not_after(facts),
+            certificate_not_after: not_after(details),
             ..Self::default()
         }
     }
 }
 
-impl From<&StatusFacts> for AgencyStatus {
-    fn from(facts: &StatusFacts) -> Self {
+impl From<&StatusDetails> for AgencyStatus {
+    fn from(details: &StatusDetails) -> Self {
         Self {
-            certificate_signing_request: pem(facts.certificate_signing_request.as_ref()),
-            csr_fingerprint: facts.csr_fingerprint.clone(),
-            certificate: pem(facts.certificate.as_ref()),
-            node_sequences: facts.node_sequences.clone(),
-            keys: facts.keys.clone(),
-            client_authority: pem(facts.client_authority.as_ref()),
-            governance_account: facts.governance_account.map(|account| account.to_string()),
-            certificate_not_after: not_after(facts),
-            trust: facts.trust.clone(),
-            governance_proof: facts.governance_proof.clone(),
-            key_hash: facts
+            certificate_signing_request: pem(details.certificate_signing_request.as_ref()),
+            csr_fingerprint: details.csr_fingerprint.clone(),
+            certificate: pem(details.certificate.as_ref()),
+            node_sequences: details.node_sequences.clone(),
+            keys: details.keys.clone(),
+            client_authority: pem(details.client_authority.as_ref()),
+            governance_account: details.governance_account.map(|account| account.to_string()),
+            certificate_not_after: not_after(details),
+            trust: details.trust.clone(),
+            governance_proof: details.governance_proof.clone(),
+            key_hash: details
                 .certificate
                 .as_deref()
                 .and_then(|pem| Some(inspect::first(pem).ok()?.key_hash.to_string())),
-            bundle: facts.bundle,
-            source: facts.source,
-            requests: facts.asks.clone(),
-            attestation: facts.attestation.clone(),
+            bundle: details.bundle,
+            source: details.source,
+            requests: details.asks.clone(),
+            attestation: details.attestation.clone(),
             ..Self::default()
         }
     }
 }
 
-impl From<&StatusFacts> for GroupStatus {
-    fn from(facts: &StatusFacts) -> Self {
+impl From<&StatusDetails> for GroupStatus {
+    fn from(details: &StatusDetails) -> Self {
         Self {
-            genesis_hash: facts.genesis_hash.map(|hash| hash.to_string()),
-            sealers: members(&facts.sealers),
-            observers: members(&facts.observers),
-            had_archive_node: facts.had_archive_node,
-            recoveries: facts.recoveries.and_then(|it| i32::try_from(it).ok()),
-            voted_out_by: facts.voted_out_by.iter().take(MEMBERS_MAX).cloned().collect(),
-            voted_out: facts
+            genesis_hash: details.genesis_hash.map(|hash| hash.to_string()),
+            sealers: members(&details.sealers),
+            observers: members(&details.observers),
+            had_archive_node: details.had_archive_node,
+            recoveries: details.recoveries.and_then(|it| i32::try_from(it).ok()),
+            voted_out_by: details.voted_out_by.iter().take(MEMBERS_MAX).cloned().collect(),
+            voted_out: details
                 .voted_out
                 .iter()
                 .take(MEMBERS_MAX)
                 .map(ToString::to_string)
                 .collect(),
-            protocol_version: facts.protocol_version.and_then(|it| i32::try_from(it).ok()),
-            faults_tolerated: facts.faults_tolerated.and_then(|faults| i32::try_from(faults).ok()),
-            tolerance: facts.tolerance.clone(),
-            permissions: facts.permissions.clone(),
-            changes: facts.changes.iter().take(CHANGES_MAX).map(change).collect(),
-            attestations: facts
+            protocol_version: details.protocol_version.and_then(|it| i32::try_from(it).ok()),
+            faults_tolerated: details.faults_tolerated.and_then(|faults| i32::try_from(faults).ok()),
+            tolerance: details.tolerance.clone(),
+            permissions: details.permissions.clone(),
+            changes: details.changes.iter().take(CHANGES_MAX).map(change).collect(),
+            attestations: details
                 .attestations
                 .iter()
                 .take(MEMBERS_MAX)
-                .map(|it| signed(facts, it))
+                .map(|it| signed(details, it))
                 .collect(),
-            requests: facts.requests.iter().take(MEMBERS_MAX).map(agency_requests).collect(),
+            requests: details.requests.iter().take(MEMBERS_MAX).map(agency_requests).collect(),
             ..Self::default()
         }
     }
 }
 
-impl From<&StatusFacts> for NodeStatus {
-    fn from(facts: &StatusFacts) -> Self {
+impl From<&StatusDetails> for NodeStatus {
+    fn from(details: &StatusDetails) -> Self {
         Self {
-            node_id: facts.node_id.map(|id| id.to_string()),
-            groups: facts.groups.iter().take(GROUPS_MAX).map(ToString::to_string).collect(),
-            certificate_not_after: not_after(facts),
-            address: facts.address.clone(),
-            source: facts.source,
-            store: facts.store,
-            last_backup_time: facts.last_backup_time.map(Time),
-            last_verified_time: facts.last_verified_time.map(Time),
-            verification: facts.verification.clone(),
-            image: facts.image.clone(),
-            previous_image: facts.previous_image.clone(),
-            blocked_by: facts.blocked_by.clone(),
-            certificate: pem(facts.certificate.as_ref()),
-            attestation: facts.attestation.clone(),
+            node_id: details.node_id.map(|id| id.to_string()),
+            groups: details
+                .groups
+                .iter()
+                .take(GROUPS_MAX)
+                .map(ToString::to_string)
+                .collect(),
+            certificate_not_after: not_after(details),
+            address: details.address.clone(),
+            source: details.source,
+            store: details.store,
+            last_backup_time: details.last_backup_time.map(Time),
+            last_verified_time: details.last_verified_time.map(Time),
+            verification: details.verification.clone(),
+            image: details.image.clone(),
+            previous_image: details.previous_image.clone(),
+            blocked_by: details.blocked_by.clone(),
+            certificate: pem(details.certificate.as_ref()),
+            attestation: details.attestation.clone(),
             ..Self::default()
         }
     }
 }
 
-impl From<&StatusFacts> for BridgeStatus {
-    fn from(facts: &StatusFacts) -> Self {
+impl From<&StatusDetails> for BridgeStatus {
+    fn from(details: &StatusDetails) -> Self {
         Self {
-            signers: facts.signers.clone(),
+            signers: details.signers.clone(),
             ..Self::default()
         }
     }
 }
 
-fn signed(facts: &StatusFacts, (agency, attestation): (&AgencyName, &Attestation)) -> GenesisAttestation {
+fn signed(details: &StatusDetails, (agency, attestation): (&AgencyName, &Attestation)) -> GenesisAttestation {
     GenesisAttestation {
         agency: agency.to_string(),
-        checkpoint: facts.checkpoints.get(agency).cloned(),
+        checkpoint: details.checkpoints.get(agency).cloned(),
         attestation: attestation.clone(),
     }
 }
@@ -204,8 +209,8 @@ fn seconds(time: Timestamp) -> Timestamp {
     Timestamp::from_second(time.as_second()).unwrap_or(time)
 }
 
-fn not_after(facts: &StatusFacts) -> Option<Time> {
-    facts.certificate_not_after.map(|time| Time(seconds(time)))
+fn not_after(details: &StatusDetails) -> Option<Time> {
+    details.certificate_not_after.map(|time| Time(seconds(time)))
 }
 
 fn pem(text: Option<&String>) -> Option<String> {

@@ -82,7 +82,7 @@ impl<'a> Member<'a> {
             .get(&node.name)
             .is_some_and(|id| has_left(ctx, name, id));
         let has_left = is_unlisted && matches!(agreed, None | Some(MemberRole::Free));
-        let status = ctx.facts(&ObjectRef::Group(name.clone()));
+        let status = ctx.status_details(&ObjectRef::Group(name.clone()));
         let is_voted_out = status.is_some_and(|it| it.voted_out.contains(&node.name));
         let recorded = ctx
             .observed

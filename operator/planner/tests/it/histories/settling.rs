@@ -73,12 +73,12 @@ impl World {
                     .map(|agency| agency.transactions(&self.passed))
                     .collect::<Vec<_>>()
             );
-            let before = self.facts();
+            let before = self.governance_state();
             let ms = if rounds % 4 == 0 { WAIT_MS_MAX + 1 } else { 1_000 };
             let made = self.block(0, ms)?;
             self.prove(1..=NODES)?;
             let approved = self.cast_manual_votes()?;
-            quiet = if made + approved == 0 && self.facts() == before {
+            quiet = if made + approved == 0 && self.governance_state() == before {
                 quiet + 1
             } else {
                 0
@@ -188,7 +188,7 @@ impl World {
     }
 
     /// All that transactions can change.
-    fn facts(&self) -> String {
+    fn governance_state(&self) -> String {
         let pending = self.chain.pending(self.now);
         let pending: Vec<_> = pending.iter().map(|found| (found.id, found.is_deferred)).collect();
         let votes = self.chain.votes();

@@ -307,7 +307,7 @@ pub(super) fn waits_for(plan: &NamespacePlan) -> Option<String> {
 }
 
 pub(super) fn signs(plan: &NamespacePlan) -> &str {
-    consortium(plan).facts.fingerprint.as_deref().unwrap()
+    consortium(plan).details.fingerprint.as_deref().unwrap()
 }
 
 pub(super) fn fingerprint(pem: &str) -> String {

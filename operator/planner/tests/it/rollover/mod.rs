@@ -26,7 +26,7 @@ fn a_chain_key_rolls_over_in_two_changes() {
         "{:?}",
         waits_for(&plan)
     );
-    assert_eq!(consortium(&plan).facts.trusted.len(), 2);
+    assert_eq!(consortium(&plan).details.trusted.len(), 2);
     let plan = fixture.settle();
     assert_eq!((signs(&plan), waits_for(&plan)), (fingerprint(&new).as_str(), None));
     assert!(
@@ -37,7 +37,7 @@ fn a_chain_key_rolls_over_in_two_changes() {
     );
     fixture.keys(&[2]);
     let plan = fixture.settle();
-    assert_eq!(consortium(&plan).facts.trusted.len(), 1);
+    assert_eq!(consortium(&plan).details.trusted.len(), 1);
     assert!(fixture.loaded.values().all(|it| it.trusted == [new.clone()]));
     assert!(fixture.edge.keys.contains_key(&chain_key(1)), "keys outlive manifests");
 }
@@ -50,7 +50,7 @@ fn pinned_certificate_signs_until_unpinned() {
     fixture.keys(&[1, 2]);
     let plan = fixture.settle();
     assert_eq!((signs(&plan), waits_for(&plan)), (old.as_str(), None));
-    let both = consortium(&plan).facts.trusted.len();
+    let both = consortium(&plan).details.trusted.len();
     assert_eq!(both, 2, "every node, and every client, is given both");
     fixture.spec(|spec| spec.trust = Some(serde_json::from_value(json!({})).unwrap()));
     assert_eq!(signs(&fixture.settle()), fingerprint(&fixture.chain(2)));
@@ -61,9 +61,13 @@ fn both_changes_in_one_do_the_same_more_slowly() {
     let mut fixture = Fixture::new();
     fixture.keys(&[2]);
     let plan = fixture.converge();
-    assert_eq!(consortium(&plan).facts.trusted.len(), 2, "the old one is still needed");
+    assert_eq!(
+        consortium(&plan).details.trusted.len(),
+        2,
+        "the old one is still needed"
+    );
     let plan = fixture.settle();
-    assert_eq!((consortium(&plan).facts.trusted.len(), waits_for(&plan)), (1, None));
+    assert_eq!((consortium(&plan).details.trusted.len(), waits_for(&plan)), (1, None));
     assert_eq!(signs(&plan), fingerprint(&fixture.chain(2)));
 }
 
@@ -109,11 +113,11 @@ fn missing_report_blocks_each_step() {
             .unwrap()
             .contains("node-e shows an older certificate of agency-e")
     );
-    assert_eq!(consortium(&plan).facts.trusted.len(), 2);
+    assert_eq!(consortium(&plan).details.trusted.len(), 2);
     let shown = fixture.certify_e(2);
     fixture.set_peer_report_of_e(&[&old, &new], &shown);
     let plan = fixture.settle();
-    assert_eq!((consortium(&plan).facts.trusted.len(), waits_for(&plan)), (1, None));
+    assert_eq!((consortium(&plan).details.trusted.len(), waits_for(&plan)), (1, None));
 }
 
 #[test]
@@ -137,7 +141,7 @@ fn registrar_uses_bundle_reports_when_it_has_no_nodes() {
     assert_eq!((signs(&plan), waits_for(&plan)), (fingerprint(&new).as_str(), None));
     fixture.keys(&[2]);
     assert_eq!(
-        consortium(&fixture.converge()).facts.trusted.len(),
+        consortium(&fixture.converge()).details.trusted.len(),
         2,
         "E is under the old one"
     );
@@ -150,10 +154,10 @@ fn registrar_uses_bundle_reports_when_it_has_no_nodes() {
     let under_new = fixture.certify_e(2);
     fixture.set_bundle_trust_of_e(2, &[&old, &new], &under_new);
     let plan = fixture.converge();
-    assert_eq!((consortium(&plan).facts.trusted.len(), waits_for(&plan)), (1, None));
+    assert_eq!((consortium(&plan).details.trusted.len(), waits_for(&plan)), (1, None));
     // Now E has it as well, and whatever old bundle is applied, the old certificate does not come back.
     fixture.set_bundle_trust_of_e(2, &[&new], &under_new);
-    assert_eq!(consortium(&fixture.converge()).facts.trusted.len(), 1);
+    assert_eq!(consortium(&fixture.converge()).details.trusted.len(), 1);
 }
 
 #[test]
@@ -207,7 +211,7 @@ fn an_old_chain_certificate_does_not_come_back_once_it_is_out() {
     fixture.agency_e(1);
     let plan = fixture.settle();
     assert_eq!(
-        consortium(&plan).facts.trusted,
+        consortium(&plan).details.trusted,
         [fixture.edge.observed.identities[&chain_key(2)]
             .certificate
             .clone()
@@ -310,7 +314,7 @@ fn bought_chain_key_is_replaced_when_all_trust_new_certificate() {
     assert_eq!((signs(&plan), waits_for(&plan)), (fingerprint(&new).as_str(), None));
     bought(&mut fixture, "bought-2036", None);
     let plan = fixture.settle();
-    assert_eq!(consortium(&plan).facts.trusted.len(), 1);
+    assert_eq!(consortium(&plan).details.trusted.len(), 1);
     drop((first, first_key));
 }
 
@@ -343,7 +347,7 @@ proptest! {
         fixture.keys(&[2]);
         let plan = fixture.settle();
         prop_assert_eq!(waits_for(&plan), None);
-        prop_assert_eq!(consortium(&plan).facts.trusted.len(), 1);
+        prop_assert_eq!(consortium(&plan).details.trusted.len(), 1);
     }
 }
 

@@ -113,13 +113,13 @@ fn a_new_pair_in_the_secret_rolls_over_by_itself() {
     let revocations = json!({"sequence": 1, "keyHashes": ["ab".repeat(32)]});
     fixture.spec(|spec| spec.revocations = serde_json::from_value(revocations).unwrap());
     for seed in [1, 2] {
-        let before = consortium(&fixture.step()).facts.clone();
+        let before = consortium(&fixture.step()).details.clone();
         let new = fixture.renew_chain(seed, 90);
         let plan = fixture.step();
         assert_eq!(Some(signs(&plan)), before.fingerprint.as_deref());
         assert!(waits_for(&plan).unwrap().contains("does not sign yet") && fixture.repairs());
         let plan = fixture.follow();
-        let after = &consortium(&plan).facts;
+        let after = &consortium(&plan).details;
         assert_eq!((&after.trusted, waits_for(&plan)), (&vec![new], None));
         assert!(
             after.revocations.is_some() && after.revocations != before.revocations,
@@ -143,7 +143,10 @@ fn the_old_certificate_signs_on_for_a_partner_or_a_pin() {
         fixture.step();
         fixture.reload_all();
         let plan = fixture.step();
-        assert_eq!((signs(&plan), consortium(&plan).facts.trusted.len()), (old.as_str(), 2));
+        assert_eq!(
+            (signs(&plan), consortium(&plan).details.trusted.len()),
+            (old.as_str(), 2)
+        );
         assert!(consortium(&plan).is(ConditionType::Ready) && fixture.repairs());
     }
 }
@@ -196,7 +199,7 @@ fn a_new_key_of_an_agency_gets_new_certificates() {
         let all = plan
             .statuses
             .iter()
-            .flat_map(|status| status.facts.attestations.get("agency-a"));
+            .flat_map(|status| status.details.attestations.get("agency-a"));
         all.map(|it| it.sequence).min().unwrap()
     };
     let before = signed(&fixture.step());
@@ -278,7 +281,7 @@ fn a_managed_key_moves_to_a_secret_even_if_it_is_removed_early() {
         }
         fixture.registrar(json!({"secretName": "issued"}));
         let plan = fixture.follow();
-        assert_eq!(consortium(&plan).facts.trusted, [new]);
+        assert_eq!(consortium(&plan).details.trusted, [new]);
         assert_eq!(waits_for(&plan), None);
     }
 }
@@ -294,7 +297,7 @@ fn a_wrong_move_is_refused_and_changes_no_trust() {
         let plan = fixture.step();
         let message = &consortium(&plan).condition(ConditionType::Ready).unwrap().message;
         assert!(message.contains(expected), "{message}");
-        assert_eq!(consortium(&plan).facts.trusted.len(), 1);
+        assert_eq!(consortium(&plan).details.trusted.len(), 1);
         assert_eq!(signs(&plan), fingerprint(&fixture.chain(1)));
     }
 }
@@ -329,11 +332,11 @@ fn a_move_is_undone_only_after_the_managed_key_signs_again() {
     fixture.step();
     fixture.registrar(json!({"managed": {}}));
     assert_eq!(
-        consortium(&fixture.step()).facts.trusted.len(),
+        consortium(&fixture.step()).details.trusted.len(),
         2,
         "no node has reloaded"
     );
     let plan = fixture.settle();
-    assert_eq!(consortium(&plan).facts.trusted.len(), 1);
+    assert_eq!(consortium(&plan).details.trusted.len(), 1);
     assert_eq!(signs(&plan), old);
 }

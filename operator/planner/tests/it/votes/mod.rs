@@ -142,7 +142,7 @@ fn in_sync(plan: &NamespacePlan) -> (ConditionStatus, Reason, String) {
 }
 
 fn stages(plan: &NamespacePlan) -> Vec<Stage> {
-    status(plan).facts.changes.iter().map(|change| change.stage).collect()
+    status(plan).details.changes.iter().map(|change| change.stage).collect()
 }
 
 #[test]
@@ -194,7 +194,7 @@ fn voted_protocol_version_names_the_sealers_that_lack_it() {
     let plan = prove(&mut fixture, &[("node-0", 2), ("node-2", 2), ("node-3", 1)]);
     assert_eq!((plan.transactions.len(), stages(&plan)), (0, vec![Stage::Approved]));
     let why = "it waits for sealers: node-3 supports only up to 1 and needs an upgrade; node-1 has no current liveness attestation";
-    assert_eq!(status(&plan).facts.changes[0].blocked_by.as_deref(), Some(why));
+    assert_eq!(status(&plan).details.changes[0].blocked_by.as_deref(), Some(why));
     assert!(in_sync(&plan).2.contains(why));
     let plan = prove(&mut fixture, &[("node-1", 2), ("node-3", 2)]);
     assert_eq!((stages(&plan), in_sync(&plan).0), (vec![], ConditionStatus::True));
@@ -246,9 +246,9 @@ fn declared_role_gets_all_local_votes_and_is_applied() {
     assert!(risk.message.starts_with("faults tolerated: 0 of 3 sealers"), "{risk:?}");
     assert_eq!((in_sync(&plan).0, stages(&plan)), (ConditionStatus::True, vec![]));
     // The nodes were queried before the block and the chain after it; the status must still be consistent.
-    let facts = &status(&plan).facts;
+    let details = &status(&plan).details;
     assert_eq!(
-        (facts.sealers.len(), facts.observers.clone()),
+        (details.sealers.len(), details.observers.clone()),
         (3, vec![fixture.id("node-1")])
     );
 }
@@ -263,7 +263,7 @@ fn a_seat_of_somebody_else_is_waited_for_and_said() {
     fixture.block(&plan.transactions);
     let plan = fixture.plan();
     assert!(plan.transactions.is_empty());
-    let change = &status(&plan).facts.changes[0];
+    let change = &status(&plan).details.changes[0];
     assert_eq!(
         (change.stage, change.votes, change.needed),
         (Stage::AwaitingApproval, 1, 2)
@@ -650,7 +650,7 @@ fn change_for_an_unnamed_key_is_marked_and_gets_no_automatic_vote() {
         .unwrap();
     fixture.block(&[]);
     let plan = fixture.plan();
-    let why = status(&plan).facts.changes[0].blocked_by.as_deref().unwrap();
+    let why = status(&plan).details.changes[0].blocked_by.as_deref().unwrap();
     assert!(plan.transactions.is_empty() && why.starts_with("unverified"), "{why}");
 }
 
@@ -665,7 +665,7 @@ fn declared_permission_names_its_agency_and_has_its_own_reason() {
     for text in [
         &why,
         &plan.transactions[0].to_string(),
-        &status(&plan).facts.changes[0].to,
+        &status(&plan).details.changes[0].to,
     ] {
         assert!(text.contains("agency/agency-c"), "{text}");
     }
@@ -675,5 +675,5 @@ fn declared_permission_names_its_agency_and_has_its_own_reason() {
 
 #[test]
 fn status_has_the_protocol_version_of_the_chain() {
-    assert_eq!(status(&Fixture::new().plan()).facts.protocol_version, Some(1));
+    assert_eq!(status(&Fixture::new().plan()).details.protocol_version, Some(1));
 }

@@ -70,7 +70,7 @@ fn has_files_of_group_1(plan: &NamespacePlan, name: &str) -> bool {
 fn groups_of(plan: &NamespacePlan, name: &str) -> Vec<GroupName> {
     let object = format!("Node/{name}");
     let status = plan.statuses.iter().find(|status| status.object.to_string() == object);
-    status.unwrap().facts.groups.clone()
+    status.unwrap().details.groups.clone()
 }
 
 #[test]

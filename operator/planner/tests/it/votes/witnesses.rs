@@ -37,13 +37,13 @@ fn believed(witnesses: &Witnesses, answers: &[(u8, u64, &Governance)]) -> Option
 }
 
 fn witnesses(fixture: &mut Fixture, recovery: Option<&Recovery>, recoveries: Option<u32>) -> Witnesses {
-    let mut facts = status(&fixture.plan()).facts.clone();
-    facts.recoveries = recoveries;
+    let mut details = status(&fixture.plan()).details.clone();
+    details.recoveries = recoveries;
     let manifests = namespace_of(&fixture.all, "trade");
     let mut object = manifests.groups[&group()].clone();
     object.spec.recovery = recovery.map(render_recovery);
     let id_of = |name: &NodeName| Some(fixture.edge.observed.processes.get(name)?.process.node_id);
-    Witnesses::new(&manifests, &object, Some(&facts), id_of)
+    Witnesses::new(&manifests, &object, Some(&details), id_of)
 }
 
 #[test]

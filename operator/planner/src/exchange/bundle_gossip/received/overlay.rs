@@ -106,7 +106,7 @@ impl Overlay<'_, '_> {
         let object = ObjectRef::Node(name.clone());
         let status = self.observed.statuses.iter().find(|status| status.object == object);
         // A manifest with an empty `external` takes the first gossiped nodeID, which the status then pins.
-        let refusal = match external_id(written).or_else(|| status?.facts.node_id) {
+        let refusal = match external_id(written).or_else(|| status?.details.node_id) {
             Some(pinned) if pinned == id => None,
             Some(_) => {
                 Some("it gives this Node a different nodeID than before, and names are never reassigned".to_owned())
@@ -143,7 +143,7 @@ impl Overlay<'_, '_> {
                     .statuses
                     .iter()
                     .find(|it| it.object == object)?
-                    .facts
+                    .details
                     .node_id
             };
             external.and_then(external_id).or_else(own).or_else(pinned) == Some(*id)
