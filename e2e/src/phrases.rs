@@ -9,7 +9,10 @@ use serde_json::Value;
 /// Fails if the output is not a JSON array.
 pub fn phrase_options(inspected: &str) -> anyhow::Result<Vec<String>> {
     let objects: Vec<Value> = serde_json::from_str(inspected)?;
-    let details = objects.iter().filter_map(|object| object["facts"].as_array()).flatten();
+    let details = objects
+        .iter()
+        .filter_map(|object| object["details"].as_array())
+        .flatten();
     let phrases = details
         .filter(|detail| detail[0] == "phrase")
         .filter_map(|detail| detail[1].as_str());

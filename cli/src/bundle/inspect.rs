@@ -30,7 +30,6 @@ struct ObjectReport {
     /// The inspected object, written as `Kind/name`.
     object: String,
     /// The lines of the report as pairs of label and value, in display order.
-    #[serde(rename = "facts")]
     details: Vec<(&'static str, String)>,
     problems: Vec<String>,
 }

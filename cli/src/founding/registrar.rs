@@ -172,7 +172,9 @@ fn public_data_of_others(view: &View, group: &GroupName) -> anyhow::Result<Vec<V
         objects.retain(|it| it["kind"] != "Node" || is_declared(name_of(it)));
         let mut is_certified = false;
         for object in objects.iter_mut().filter(|it| it["kind"] == "Agency") {
-            let external = object["spec"]["external"].as_object_mut().context("no facts")?;
+            let external = object["spec"]["external"]
+                .as_object_mut()
+                .context("the object has no spec.external")?;
             external.remove("requests");
             if let Some(Value::Array(signed)) = external.get_mut("genesis") {
                 signed.retain(|it| {

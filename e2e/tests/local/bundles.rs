@@ -133,7 +133,7 @@ async fn two_agencies_form_and_change_group_through_bundles() {
     let request = b.folder.parent().unwrap().join("bundle");
     let inspected = a.bundle(&["inspect", request.to_str().unwrap(), "-o", "json"]).await;
     let inspected: Value = serde_json::from_str(&inspected).unwrap();
-    let details = inspected[0]["facts"].as_array().unwrap().iter();
+    let details = inspected[0]["details"].as_array().unwrap().iter();
     let spoken = details
         .filter(|detail| detail[0] == "request")
         .map(|detail| detail[1].as_str().unwrap());

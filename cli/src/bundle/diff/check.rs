@@ -94,7 +94,7 @@ impl Checks<'_> {
         };
         if known.is_some_and(|known| known.spec.external.is_none()) {
             let accepted = "public data of other agencies only; this agency is your own";
-            found.refuse("spec.external", "facts", accepted);
+            found.refuse("spec.external", "public data", accepted);
             return found.all;
         }
         let claims = Claims::of_agency(name.as_str(), &agency.spec.consortium, external);
@@ -160,7 +160,7 @@ impl Checks<'_> {
         if known.is_some_and(|known| known.spec.external.is_none()) {
             found.refuse(
                 "spec.external",
-                "facts",
+                "public data",
                 "public data of other agencies' nodes only; this node is your own",
             );
             return found.all;

@@ -191,7 +191,7 @@ fn an_own_object_is_never_taken_for_somebody_else_s() {
     for change in &changes {
         assert_eq!(change.outcome, Outcome::Refused);
         assert!(
-            change.refusals[0].contains("spec.external: found facts; accepted:"),
+            change.refusals[0].contains("spec.external: found public data; accepted:"),
             "{change:?}"
         );
         assert!(change.refusals[0].contains("is your own"), "{change:?}");

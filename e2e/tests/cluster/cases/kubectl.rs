@@ -170,7 +170,7 @@ async fn a_bundle_is_accepted_elsewhere(case: &Case, plugin: &Plugin) -> anyhow:
     let own = plugin.run(&["bundle", "import", &file]).await?;
     ensure!(
         own.code == Some(1)
-            && own.out.contains("spec.external: found facts")
+            && own.out.contains("spec.external: found public data")
             && own.out.contains("nothing was applied"),
         "{own:?}"
     );

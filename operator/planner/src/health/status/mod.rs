@@ -228,7 +228,6 @@ pub struct ObjectStatus {
     /// The object's conditions, in the order of [`ConditionType`].
     pub conditions: Vec<Condition>,
     /// The status fields other than conditions.
-    #[serde(rename = "facts")]
     pub details: StatusDetails,
 }
 
