@@ -1,4 +1,4 @@
-//! Admission policies that refuse objects which would make the operator's list requests fail (ADR 0052).
+//! Admission policies that refuse objects which would make the operator's list requests fail (ADR 0121).
 //!
 //! The API server accepts some values over protobuf that it cannot encode as JSON, and then fails every list request
 //! whose result contains the object.

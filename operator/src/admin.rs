@@ -1,7 +1,7 @@
 //! The operator's HTTP server for health probes and metrics: `/livez`, `/readyz` and `/metrics`.
 //!
 //! Unless a NetworkPolicy is enforced, every pod in the cluster can reach this port. The server therefore limits the
-//! number of connections, the size of their headers and their duration (ADR 0050).
+//! number of connections, the size of their headers and their duration (ADR 0121).
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};

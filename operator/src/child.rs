@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use alloy_primitives::{B256, keccak256};
 use althing_crds::v1alpha1::Template;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::kinds::template;
@@ -288,6 +289,11 @@ impl<'a> ChildBuilder<'a> {
             body: Value::Object(body),
         }
     }
+}
+
+/// Returns the hash of a JSON value, such as the body of a child, to be kept for later comparison instead of a copy.
+pub(crate) fn digest(value: &Value) -> B256 {
+    keccak256(value.to_string())
 }
 
 #[cfg(test)]

@@ -44,10 +44,6 @@ pub struct RunArguments {
     /// continues if the canary restarts.
     #[arg(long, env = "ALTHING_CANARY_SECONDS", default_value_t = CANARY_SECONDS)]
     pub canary_seconds: u32,
-    /// The memory budget for the watched objects of one namespace, in MiB of JSON. A namespace that exceeds it is not
-    /// reconciled.
-    #[arg(long, env = "ALTHING_NAMESPACE_MIB", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..))]
-    pub namespace_mib: u16,
     /// The DNS domain of the cluster.
     #[arg(long, env = "ALTHING_CLUSTER_DOMAIN", default_value = "cluster.local")]
     pub cluster_domain: String,
@@ -71,7 +67,7 @@ pub struct RunArguments {
     /// The name of this operator replica in the leader election and in events.
     #[arg(long, env = "POD_NAME", default_value = "althing-operator")]
     pub pod_name: String,
-    /// The number of namespaces reconciled concurrently, plus one slot for namespaces that reconcile quickly. Memory use grows with it.
+    /// The number of namespaces reconciled concurrently. Memory use grows with it.
     #[arg(long, env = "ALTHING_CONCURRENCY", default_value_t = 4)]
     pub concurrency: usize,
     /// Seconds after which a watch is restarted. It also bounds the time to detect a dead connection.

@@ -17,8 +17,8 @@
 //! - A *child* is a Kubernetes object that the operator generates for a manifest. To *lower* a plan is to translate it
 //!   into children.
 //! - A *node* is a ledger node. A Kubernetes node is called a *machine*.
-//! - A *tenant* is whoever can write objects in a namespace. Tenants are not trusted, so the memory, time and traffic
-//!   of each namespace are limited.
+//! - A *tenant* is whoever can write objects in a namespace. A tenant must not gain the operator's permissions or
+//!   anything of another namespace, but is trusted not to exhaust the operator (ADR 0121).
 //!
 //! # Modules
 //!
@@ -27,8 +27,8 @@
 //!
 //! These modules read the cluster:
 //!
-//! - `cache` watches objects and holds them within a memory budget. Of Secrets, it holds only the metadata.
-//! - `response` and `json` read and parse responses within memory limits.
+//! - `cache` watches objects and holds them in memory. Of Secrets, it holds only the metadata.
+//! - `response` and `unparsed` keep one malformed object from failing a whole list or watch.
 //! - `secrets` locates and decodes keys. `secret_cache` caches certificates and public keys.
 //! - `node_client` fetches the status of nodes and bridge agents, reads chain state and submits votes.
 //! - `observe` converts all of this into the planner's input. `placement` adds the addresses, ports and images of
@@ -39,7 +39,7 @@
 //! - `lower` builds the desired objects, using `child`, `names` and `settings`.
 //! - `backup_pod` builds the short-lived pods that connect to backup targets.
 //! - `diff` compares them with the existing objects to derive writes, conflicts and deletions.
-//! - `apply` sends the writes at a limited rate, and creates keys and certificates.
+//! - `apply` sends the writes, and creates keys and certificates.
 //! - `key_backup` decides when keys and records are backed up, and encrypts them.
 //! - `events` and `metrics` report the results.
 //!
@@ -58,7 +58,6 @@ pub mod cli;
 pub mod diff;
 pub mod driver;
 pub mod events;
-mod json;
 pub mod key_backup;
 pub mod leader;
 pub mod lower;
@@ -78,6 +77,7 @@ pub mod settings;
 #[cfg(test)]
 mod testing;
 pub mod tls_provider;
+mod unparsed;
 
 pub use program::main;
 pub use run::run;

@@ -42,11 +42,6 @@ struct GroupLabels {
 }
 
 #[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
-struct NamespaceLabels {
-    namespace: String,
-}
-
-#[derive(Clone, Debug, Hash, PartialEq, Eq, EncodeLabelSet)]
 struct NodeLabels {
     namespace: String,
     node: String,
@@ -110,7 +105,6 @@ pub struct Metrics {
     tolerable: Family<GroupLabels, Gauge>,
     blocked: Family<BlockedLabels, Gauge>,
     running: Family<NodeLabels, Gauge>,
-    over_budget: Family<NamespaceLabels, Gauge>,
     errors: Family<ErrorLabels, Counter>,
     writes: Counter,
     seconds: Histogram,
@@ -140,7 +134,6 @@ impl Metrics {
             tolerable: Family::default(),
             blocked: Family::default(),
             running: Family::default(),
-            over_budget: Family::default(),
             errors: Family::default(),
             writes: Counter::default(),
             seconds: Histogram::new(exponential_buckets(0.001, 2.0, 16)),
@@ -192,11 +185,6 @@ impl Metrics {
             "1 while the container of a local node runs",
             metrics.running.clone(),
         );
-        registry.register(
-            "namespace_over_budget",
-            "1 while a namespace is too large",
-            metrics.over_budget.clone(),
-        );
         registry.register("leader", "1 while this replica leads", metrics.leader.clone());
         metrics
     }
@@ -209,18 +197,6 @@ impl Metrics {
     /// Records the duration of one reconciliation.
     pub fn record_duration(&self, seconds: f64) {
         self.seconds.observe(seconds);
-    }
-
-    /// Records whether a namespace exceeds its memory budget. Returns whether this changed the metric.
-    pub fn set_over_budget(&self, namespace: &str, is_over: bool) -> bool {
-        let labels = NamespaceLabels {
-            namespace: namespace.to_owned(),
-        };
-        if is_over {
-            self.over_budget.get_or_create(&labels).set(1) == 0
-        } else {
-            self.over_budget.remove(&labels)
-        }
     }
 
     /// Counts a successful write to the API server.

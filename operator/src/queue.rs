@@ -8,8 +8,6 @@ use tokio::sync::Notify;
 
 /// How long changes of one namespace are gathered before it is reconciled.
 const DEBOUNCE: Duration = Duration::from_millis(100);
-/// The duration from which a reconciliation counts as slow. For comparison, an idle namespace takes a few milliseconds.
-const SLOW: Duration = Duration::from_secs(1);
 
 /// The queue of namespaces that wait for a reconciliation, each with the time at which it is due.
 #[derive(Debug, Default)]
@@ -25,11 +23,6 @@ struct QueueState {
     running: HashSet<String>,
     /// The namespaces whose due time is fixed, so that new changes do not bring it forward.
     paused: HashSet<String>,
-    /// Namespaces whose last reconciliation was slow.
-    slow: HashSet<String>,
-    /// The maximum number of namespaces whose last reconciliation was slow that are reconciled at once, or `None` for
-    /// no limit. The control loop can run one more reconciliation than this, so fast namespaces always have room.
-    slow_max: Option<usize>,
 }
 
 /// The result of asking the queue for the next namespace to reconcile.
@@ -58,11 +51,7 @@ impl QueueState {
 
     fn next(&mut self, now: Instant) -> NextWork {
         let waiting = self.due.iter().filter(|(name, _)| !self.running.contains(*name));
-        let has_capacity = self
-            .slow_max
-            .is_none_or(|most| self.running.intersection(&self.slow).count() < most);
         let first = waiting
-            .filter(|(name, _)| has_capacity || !self.slow.contains(*name))
             .min_by_key(|(_, due)| **due)
             .map(|(name, due)| (name.clone(), *due));
         match first {
@@ -83,23 +72,6 @@ impl QueueState {
 }
 
 impl Queue {
-    /// Creates a queue that lets at most `most` slow namespaces (and at least one) be reconciled at a time.
-    pub fn with_slow_max(most: usize) -> Self {
-        let queue = Self::default();
-        queue.inner().slow_max = Some(most.max(1));
-        queue
-    }
-
-    /// Marks a namespace as slow or fast, according to how long its reconciliation `took`. Call this before
-    /// [`Queue::done`].
-    pub fn charge(&self, namespace: &str, took: Duration) {
-        if took >= SLOW {
-            self.inner().slow.insert(namespace.to_owned());
-        } else {
-            self.inner().slow.remove(namespace);
-        }
-    }
-
     fn inner(&self) -> MutexGuard<'_, QueueState> {
         self.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -201,7 +173,7 @@ mod tests {
     fn changes_wait_when_their_namespace_is_paused() {
         let mut waiting = QueueState::default();
         let start = Instant::now();
-        let end = start + SLOW;
+        let end = start + 10 * DEBOUNCE;
         waiting.push("a", start);
         waiting.pause("a", end);
         waiting.push("a", start);
@@ -210,7 +182,7 @@ mod tests {
             [NextWork::Wait(end), run("a")]
         );
         waiting.done("a");
-        waiting.push("a", end + SLOW);
+        waiting.push("a", end + 10 * DEBOUNCE);
         waiting.push("a", end);
         assert_eq!(waiting.next(end), run("a"));
     }
@@ -238,19 +210,5 @@ mod tests {
         assert_eq!(queue.next().await, "a");
         queue.push_after("a", Duration::ZERO);
         assert_eq!(next_after(queue, |queue| queue.done("a")).await, "a");
-    }
-
-    #[test]
-    fn quick_namespace_goes_first_when_slow_ones_are_running() {
-        let queue = Queue::with_slow_max(1);
-        let start = Instant::now();
-        for (place, (namespace, took)) in (0..).zip([("a", SLOW), ("b", SLOW), ("c", DEBOUNCE)]) {
-            queue.charge(namespace, took);
-            queue.inner().push(namespace, start + place * DEBOUNCE);
-        }
-        let next = || queue.inner().next(start + SLOW);
-        assert_eq!([next(), next(), next()], [run("a"), run("c"), NextWork::Idle]);
-        queue.done("a");
-        assert_eq!(next(), run("b"));
     }
 }

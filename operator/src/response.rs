@@ -1,19 +1,17 @@
-//! Limits and sanitises the API server's responses, which contain objects from untrusted tenants.
+//! Limits and sanitises the API server's responses.
 //!
-//! The server escapes `<` as six bytes, so one page of a list can exceed the operator's memory. It also returns the
-//! bytes of a pod template's `fieldsV1` unchecked, and the client would reject a whole page because of one byte that is
-//! not valid UTF-8.
-
-use std::error::Error;
+//! A response that never ends would exhaust the operator's memory. The server also returns the bytes of a pod
+//! template's `fieldsV1` unchecked, and the client would reject a whole page because of one byte that is not valid
+//! UTF-8.
 
 use futures::StreamExt;
 use http_body_util::{BodyExt, StreamBody};
 use hyper::body::{Body, Bytes, Frame};
 use tower::BoxError;
 
-/// The maximum length of one line of an API server response. It leaves room for the largest object that etcd stores
-/// (1.5 MiB), even if escaping makes it six times longer.
-pub(crate) const LINE_BYTES_MAX: usize = 12 << 20;
+/// The maximum length of one line of an API server response. It leaves room for a full page of a list (20 objects) in
+/// which each object has the largest size that etcd stores (1.5 MiB) and is twice as long in JSON.
+const LINE_BYTES_MAX: usize = 64 << 20;
 
 #[derive(Debug, thiserror::Error)]
 #[error("the response has more than {} MiB", LINE_BYTES_MAX >> 20)]
@@ -51,10 +49,6 @@ fn replace_invalid(carry: &mut Vec<u8>, data: Bytes) -> Bytes {
         chunk.invalid().clone_into(carry);
     }
     text.into()
-}
-
-pub(crate) fn is_too_long(error: &kube::Error) -> bool {
-    std::iter::successors(error.source(), |error| (*error).source()).any(<dyn Error>::is::<TooLong>)
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use tracing::{info, warn};
 
 use crate::admin::AdminServer;
 use crate::apply::Writer;
-use crate::cache::{self, MemoryBudget, ObjectCache, StoreRestored, WatchOptions};
+use crate::cache::{self, ObjectCache, StoreRestored, WatchOptions};
 use crate::cli::RunArguments;
 use crate::driver::{self, Context};
 use crate::events::Events;
@@ -104,10 +104,8 @@ async fn work(
         Leadership::NoElection
     };
     metrics.set_leader(true);
-    let cache = Arc::new(ObjectCache::with_budget(MemoryBudget(
-        usize::from(arguments.namespace_mib) << 20,
-    )));
-    let queue = Arc::new(Queue::with_slow_max(arguments.concurrency));
+    let cache = Arc::new(ObjectCache::default());
+    let queue = Arc::new(Queue::default());
     let context = Arc::new(Context {
         cache: Arc::clone(&cache),
         queue: Arc::clone(&queue),

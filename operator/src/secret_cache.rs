@@ -14,10 +14,6 @@ use crate::cache::{Entry, Item, Kind, NamespaceObjects, SecretMetadata};
 use crate::names::{self, label};
 use crate::secrets::{self, KeyLocation, PublicFiles, SdkDigests, SecretContents, key_state, sdk_digests, texts};
 
-/// The maximum total size of a namespace's certificate Secrets, in bytes. The namespace's memory budget cannot count
-/// them, because the watch delivers only their metadata.
-const PUBLIC_BYTES_MAX: usize = 16 << 20;
-
 /// Caches the certificates and public keys that were read from Secrets, until the Secrets change.
 #[derive(Debug, Default)]
 pub struct SecretCache {
@@ -37,20 +33,6 @@ enum CachedContent {
     /// Secret, and it can be valid for one but not for the other.
     Key(Identity, Box<ObservedKey>),
     Public(Arc<PublicFiles>),
-}
-
-impl CachedContent {
-    fn bytes(&self) -> usize {
-        match self {
-            Self::Key(_, found) => found.provided_certificate.as_ref().map_or(0, String::len),
-            Self::Public(files) => bytes_of(files),
-        }
-    }
-}
-
-/// Estimates the memory of a Secret's files in bytes, including the overhead of each map entry.
-fn bytes_of(files: &PublicFiles) -> usize {
-    files.iter().map(|(name, text)| 100 + name.len() + text.len()).sum()
 }
 
 #[derive(Clone, Debug)]
@@ -86,10 +68,6 @@ impl SecretCache {
             content,
         };
         let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
-        let of_namespace = entries.iter().filter(|((of, _), _)| of == namespace);
-        if of_namespace.map(|(_, it)| it.content.bytes()).sum::<usize>() > PUBLIC_BYTES_MAX {
-            entries.retain(|(of, _), _| of != namespace);
-        }
         entries.insert((namespace.to_owned(), entry.name.clone()), cached);
     }
 
@@ -106,7 +84,7 @@ impl SecretCache {
     ///
     /// # Errors
     ///
-    /// Fails if a request to the API server fails, or if the contents exceed 16 MiB.
+    /// Fails if a request to the API server fails.
     pub async fn read(
         &self,
         writer: &Writer,
@@ -115,18 +93,6 @@ impl SecretCache {
         locations: &BTreeMap<Identity, KeyLocation>,
     ) -> Result<SecretContents, WriteError> {
         let mut contents = SecretContents::default();
-        let mut left = PUBLIC_BYTES_MAX;
-        let mut charge = |bytes: usize| {
-            let text = || {
-                format!(
-                    "the namespace is not reconciled: Secrets with the label {} hold more than 16 MiB. \
-                     Remove it from Secrets that the operator does not use, or declare fewer agencies, nodes or trusted certificates",
-                    label::OWNER
-                )
-            };
-            left = left.checked_sub(bytes).ok_or_else(|| WriteError::OverBudget(text()))?;
-            Ok::<_, WriteError>(())
-        };
         let keys = locations.iter().map(|(identity, location)| async move {
             (
                 identity.clone(),
@@ -136,7 +102,6 @@ impl SecretCache {
         let mut keys = stream::iter(keys.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY);
         while let Some((identity, found)) = keys.next().await {
             if let Some(found) = found? {
-                charge(found.provided_certificate.as_ref().map_or(0, String::len))?;
                 contents
                     .provided_certificate
                     .extend(found.provided_certificate.map(|pem| (identity.clone(), pem)));
@@ -160,7 +125,6 @@ impl SecretCache {
         let mut public = stream::iter(public.collect::<Vec<_>>()).buffer_unordered(CONCURRENCY);
         while let Some((name, files)) = public.next().await {
             if let Some(files) = files? {
-                charge(bytes_of(&files))?;
                 contents.public.insert(name, files);
             }
         }
@@ -277,7 +241,6 @@ mod tests {
             uid: "1".to_owned(),
             resource_version: "1".to_owned(),
             cached_at: LogicalTime::default(),
-            bytes: 0,
             item: Item::Secret(SecretMetadata::default()),
         };
         let found = ObservedKey {
@@ -308,21 +271,6 @@ mod tests {
             };
             let entry = Entry::of(&metadata, Item::Secret(SecretMetadata::of(&metadata)));
             assert_eq!(is_certificate(&entry), expected, "{name}");
-        }
-    }
-
-    #[test]
-    fn cache_stays_bounded_when_large_secrets_keep_coming() {
-        let secrets = SecretCache::default();
-        let files = Arc::new(PublicFiles::from([("junk".to_owned(), "x".repeat(1 << 20))]));
-        let mut entry = Entry::of(
-            &kube::core::ObjectMeta::default(),
-            Item::Secret(SecretMetadata::default()),
-        );
-        for number in 0..40 {
-            entry.name = number.to_string();
-            secrets.insert("a", &entry, CachedContent::Public(Arc::clone(&files)));
-            assert!(secrets.entries.lock().unwrap().len() <= 16);
         }
     }
 }

@@ -146,12 +146,7 @@ impl Fixture {
 
     /// Builds the Kubernetes objects of the current plan.
     pub(crate) fn children(&self) -> Vec<Child> {
-        lower(
-            &self.lowering(),
-            crate::cache::MemoryBudget::default(),
-            &crate::cache::NamespaceObjects::new(),
-        )
-        .unwrap()
+        lower(&self.lowering(), &crate::cache::NamespaceObjects::new())
     }
 
     pub(crate) fn lowering(&self) -> LoweringContext<'_> {

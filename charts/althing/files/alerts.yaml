@@ -404,14 +404,6 @@ groups:
         annotations:
           summary: "No operator in {{ $labels.namespace }} holds the Lease"
           description: "Nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} logs -l app.kubernetes.io/name=althing-operator` says why the Lease cannot be taken, such as a missing right. See docs/reference/alerts.md#althingoperatornotleading"
-      - alert: AlthingNamespaceOverBudget
-        expr: max by (namespace) (althing_namespace_over_budget) == 1
-        for: 5m
-        labels:
-          severity: warning
-        annotations:
-          summary: "Namespace {{ $labels.namespace }} is too large to be reconciled"
-          description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n {{ $labels.namespace }} get events --field-selector reason=OverBudget` and the log of the operator name the cause. Drains wait too. See docs/reference/alerts.md#althingnamespaceoverbudget"
       - alert: AlthingReconcileErrors
         expr: sum by (kind, reason) (rate(althing_reconcile_errors_total[10m])) > 0
         for: 30m

@@ -418,7 +418,7 @@ tests:
               summary: "The operator keeps failing on Status: Conflict"
               description: "`kubectl althing doctor -A` names the objects and the refusal. The operator tries again within five minutes once the cause is gone. See docs/reference/alerts.md#althingreconcileerrors"
 
-  - name: a node without a pod, one that was voted out, and a namespace that is too large
+  - name: a node without a pod, and one that was voted out
     interval: 1m
     input_series:
       - series: althing_node_running{namespace="trade", node="node-0"}
@@ -426,8 +426,6 @@ tests:
       - series: althing_node_running{namespace="trade", node="node-1"}
         values: 1x20
       - series: althing_object_condition{namespace="trade", kind="Group", name="group-1", type="VotedOut"}
-        values: 1x20
-      - series: althing_namespace_over_budget{namespace="trade"}
         values: 1x20
     alert_rule_test:
       - eval_time: 10m
@@ -444,13 +442,6 @@ tests:
             exp_annotations:
               summary: "Group trade/group-1 has voted a local node out"
               description: "The node no longer serves that group. `kubectl althing doctor -n trade group/group-1` names it and the next step. See docs/reference/alerts.md#althingnodevotedout"
-      - eval_time: 10m
-        alertname: AlthingNamespaceOverBudget
-        exp_alerts:
-          - exp_labels: {namespace: trade, severity: warning}
-            exp_annotations:
-              summary: "Namespace trade is too large to be reconciled"
-              description: "Its ledgers keep running; nothing is renewed or repaired. `kubectl -n trade get events --field-selector reason=OverBudget` and the log of the operator name the cause. Drains wait too. See docs/reference/alerts.md#althingnamespaceoverbudget"
 
   - name: the operator of one agency is gone while another runs
     interval: 1m

@@ -25,8 +25,6 @@ pub(super) fn policy() -> Value {
             // Kubernetes' own programs make most writes, and no case reads them.
             {"level": "None", "userGroups": ["system:nodes", "system:serviceaccounts:kube-system"]},
             {"level": "None", "users": ["system:apiserver", "system:kube-controller-manager", "system:kube-scheduler"]},
-            // The responses to the tenant of bench/tenant have up to 360 MB, and every other write would wait while one is logged.
-            {"level": "Metadata", "users": ["system:serviceaccount:tenant:user"]},
             {"level": "Request", "verbs": deletes, "resources": [{"group": "", "resources": ["secrets"]}]},
             {"level": "Metadata", "resources": [
                 {"group": "", "resources": ["secrets", "serviceaccounts/token", "nodes/status"]},

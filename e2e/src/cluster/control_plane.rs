@@ -15,7 +15,7 @@ pub(super) const API_SERVER_NAMES: [&str; 5] = [
 
 /// The store. Nothing is synchronised to disk: the cluster does not outlive the machine's power.
 ///
-/// A compaction blocks all writes while it reads one batch, and the default of 1,000 revisions may hold a gigabyte (ADR 0050).
+/// A compaction blocks all writes while it reads one batch, and the default of 1,000 revisions may hold a gigabyte.
 pub(super) fn etcd() -> Program {
     Program::built(
         "etcd",

@@ -154,10 +154,7 @@ impl Cluster {
         let holder = namespaces::noted(&self.layout, HOLDER)?;
         let mut command = namespaces::enter(&self.layout, holder);
         command.env_clear().arg(&program.path).args(&program.args);
-        // A hostile tenant fills the API server's heap up to the tuned limit, which no production cluster has.
-        if std::env::var_os("ALTHING_E2E_GO_DEFAULTS").is_none() {
-            command.envs(program.environment());
-        }
+        command.envs(program.environment());
         let started = process::start(&mut command, &self.layout.log(program.name))
             .await
             .with_context(|| format!("start {}", program.name))?;

@@ -68,9 +68,14 @@ pub enum WriteError {
         /// Advice for the user on how to resolve the name collision.
         remedy: String,
     },
-    /// The namespace exceeds a memory limit and is not reconciled. The message names the limit and the remedy.
-    #[error("{0}")]
-    OverBudget(String),
+    /// A generated object or a pod cannot be parsed, so its namespace is not reconciled.
+    #[error("the namespace is not reconciled until {what} is corrected or deleted: {why}")]
+    Unreadable {
+        /// The kind and name of the object.
+        what: String,
+        /// The parser's message.
+        why: String,
+    },
     /// A step of the plan cannot run because something that it needs, such as a signing key, is missing or unusable.
     #[error("{what}: {why}")]
     Missing {
@@ -99,7 +104,7 @@ impl WriteError {
             Self::Unavailable { .. } => "Unavailable",
             Self::TimedOut { .. } => "TimedOut",
             Self::NameTaken { .. } => "NameTaken",
-            Self::OverBudget(_) => "OverBudget",
+            Self::Unreadable { .. } => "Unreadable",
             Self::Missing { .. } => "Missing",
             Self::Signer { .. } => "SignerUnavailable",
         }

@@ -1,7 +1,7 @@
 //! Writes generated objects (children), keys and statuses to the API server.
 //!
-//! `Writer` sends the requests, at a limited rate for each namespace. `StepExecutor` runs the steps of a plan that
-//! create keys, certificates and records. Each sort of object is written in its own way:
+//! `Writer` sends the requests. `StepExecutor` runs the steps of a plan that create keys, certificates and records.
+//! Each sort of object is written in its own way:
 //!
 //! ```text
 //! keys, genesis records   POST; an existing object is read back and never overwritten
@@ -14,14 +14,15 @@
 //! Invariant: an object that is already up to date is not written again, so an idle operator makes no such writes.
 
 mod error;
-mod rate_limit;
 mod signer;
 mod steps;
 mod writer;
 
 pub use error::WriteError;
-pub(crate) use rate_limit::CONCURRENCY;
 pub(crate) use signer::Signer;
 pub(crate) use steps::adopt_key;
 pub use steps::{StepExecutor, StepFailure, object_of};
 pub use writer::{CreateOutcome, Target, Writer};
+
+/// The maximum number of concurrent API server requests for one namespace.
+pub(crate) const CONCURRENCY: usize = 8;

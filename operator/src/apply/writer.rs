@@ -1,4 +1,4 @@
-//! Sends requests to the API server, with a timeout and a rate limit for each namespace.
+//! Sends requests to the API server, each with a timeout.
 //!
 //! The response to a write is stored in the object cache, so the next round of a reconciliation sees the write without
 //! waiting for the watch.
@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use althing_planner::manifest::Manifest;
 use k8s_openapi::api::core::v1::{Pod, ResourceQuota, Secret, ServiceAccount};
@@ -17,13 +17,12 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use super::WriteError;
-use super::rate_limit::{REQUEST_BYTES, RateLimiter};
 use crate::cache::{Entry, Item, Kind, ObjectCache, ObservedPod, ObservedStatefulSet, SecretMetadata};
 use crate::child::{Child, ChildKind};
 use crate::diff::{LiveChild, Ownership, ownership, remedy};
-use crate::json::{self, Unparsed};
+use crate::events::truncate;
 use crate::names::MANAGER;
-use crate::response::{LINE_BYTES_MAX, is_too_long};
+use crate::unparsed::Unparsed;
 
 /// The timeout of one request to the API server.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -82,14 +81,13 @@ pub enum CreateOutcome {
     AlreadyExists,
 }
 
-/// The rate-limited client through which reconciliations write objects, and read those that the cache lacks.
+/// The client through which reconciliations write objects, and read those that the cache lacks.
 ///
 /// A request that is rejected, fails or times out returns a `WriteError`.
 #[derive(Clone)]
 pub struct Writer {
     client: Client,
     cache: Arc<ObjectCache>,
-    limiter: Arc<RateLimiter>,
 }
 
 impl std::fmt::Debug for Writer {
@@ -101,42 +99,7 @@ impl std::fmt::Debug for Writer {
 impl Writer {
     /// Creates a writer that stores the responses to its writes in `cache`.
     pub fn new(client: Client, cache: Arc<ObjectCache>) -> Self {
-        Self {
-            client,
-            cache,
-            limiter: Arc::default(),
-        }
-    }
-
-    /// Waits for the namespace's rate limit, then sends the request. The outer error is a timeout, which does not count
-    /// that wait. The inner result is the API server's response.
-    async fn send<T>(
-        &self,
-        namespace: &str,
-        what: &str,
-        body: &Value,
-        request: impl Future<Output = kube::Result<T>>,
-    ) -> Result<kube::Result<T>, WriteError> {
-        let delay = self.charge(namespace, REQUEST_BYTES + json::weight(body));
-        if !delay.is_zero() {
-            tokio::time::sleep(delay).await;
-        }
-        let response = tokio::time::timeout(TIMEOUT, request).await;
-        let bytes = match &response {
-            // Count the message twice, because the response repeats it in `details.causes`.
-            Ok(Err(kube::Error::Api(status))) => 2 * status.message.len(),
-            Ok(Err(error)) if is_too_long(error) => LINE_BYTES_MAX,
-            _ => 0,
-        };
-        self.charge(namespace, bytes);
-        response.map_err(|_| WriteError::TimedOut {
-            what: what.to_owned(),
-            after: TIMEOUT,
-        })
-    }
-
-    fn charge(&self, namespace: &str, bytes: usize) -> Duration {
-        self.limiter.charge(namespace, bytes, Instant::now())
+        Self { client, cache }
     }
 
     fn api(&self, namespace: &str, target: &Target) -> Api<Unparsed<DynamicObject>> {
@@ -144,7 +107,6 @@ impl Writer {
     }
 
     fn put_written(&self, namespace: &str, target: &Target, object: &Unparsed<DynamicObject>) {
-        self.charge(namespace, object.bytes());
         if let Some(entry) = object.parse().ok().and_then(|object| entry_of(target.kind, object)) {
             self.cache.put_written(namespace, entry);
         }
@@ -161,8 +123,7 @@ impl Writer {
 
     /// Creates an object that lacks the operator's label, and must therefore stay out of the cache.
     pub async fn create_unwatched(&self, namespace: &str, target: &Target, body: &Value) -> Result<(), WriteError> {
-        let created = self.post(namespace, target, body, PostParams::default()).await?;
-        self.charge(namespace, created.map_or(0, |object| object.bytes()));
+        self.post(namespace, target, body, PostParams::default()).await?;
         Ok(())
     }
 
@@ -176,10 +137,7 @@ impl Writer {
             uid: found.metadata.uid,
             resource_version: found.metadata.resource_version,
         });
-        match self
-            .send(namespace, &what, &Value::Null, api.delete(name, &parameters))
-            .await?
-        {
+        match send(&what, api.delete(name, &parameters)).await? {
             Ok(_) => Ok(()),
             Err(kube::Error::Api(status)) if status.is_not_found() => Ok(()),
             Err(error) => Err(WriteError::of(&what, &error)),
@@ -197,8 +155,7 @@ impl Writer {
             dry_run: true,
             ..PostParams::default()
         };
-        let admitted = self.post(namespace, &Target::of(Kind::Pod), pod, parameters).await?;
-        self.charge(namespace, admitted.map_or(0, |pod| pod.bytes()));
+        self.post(namespace, &Target::of(Kind::Pod), pod, parameters).await?;
         Ok(())
     }
 
@@ -220,10 +177,7 @@ impl Writer {
             ..parameters
         };
         let api = self.api(namespace, target);
-        match self
-            .send(namespace, &what, body, api.create(&parameters, &object))
-            .await?
-        {
+        match send(&what, api.create(&parameters, &object)).await? {
             Ok(created) => Ok(Some(created)),
             Err(kube::Error::Api(status)) if status.is_already_exists() => Ok(None),
             Err(error) => Err(WriteError::of(&what, &error)),
@@ -241,14 +195,7 @@ impl Writer {
         let what = describe("apply", target, body);
         let parameters = PatchParams::apply(MANAGER).force();
         let api = self.api(namespace, target);
-        let applied = self
-            .send(
-                namespace,
-                &what,
-                body,
-                api.patch(name, &parameters, &Patch::Apply(body)),
-            )
-            .await?;
+        let applied = send(&what, api.patch(name, &parameters, &Patch::Apply(body))).await?;
         let applied = applied.map_err(|error| WriteError::of(&what, &error))?;
         self.put_written(namespace, target, &applied);
         Ok(applied)
@@ -327,14 +274,7 @@ impl Writer {
             ..PatchParams::default()
         };
         let api = self.api(namespace, target);
-        let merged = self
-            .send(
-                namespace,
-                &what,
-                patch,
-                api.patch(name, &parameters, &Patch::Merge(patch)),
-            )
-            .await?;
+        let merged = send(&what, api.patch(name, &parameters, &Patch::Merge(patch))).await?;
         let merged = merged.map_err(|error| WriteError::of(&what, &error))?;
         self.put_written(namespace, target, &merged);
         Ok(stored(&merged))
@@ -345,14 +285,7 @@ impl Writer {
         let what = describe("write the status of", target, body);
         let parameters = PatchParams::apply(MANAGER).force();
         let api = self.api(namespace, target);
-        let written = self
-            .send(
-                namespace,
-                &what,
-                body,
-                api.patch_status(name, &parameters, &Patch::Apply(body)),
-            )
-            .await?;
+        let written = send(&what, api.patch_status(name, &parameters, &Patch::Apply(body))).await?;
         self.put_written(
             namespace,
             target,
@@ -398,10 +331,7 @@ impl Writer {
     ) -> Result<(), WriteError> {
         let what = format!("delete {} {name}", target.resource.kind);
         let api = self.api(namespace, target);
-        match self
-            .send(namespace, &what, &Value::Null, api.delete(name, parameters))
-            .await?
-        {
+        match send(&what, api.delete(name, parameters)).await? {
             Ok(answer) => {
                 // Record at once that the object is terminating: the watch may report it late.
                 if let Some(terminating) = answer.left() {
@@ -469,17 +399,11 @@ impl Writer {
             request.get(name, &GetParams::default())
         };
         let request = request.map_err(|error| WriteError::of(&what, &kube::Error::BuildRequest(error)))?;
-        match self
-            .send(namespace, &what, &Value::Null, self.client.request_text(request))
-            .await?
-        {
-            Ok(text) => {
-                self.charge(namespace, text.len());
-                json::parse(&text, json::COST_MAX).map_err(|error| WriteError::Refused {
-                    what,
-                    why: error.to_string(),
-                })
-            }
+        match send(&what, self.client.request_text(request)).await? {
+            Ok(text) => serde_json::from_str(&text).map_err(|error| WriteError::Refused {
+                what,
+                why: truncate(&error.to_string()),
+            }),
             Err(kube::Error::Api(status)) if status.is_not_found() => Ok(None),
             Err(error) => Err(WriteError::of(&what, &error)),
         }
@@ -489,24 +413,19 @@ impl Writer {
     pub async fn pod(&self, namespace: &str, name: &str) -> Result<Pod, WriteError> {
         let what = format!("read Pod {name}");
         let api: Api<Unparsed<Pod>> = Api::namespaced(self.client.clone(), namespace);
-        let pod = self
-            .send(namespace, &what, &Value::Null, api.get(name))
+        let pod = send(&what, api.get(name))
             .await?
             .map_err(|error| WriteError::of(&what, &error))?;
-        self.charge(namespace, pod.bytes());
-        pod.parse().map_err(|error| WriteError::Refused {
-            what,
-            why: error.to_string(),
-        })
+        pod.parse().map_err(|why| WriteError::Refused { what, why })
     }
 
-    /// Fetches a JSON document that is no object of the cluster, and charges the request to `namespace`.
-    pub async fn document(&self, namespace: &str, path: &'static str) -> Result<Value, WriteError> {
+    /// Fetches a JSON document that is no object of the cluster.
+    pub async fn document(&self, path: &'static str) -> Result<Value, WriteError> {
         let what = format!("read {path}");
         let failed = |error| WriteError::of(&what, &error);
         let request = http::Request::get(path).body(vec![]);
         let request = request.map_err(|error| failed(kube::Error::HttpError(error)))?;
-        let response = self.send(namespace, &what, &Value::Null, self.client.request(request));
+        let response = send(&what, self.client.request(request));
         response.await?.map_err(failed)
     }
 
@@ -514,9 +433,7 @@ impl Writer {
     pub async fn quotas(&self, namespace: &str) -> Result<Vec<ResourceQuota>, WriteError> {
         let what = "list ResourceQuotas";
         let api: Api<ResourceQuota> = Api::namespaced(self.client.clone(), namespace);
-        let listed = self
-            .send(namespace, what, &Value::Null, api.list(&ListParams::default()))
-            .await?;
+        let listed = send(what, api.list(&ListParams::default())).await?;
         Ok(listed.map_err(|error| WriteError::of(what, &error))?.items)
     }
 
@@ -524,6 +441,15 @@ impl Writer {
     pub async fn secret(&self, namespace: &str, name: &str) -> Result<Option<Secret>, WriteError> {
         self.read(namespace, &(), name).await
     }
+}
+
+/// Sends a request. The outer error is a timeout, and the inner result is the API server's response.
+async fn send<T>(what: &str, request: impl Future<Output = kube::Result<T>>) -> Result<kube::Result<T>, WriteError> {
+    let response = tokio::time::timeout(TIMEOUT, request).await;
+    response.map_err(|_| WriteError::TimedOut {
+        what: what.to_owned(),
+        after: TIMEOUT,
+    })
 }
 
 /// Returns the object in the response to a write as JSON, or null if it cannot be parsed.
@@ -572,24 +498,6 @@ fn entry_of(kind: Kind, mut object: DynamicObject) -> Option<Entry> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[tokio::test]
-    async fn write_is_delayed_when_earlier_bodies_exceed_the_burst() {
-        let body = json!({"metadata": {"name": "a"}, "data": {"a": "x".repeat(1 << 20)}});
-        let text = body.to_string();
-        let server = tower::service_fn(move |_| {
-            let response = hyper::Response::new(kube::client::Body::from(text.clone().into_bytes()));
-            std::future::ready(Ok::<_, tower::BoxError>(response))
-        });
-        let writer = Writer::new(Client::new(server, "tenant"), Arc::default());
-        let target = Target::of(ChildKind::ConfigMap.into());
-        let start = Instant::now();
-        for _ in 0..3 {
-            writer.apply("tenant", &target, "a", &body).await.unwrap();
-        }
-        // Two requests and two responses, less the burst. A lower bound holds on a busy machine too.
-        assert!(start.elapsed() >= Duration::from_millis(1500));
-    }
 
     #[tokio::test]
     async fn secret_is_not_requested_when_its_name_would_change_the_url() {

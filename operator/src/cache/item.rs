@@ -80,11 +80,8 @@ pub enum Item {
     /// The newest warning Event of this kind about an object. The entry has the name of that object, but the UID and
     /// resource version of the Event.
     Warning(WarningKind, WarningEvent),
-    /// A placeholder for an object whose content was discarded, because it did not fit into its namespace's memory
-    /// budget.
-    Dropped(Kind),
-    /// A generated object or pod that cannot be parsed, or any object that is too large, with the reason. It prevents
-    /// the reconciliation of its namespace.
+    /// A generated object or pod that cannot be parsed, with the reason. It prevents the reconciliation of its
+    /// namespace.
     Unreadable(Kind, String),
 }
 
@@ -116,8 +113,6 @@ pub struct Entry {
     /// numeric, the version that arrives last counts as the newest.
     pub resource_version: String,
     pub cached_at: LogicalTime,
-    /// The bytes that this entry is charged against its namespace's memory budget.
-    pub bytes: usize,
     /// The cached content of the object.
     pub item: Item,
 }
@@ -130,12 +125,11 @@ impl Entry {
             uid: metadata.uid.clone().unwrap_or_default(),
             resource_version: metadata.resource_version.clone().unwrap_or_default(),
             cached_at: LogicalTime::default(),
-            bytes: super::budget::bytes_of(&item),
             item,
         }
     }
 
-    /// Returns the kind of the cached object, even if its content was discarded or is unreadable.
+    /// Returns the kind of the cached object, even if it is unreadable.
     pub fn kind(&self) -> Kind {
         match &self.item {
             Item::Manifest(manifest) => Kind::Manifest(manifest.kind()),
@@ -144,7 +138,7 @@ impl Entry {
             Item::Secret(_) => Kind::Secret,
             Item::Pod(_) => Kind::Pod,
             Item::Warning(kind, _) => Kind::Warning(*kind),
-            Item::Dropped(kind) | Item::Unreadable(kind, _) => *kind,
+            Item::Unreadable(kind, _) => *kind,
         }
     }
 
@@ -165,11 +159,6 @@ impl Entry {
             ..metadata.clone()
         };
         self.metadata().map(user_metadata) != known.metadata().map(user_metadata)
-    }
-
-    pub(super) fn is_newer_than(&self, known: &Self) -> bool {
-        is_newer(&self.resource_version, &known.resource_version)
-            || (matches!(known.item, Item::Dropped(_)) && self.resource_version == known.resource_version)
     }
 }
 

@@ -2,9 +2,8 @@
 //! snapshot.
 //!
 //! `watch` starts a `reflector` for each kind, which copies the events of a `list_watch` into the `store` and enqueues
-//! the changed namespaces. `item`, `warning`, `machine` and `karpenter` define what is cached. `budget`, `traffic`,
-//! `paging`, `stall` and `list_throttle` keep one namespace from exhausting the operator's memory or delaying the
-//! others.
+//! the changed namespaces. `item`, `warning`, `machine` and `karpenter` define what is cached. `stall` detects a
+//! watch that cannot get past an event.
 //!
 //! Invariants:
 //!
@@ -12,22 +11,17 @@
 //! - An older version of an object never replaces a newer one, so a lagging watch does not hide the operator's writes.
 //! - A warning that a pod could not be created is dropped once the pod appears.
 
-mod budget;
 mod http_route;
 mod item;
 mod karpenter;
-mod list_throttle;
 mod list_watch;
 mod machine;
-mod paging;
 mod reflector;
 mod stall;
 mod store;
-mod traffic;
 mod warning;
 mod watch;
 
-pub use budget::{BudgetExceeded, MemoryBudget};
 pub(crate) use item::STEADY_RUN;
 pub use item::{
     Entry, Item, Kind, LogicalTime, NamespaceObjects, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry,

@@ -31,11 +31,9 @@ pub(super) fn detect_stalls(client: Client, config: &watcher::Config) -> Client 
             let last = || last_watch.lock().unwrap_or_else(PoisonError::into_inner);
             let uri = request.uri().clone();
             let started = Instant::now();
-            // The later pages of a list do not reset `last_watch`, because the previous watch still runs beside them.
-            if !is_later_page(&uri)
-                && last()
-                    .take()
-                    .is_some_and(|(last, at)| last == uri && at.elapsed() < window)
+            if last()
+                .take()
+                .is_some_and(|(last, at)| last == uri && at.elapsed() < window)
             {
                 return Err(BoxError::from(Stalled));
             }
@@ -53,14 +51,6 @@ pub(super) fn is_watch(uri: &hyper::Uri) -> bool {
     uri.query().is_some_and(|query| query.contains("watch=true"))
 }
 
-pub(super) fn is_later_page(uri: &hyper::Uri) -> bool {
-    uri.query().is_some_and(|query| query.contains("continue="))
-}
-
-pub(super) fn stall_error() -> watcher::Error {
-    watcher::Error::WatchStartFailed(kube::Error::Service(Stalled.into()))
-}
-
 pub(super) fn is_stalled(error: &watcher::Error) -> bool {
     matches!(error, watcher::Error::WatchStartFailed(kube::Error::Service(error)) if error.is::<Stalled>())
 }
@@ -73,7 +63,7 @@ mod tests {
     use super::*;
     use crate::testing::PATIENCE;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn list_begins_anew_when_its_watch_ends_without_progress() {
         let server = tower::service_fn(|request: hyper::Request<_>| {
             let text = if is_watch(request.uri()) {

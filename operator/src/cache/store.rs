@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::budget::{MemoryBudget, OVERFLOW, is_cacheable};
 use super::item::{Entry, Item, Kind, LogicalTime, NamespaceObjects, is_newer, is_older};
 use super::machine::ObservedMachine;
 use super::warning;
@@ -16,15 +15,11 @@ const TOMBSTONES_MAX: usize = 4096;
 /// The in-memory cache of all watched Kubernetes objects, by namespace.
 #[derive(Debug, Default)]
 pub struct ObjectCache {
-    /// The memory limit that applies to each namespace.
-    pub budget: MemoryBudget,
     by_namespace: Mutex<HashMap<String, NamespaceObjects>>,
     /// Recently deleted objects. The response to a write may arrive after the deletion event of its object.
     tombstones: Mutex<VecDeque<Tombstone>>,
     /// The pairs of namespace and kind whose last list request the API server denied.
     forbidden: Mutex<BTreeSet<(String, Kind)>>,
-    /// The pairs of namespace and kind whose separate watch is suspended or has not finished its initial list.
-    unlisted: Mutex<BTreeSet<(String, Kind)>>,
     /// The counter that supplies the next [`LogicalTime`], by which cache operations are ordered.
     clock: AtomicU64,
     /// The cluster's machines (Kubernetes nodes) by name. Empty if machines are not watched.
@@ -40,14 +35,6 @@ struct Tombstone {
 }
 
 impl ObjectCache {
-    /// Creates an empty cache that limits each namespace to `budget`.
-    pub fn with_budget(budget: MemoryBudget) -> Self {
-        Self {
-            budget,
-            ..Self::default()
-        }
-    }
-
     pub(super) fn forbidden(&self) -> MutexGuard<'_, BTreeSet<(String, Kind)>> {
         self.forbidden.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -56,31 +43,6 @@ impl ObjectCache {
     /// incomplete.
     pub fn is_forbidden(&self, namespace: &str) -> bool {
         self.forbidden().iter().any(|(of, _)| of == namespace)
-    }
-
-    pub(super) fn unlisted(&self) -> MutexGuard<'_, BTreeSet<(String, Kind)>> {
-        self.unlisted.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Returns whether the cache of a namespace is complete enough to plan from: every kind except Events has been
-    /// listed. Call this before [`Self::objects`], because a list may finish between the two calls.
-    pub fn is_listed(&self, namespace: &str) -> bool {
-        self.unlisted()
-            .iter()
-            .all(|(of, kind)| of != namespace || matches!(kind, Kind::Warning(_)))
-    }
-
-    /// Returns whether listing `kind` again would recover objects that were discarded for lack of memory and would fit
-    /// now. `covers` selects the namespaces to consider.
-    pub(super) fn needs_list(&self, covers: impl Fn(&str) -> bool, kind: Kind) -> bool {
-        self.by_namespace().iter().any(|(namespace, objects)| {
-            let mut of_kind = objects
-                .range((kind, String::new())..)
-                .take_while(|((of, _), _)| *of == kind);
-            covers(namespace)
-                && of_kind.any(|(_, entry)| matches!(entry.item, Item::Dropped(_)))
-                && self.budget.covers(objects.values().map(|entry| entry.bytes))
-        })
     }
 
     /// Advances the cache's logical clock, and returns a time that is later than that of every cached entry.
@@ -138,45 +100,22 @@ impl ObjectCache {
             .and_then(|objects| objects.get(&(kind, name.to_owned())).cloned())
     }
 
-    /// Returns whether an object's content was discarded because it did not fit into the namespace's memory budget.
-    pub(super) fn is_dropped(&self, namespace: &str, kind: Kind, name: &str) -> bool {
-        let entry = self
-            .entry(namespace, kind, name)
-            .or_else(|| self.entry(namespace, kind, OVERFLOW));
-        entry.is_some_and(|it| matches!(it.item, Item::Dropped(_)))
-    }
-
-    /// Stores an object, or a placeholder if it exceeds the memory budget. Returns `false` and stores nothing if the
-    /// object was deleted, is already cached at this or a newer version, or is an obsolete warning.
+    /// Stores an object. Returns `false` and stores nothing if the object was deleted, is already cached at this or a
+    /// newer version, or is an obsolete warning.
     pub fn put(&self, namespace: &str, mut entry: Entry) -> bool {
         entry.cached_at = self.now();
         let mut by_namespace = self.by_namespace();
         let objects = by_namespace.entry(namespace.to_owned()).or_default();
-        let mut key = (entry.kind(), entry.name.clone());
+        let key = (entry.kind(), entry.name.clone());
         warning::remove_replaced(objects, &entry);
-        let is_changed = objects.get(&key).is_none_or(|known| entry.is_newer_than(known))
+        let is_changed = objects
+            .get(&key)
+            .is_none_or(|known| is_newer(&entry.resource_version, &known.resource_version))
             && !warning::is_obsolete(objects, &entry)
             && !self.is_deleted(&entry);
         if is_changed {
             if let Some(past) = warning::obsoleted_by(objects, &entry) {
                 objects.remove(&past);
-            }
-            let others = objects.iter().filter(|(other, _)| **other != key);
-            let is_full = objects.len() >= self.budget.names_max() && !objects.contains_key(&key);
-            if is_full || !is_cacheable(&entry.name) {
-                key.1 = OVERFLOW.to_owned();
-                entry = Entry {
-                    name: key.1.clone(),
-                    uid: String::new(),
-                    bytes: 0,
-                    item: Item::Dropped(key.0),
-                    ..entry
-                };
-            } else if !self
-                .budget
-                .covers(others.map(|(_, other)| other.bytes).chain([entry.bytes]))
-            {
-                entry.item = Item::Dropped(key.0);
             }
             objects.insert(key, Arc::new(entry));
         } else if objects.is_empty() {
@@ -318,7 +257,6 @@ mod tests {
 
     fn entry(name: &str, uid: &str, version: &str) -> Entry {
         Entry {
-            bytes: 1,
             name: name.to_owned(),
             uid: uid.to_owned(),
             resource_version: version.to_owned(),
@@ -431,64 +369,9 @@ mod tests {
     }
 
     #[test]
-    fn object_is_listed_again_when_its_namespace_has_capacity() {
-        let cache = ObjectCache::with_budget(MemoryBudget(1));
-        let is_refused = |namespace| cache.budget.refusal(&cache.objects(namespace)).is_some();
-        let first = entry("first", "1", "1");
-        let second = entry("second", "2", "2");
-        let kind = first.kind();
-        for (namespace, entry) in [("a", &first), ("a", &second), ("b", &first)] {
-            cache.put(namespace, entry.clone());
-        }
-        assert!(is_refused("a") && !is_refused("b") && !cache.needs_list(|_| true, kind));
-        cache.remove("a", kind, "first", None);
-        assert!(is_refused("a") && cache.needs_list(|_| true, kind) && !cache.needs_list(|it| it == "b", kind));
-        assert!(cache.put("a", second) && !is_refused("a"));
-    }
-
-    #[test]
-    fn namespace_is_refused_until_a_list_when_names_overflow() {
-        let cache = ObjectCache::with_budget(MemoryBudget(1));
-        let is_refused = || cache.budget.refusal(&cache.objects("a")).is_some();
-        let early_list = cache.now();
-        for name in 0..3000 {
-            cache.put("a", entry(&name.to_string(), "1", "1"));
-        }
-        assert!(cache.objects("a").len() < 2000);
-        for name in 0..2999 {
-            cache.remove("a", Kind::Secret, &name.to_string(), None);
-        }
-        cache.retain(|_| true, Kind::Secret, &BTreeSet::new(), early_list);
-        assert!(is_refused() && cache.needs_list(|_| true, Kind::Secret));
-        let list_started = cache.now();
-        cache.put("a", entry("2999", "1", "1"));
-        cache.retain(|_| true, Kind::Secret, &BTreeSet::new(), list_started);
-        assert!(!is_refused() && cache.objects("a").len() == 1);
-    }
-
-    #[test]
-    fn no_restore_is_detected_when_two_names_are_equal_in_json() {
-        let cache = ObjectCache::default();
-        cache.put("a", entry("a\u{fffd}", "2", "2"));
-        assert_eq!(
-            cache.version_before("a", &entry("a\u{fffd}", "1", "1"), cache.now()),
-            None
-        );
-    }
-
-    #[test]
-    fn long_name_is_not_kept_and_refuses_its_namespace() {
-        let cache = ObjectCache::default();
-        let name = "x".repeat(254);
-        cache.put("a", entry(&name, "1", "1"));
-        assert!(cache.entry("a", Kind::Secret, &name).is_none() && cache.is_dropped("a", Kind::Secret, &name));
-        assert!(cache.budget.refusal(&cache.objects("a")).unwrap().contains("253 bytes"));
-    }
-
-    #[test]
     fn event_keeps_one_entry_when_it_names_another_object() {
         let cache = ObjectCache::default();
-        for name in ["a", "b", OVERFLOW, "é"] {
+        for name in ["a", "b"] {
             let metadata = json!({"uid": "1", "creationTimestamp": "2026-01-01T00:00:00Z"});
             let event = serde_json::from_value(json!({"metadata": metadata, "regarding": {"name": name}, "note": "x"}));
             if let Some(entry) = warning::warning(warning::WarningKind::PodCreation, &event.unwrap()) {

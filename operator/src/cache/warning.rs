@@ -12,8 +12,6 @@ use super::item::{Entry, Item, Kind, ObservedPod};
 use crate::events::truncate;
 use crate::names;
 
-const NAME_BYTES_MAX: usize = 63;
-
 /// The warning events that the operator watches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum WarningKind {
@@ -62,11 +60,7 @@ pub struct WarningEvent {
 /// one of the operator's.
 pub fn warning(kind: WarningKind, event: &Event) -> Option<Entry> {
     let regarding = event.regarding.as_ref()?;
-    // The API server does not bound this name, and it is kept even beyond the budget. A slash could forge the overflow entry's name.
-    let name = regarding
-        .name
-        .as_ref()
-        .filter(|name| name.len() <= NAME_BYTES_MAX && name.is_ascii() && !name.contains('/'))?;
+    let name = regarding.name.as_ref()?;
     if kind.events().1 == "Pod" {
         names::node_of_pod(name)?;
     }
@@ -108,15 +102,10 @@ pub(super) fn is_obsolete(objects: &NamespaceObjects, entry: &Entry) -> bool {
 }
 
 /// Removes stale cache entries of the same Kubernetes Event as `entry`, which nothing else would remove. An Event is
-/// cached under the name of the object that it is about, so an earlier version may be under another name, or may be a
-/// placeholder for content that exceeded the memory budget.
+/// cached under the name of the object that it is about, so an earlier version may be under another name.
 pub(super) fn remove_replaced(objects: &mut NamespaceObjects, entry: &Entry) {
     if matches!(entry.item, Item::Warning(..)) {
-        objects.retain(|(kind, name), known| {
-            *kind != entry.kind()
-                || known.uid != entry.uid
-                || (*name == entry.name && matches!(known.item, Item::Warning(..)))
-        });
+        objects.retain(|(kind, name), known| *kind != entry.kind() || known.uid != entry.uid || *name == entry.name);
     }
 }
 

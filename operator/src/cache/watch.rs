@@ -25,10 +25,8 @@ use tracing::warn;
 
 use super::http_route::{self, HttpRoute};
 use super::item::{Entry, Item, Kind, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry};
-use super::list_throttle::ListThrottle;
 use super::list_watch::{ListWatch, StoreRestored};
 use super::machine::ObservedMachine;
-use super::paging::split_long_pages;
 use super::reflector::{FirstList, Reflector, WatchedResource, is_forbidden};
 use super::store::ObjectCache;
 use super::warning::{WarningKind, warning};
@@ -36,8 +34,8 @@ use crate::child::ChildKind;
 use crate::names::label;
 use crate::queue::Queue;
 
-/// The number of objects in one page of a list. It is small because a page is held in memory before any budget applies.
-/// The `paging` module splits a page that is still too large.
+/// The number of objects in one page of a list. It is small because a page is held in memory as a whole and must fit
+/// into the size limit of a response, while a node's ConfigMap can have 1 MiB.
 const PAGE: u32 = 20;
 
 /// A handle to the operator's running watches.
@@ -52,8 +50,7 @@ pub struct Watches {
 }
 
 impl Watches {
-    /// Waits until the watches have finished their initial lists. It does not wait for slow lists of Events, or for
-    /// namespaces that are too expensive to list with the others.
+    /// Waits until the watches have finished their initial lists. It does not wait for slow lists of Events.
     pub fn listed(&self) -> impl Future<Output = ()> + use<> {
         let outstanding = Arc::clone(&self.outstanding);
         let first_list = Arc::clone(&self.first_list);
@@ -91,7 +88,6 @@ pub fn start(
     let mut builder = WatchBuilder {
         client: client.clone(),
         seconds: options.seconds,
-        throttle: Arc::default(),
         cache: Arc::clone(cache),
         queue: Arc::clone(queue),
         watches: Watches {
@@ -118,7 +114,6 @@ pub fn start(
 struct WatchBuilder {
     client: Client,
     seconds: u32,
-    throttle: Arc<ListThrottle>,
     cache: Arc<ObjectCache>,
     queue: Arc<Queue>,
     watches: Watches,
@@ -196,8 +191,7 @@ impl WatchBuilder {
         let client = self.client.clone();
         self.watches.tasks.spawn(async move {
             http_route::await_api(&client).await;
-            let unawaited = FirstList::begin(&Arc::default(), &Arc::default());
-            reflector.run(Some(unawaited)).await
+            reflector.run(None).await
         });
     }
 
@@ -224,18 +218,17 @@ impl WatchBuilder {
             client: self.client.clone(),
             cache: Arc::clone(&self.cache),
             queue: Arc::clone(&self.queue),
-            throttle: Arc::clone(&self.throttle),
             kind,
             scope: scope.map(str::to_owned),
             config,
-            read: Arc::new(read),
+            read: Box::new(read),
         }
     }
 
     /// Starts the watch of the cluster's machines. It reveals drains, during which the operator allows the eviction of
     /// one ledger node at a time.
     fn machines(&mut self) {
-        let mut list_watch = ListWatch::new(Api::<Machine>::all(split_long_pages(self.client.clone())), self.all());
+        let mut list_watch = ListWatch::new(Api::<Machine>::all(self.client.clone()), self.all());
         // Startup waits for this list. An unknown machine counts as schedulable, so an earlier plan could delete a pod
         // whose replacement cannot start.
         let mut first = Some(FirstList::begin(&self.watches.outstanding, &self.watches.first_list));
@@ -258,8 +251,6 @@ impl WatchBuilder {
                     first.take().into_iter().for_each(FirstList::end);
                 }
                 match event {
-                    // Machines are cached without versions, so the previous watch must not mix with a list.
-                    Ok(watcher::Event::Apply(_) | watcher::Event::Delete(_)) if list_watch.is_listing() => {}
                     Ok(watcher::Event::Init) => unlisted = Arc::unwrap_or_clone(cache.machines()),
                     Ok(watcher::Event::Apply(machine) | watcher::Event::InitApply(machine)) => {
                         unlisted.remove(&machine.name_any());
@@ -294,15 +285,12 @@ mod tests {
     #[tokio::test]
     async fn start_waits_for_machines_but_not_for_slow_events() {
         let machines_gate = Arc::new(Notify::new());
-        let event_lists = Arc::new(AtomicUsize::new(0));
-        let shared = (Arc::clone(&machines_gate), Arc::clone(&event_lists));
+        let gate = Arc::clone(&machines_gate);
         let server = tower::service_fn(move |request: hyper::Request<_>| {
-            let (machines_gate, event_lists) = shared.clone();
+            let machines_gate = Arc::clone(&gate);
             let uri = request.uri().clone();
             async move {
-                let is_events = uri.path().ends_with("/events");
-                event_lists.fetch_add(is_events.into(), Ordering::AcqRel);
-                if is_events || is_watch(&uri) {
+                if uri.path().ends_with("/events") || is_watch(&uri) {
                     std::future::pending::<()>().await;
                 } else if uri.path() == "/api/v1/nodes" {
                     machines_gate.notified().await;
@@ -327,7 +315,7 @@ mod tests {
             while outstanding() > 1 {
                 watches.first_list.notified().await;
             }
-            assert_eq!((outstanding(), event_lists.load(Ordering::Acquire)), (1, 1));
+            assert_eq!(outstanding(), 1);
             machines_gate.notify_one();
             watches.listed().await;
         };

@@ -10,8 +10,7 @@ use alloy_primitives::B256;
 use serde_json::{Value, json};
 
 use super::{LiveChild, LiveChildren, Writes, compare};
-use crate::child::{Child, ChildKind};
-use crate::json::digest;
+use crate::child::{Child, ChildKind, digest};
 
 /// How an object in the cluster differs from its desired state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

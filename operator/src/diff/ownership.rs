@@ -31,7 +31,7 @@ pub fn ownership(child: &Child, live: &LiveChild) -> Ownership {
         Some(controller) if controller.kind == kind && controller.name == name => Ownership::Foreign(format!(
             "left over from an earlier {kind}/{name} and about to be garbage-collected"
         )),
-        // The API server does not bound these fields, and no budget counts an unwatched object.
+        // The API server does not bound the length of these fields.
         Some(controller) => Ownership::Foreign(format!(
             "controlled by {:.63}/{:.253}",
             controller.kind, controller.name

@@ -16,8 +16,7 @@ use serde_json::{Value, json};
 use super::snapshot::NamespaceSnapshot;
 use super::{quota, user_secrets};
 use crate::apply::{CONCURRENCY, WriteError, Writer};
-use crate::child::ChildKind;
-use crate::json::digest;
+use crate::child::{ChildKind, digest};
 use crate::names;
 use crate::observe::child;
 
@@ -195,7 +194,6 @@ async fn dry_run(writer: &Writer, namespace: &str, node: &NodeName, pod: &Value)
         return Ok(Some(why));
     };
     let quotas = writer.quotas(namespace).await?;
-    // No await may follow: a tenant's pod can take 14 MiB once it is parsed.
     let running = writer.pod(namespace, &names::pod(node)).await?;
     Ok(match serde_json::from_value(pod.clone()) {
         Ok(next) => quota::exceeded(&quotas, named, &running, &next),

@@ -41,7 +41,7 @@ impl ClusterIssuerCache {
             Some((read_at, fresh)) if read_at.elapsed() < REFRESH => return Ok(Some(fresh)),
             stale => stale.map(|(_, result)| result),
         };
-        let result = match (read(writer, manifests.namespace.as_str()).await, previous) {
+        let result = match (read(writer).await, previous) {
             (Ok(issuer), _) => Ok(issuer),
             (Err(_), Some(Ok(previous))) => Ok(previous),
             (Err(error @ (WriteError::TimedOut { .. } | WriteError::Unavailable { .. })), None) => return Err(error),
@@ -52,9 +52,9 @@ impl ClusterIssuerCache {
     }
 }
 
-async fn read(writer: &Writer, namespace: &str) -> Result<ClusterIssuer, WriteError> {
-    let metadata = writer.document(namespace, "/.well-known/openid-configuration").await?;
-    let mut set = writer.document(namespace, "/openid/v1/jwks").await?;
+async fn read(writer: &Writer) -> Result<ClusterIssuer, WriteError> {
+    let metadata = writer.document("/.well-known/openid-configuration").await?;
+    let mut set = writer.document("/openid/v1/jwks").await?;
     let (Some(url), Some(keys)) = (metadata["issuer"].as_str(), set["keys"].as_array_mut()) else {
         return Err(WriteError::Refused {
             what: "read the issuer of ServiceAccount tokens".to_owned(),

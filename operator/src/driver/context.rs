@@ -107,7 +107,6 @@ impl Context {
         self.reports.forget(namespace);
         self.clients.retain(namespace, |_| false);
         self.metrics.forget(namespace);
-        self.metrics.set_over_budget(namespace, false);
     }
 }
 

@@ -28,7 +28,6 @@ mod pods;
 mod polling;
 mod quota;
 mod reconcile;
-mod refusal;
 mod replacement;
 mod round;
 mod snapshot;
@@ -37,6 +36,7 @@ mod statuses;
 mod stores;
 #[cfg(test)]
 mod testing;
+mod unreadable;
 mod user_secrets;
 mod verification;
 mod votes;
@@ -66,9 +66,9 @@ use crate::metrics::Failure;
 const PANIC_PAUSE: Duration = Duration::from_secs(30);
 
 /// Reconciles namespaces from the queue until `stop` is cancelled, then waits for the reconciliations in progress. Up
-/// to `concurrency + 1` run at once; the queue reserves the extra slot for fast namespaces.
+/// to `concurrency` run at once.
 pub async fn drive(context: Arc<Context>, concurrency: usize, stop: CancellationToken) {
-    let permits = Arc::new(Semaphore::new(concurrency.max(1) + 1));
+    let permits = Arc::new(Semaphore::new(concurrency.max(1)));
     let tasks = TaskTracker::new();
     loop {
         let permit = tokio::select! {
@@ -89,7 +89,6 @@ pub async fn drive(context: Arc<Context>, concurrency: usize, stop: Cancellation
                 None
             });
             context.metrics.record_duration(started.elapsed().as_secs_f64());
-            context.queue.charge(&namespace, started.elapsed());
             context.queue.done(&namespace);
             if let Some(delay) = next {
                 context.queue.push_after(&namespace, delay);

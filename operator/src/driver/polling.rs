@@ -26,13 +26,14 @@ use super::context::Context;
 use super::snapshot::NamespaceSnapshot;
 use crate::cache::{Item, Kind, NamespaceObjects};
 use crate::lower::PodProcess;
+use crate::names;
 use crate::node_client::{
-    GroupCounts, PollRate, PollResult, RequestError, RpcAddress, fetch_chain, fetch_removals, fetch_report,
+    GroupCounts, PARSED_BYTES_MAX, PollRate, PollResult, RequestError, RpcAddress, fetch_chain, fetch_removals,
+    fetch_report,
 };
 use crate::observe::collect_manifests;
 use crate::placement::ports;
 use crate::secrets::{SecretContents, key_locations};
-use crate::{json, names};
 
 /// The interval at which the poller checks which namespaces are due.
 const TICK: Duration = Duration::from_millis(200);
@@ -138,10 +139,8 @@ pub(super) async fn poll_now(context: &Context, namespace: &str) -> bool {
     let Ok(name) = Namespace::new(namespace) else {
         return false;
     };
-    let is_listed = context.cache.is_listed(namespace);
     let objects = context.cache.objects(namespace);
-    if !is_listed || context.cache.budget.refusal(&objects).is_some() || context.foreign.lock().contains_key(namespace)
-    {
+    if super::unreadable::check_readable(&objects).is_err() || context.foreign.lock().contains_key(namespace) {
         context.reports.forget(namespace);
         return false;
     }
@@ -266,7 +265,7 @@ pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &Namespace
 }
 
 fn answer_bytes_max(requests: usize) -> usize {
-    (ANSWERS_BYTES / requests.max(1)).min(json::COST_MAX)
+    (ANSWERS_BYTES / requests.max(1)).min(PARSED_BYTES_MAX)
 }
 
 /// Returns `address` with its response size limit set to an equal share of the poll's memory (`ANSWERS_BYTES`) for each

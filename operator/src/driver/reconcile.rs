@@ -39,12 +39,9 @@ const REQUEUE_WAITING: Duration = Duration::from_secs(30);
 /// The requeue delay while a node is starting or waits for a restart, a restart lease (on-chain permission to take a
 /// node down) is held, or the dry run of a replacement pod is cached.
 const REQUEUE_BLOCKED: Duration = Duration::from_secs(5);
-/// The fixed interval at which a namespace over its memory budget is checked again.
-///
-/// Checking after every change would cause a flood of writes. The error message in the ConfigMap `althing.operator`
-/// counts the namespace's objects, so each new object changes it, and that ConfigMap may itself have been dropped from
-/// the cache.
-const OVER_BUDGET_PAUSE: Duration = Duration::from_secs(5);
+/// The interval at which a namespace with an unreadable object is checked again, however often its objects change. Each
+/// check sends a request and logs a warning.
+const UNREADABLE_PAUSE: Duration = Duration::from_secs(5);
 
 /// Reconciles a namespace once. Returns the delay after which the caller should requeue it, or `None` if that is
 /// unnecessary or already scheduled.
@@ -83,11 +80,11 @@ pub async fn reconcile(context: &Context, namespace: &str) -> Option<Duration> {
     };
     let next = match reconciliation.run().await {
         Ok(next) => next,
-        Err(WriteError::OverBudget(text)) => {
-            if let Err(error) = context.refuse(namespace, &text).await {
+        Err(unreadable @ WriteError::Unreadable { .. }) => {
+            if let Err(error) = context.refuse(namespace, &unreadable).await {
                 warn!(%namespace, "{error}");
             }
-            context.queue.pause(namespace, OVER_BUDGET_PAUSE);
+            context.queue.pause(namespace, UNREADABLE_PAUSE);
             None
         }
         Err(error) => Some(reconciliation.back_off_read(&error)),

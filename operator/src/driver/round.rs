@@ -35,7 +35,7 @@ pub(super) fn open_budgets(
 }
 
 /// Splits the writes into batches of one kind. The writes within a batch are sent concurrently. PodDisruptionBudgets
-/// that forbid eviction come first, because later writes may wait for the rate limit.
+/// that forbid eviction come first, because the other writes can take seconds.
 pub(super) fn batches(writes: &mut [Apply]) -> Vec<&[Apply]> {
     writes.sort_by_key(|apply| apply.child.kind != ChildKind::PodDisruptionBudget || opens_budget(&apply.child));
     writes
@@ -89,7 +89,7 @@ impl<'a> Round<'a> {
     pub(super) fn turn(&mut self, apply: &Apply) -> Turn {
         let child = &apply.child;
         let object = &child.owner.object;
-        // After a write, which may have waited for the rate limit, the snapshot is too old to allow an eviction or a suspension.
+        // After a write, which may have taken seconds, the snapshot is too old to allow an eviction or a suspension.
         if self.write_count > 0 && (opens_budget(child) || ends_pod(apply)) {
             return Turn::Wait;
         }

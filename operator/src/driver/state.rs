@@ -19,6 +19,7 @@ use super::failures::Failures;
 use super::polling::node_endpoints;
 use super::snapshot::{NamespaceSnapshot, ObservedState};
 use super::stores;
+use super::unreadable::check_readable;
 use super::written::WrittenChildren;
 use crate::apply::WriteError;
 use crate::cache::NamespaceObjects;
@@ -29,9 +30,6 @@ use crate::observe::{ObservationInput, agents, collect_manifests, live_children,
 use crate::placement::placement;
 use crate::secrets::key_locations;
 
-/// The pause between reconciliations of a namespace that is still being listed, since every listed object would
-/// otherwise trigger one. It is also the retry delay for a failed write.
-const UNLISTED_PAUSE: Duration = Duration::from_secs(1);
 /// The interval for checking whether a namespace is still assigned to another installation of the operator.
 const CLAIM_POLL: Duration = Duration::from_secs(30);
 
@@ -53,17 +51,9 @@ impl Reconciliation<'_> {
     pub(super) async fn take_snapshot(&self) -> Result<Option<NamespaceSnapshot>, WriteError> {
         let context = self.context;
         let namespace = self.namespace.as_str();
-        let is_listed = context.cache.is_listed(namespace);
         let objects = context.cache.objects(namespace);
         context.secrets.forget(namespace, &objects);
-        if let Some(text) = context.cache.budget.refusal(&objects) {
-            return Err(WriteError::OverBudget(text));
-        }
-        if !is_listed {
-            let protected = context.protect_unlisted(namespace, &objects).await;
-            context.queue.pause(namespace, UNLISTED_PAUSE);
-            return protected.map(|()| None);
-        }
+        check_readable(&objects)?;
         let mut cached = collect_manifests(self.namespace.clone(), &objects);
         if cached.manifests.is_empty() && cached.unreadable.is_empty() {
             context.forget(namespace);
@@ -81,11 +71,6 @@ impl Reconciliation<'_> {
         let mut state = self.read_state(&objects, &cached.manifests, now).await?;
         let in_force = in_force(&cached.manifests, &state.observed, &state.placement, now);
         if let Cow::Owned(manifests) = &in_force.manifests {
-            if !context.cache.budget.covers_restored(manifests) {
-                let text = "the namespace is not reconciled: some manifests are invalid, and their last accepted specs exceed the \
-                    namespace's memory budget. Correct the manifests that were changed last";
-                return Err(WriteError::OverBudget(text.to_owned()));
-            }
             // Public data from peers or an earlier accepted spec is in force, and may refer to other keys and records.
             // The old state is dropped first, because each holds a copy of the responses.
             let secret_faults = std::mem::take(&mut state.observed.secret_faults);
@@ -141,7 +126,6 @@ impl Reconciliation<'_> {
             now,
         });
         observed.canary_period = context.settings.canary_period;
-        observed.genesis_budget = Some(context.cache.budget.genesis_budget(objects));
         observed.secret_faults = super::user_secrets::secret_faults(&context.writer, objects, manifests).await?;
         observed.account_faults = super::user_secrets::account_faults(&context.writer, objects, manifests).await?;
         observed.cluster_issuer = context.cluster_issuer.get(&context.writer, manifests).await?;

@@ -48,8 +48,7 @@ impl Reconciliation<'_> {
             differences.extend(lowering.node_port_difference(node));
             self.failures.note(ObjectRef::Node(node.clone()), differences);
         }
-        let mut children = lower(&lowering, self.context.cache.budget, &snapshot.objects)
-            .map_err(|error| WriteError::OverBudget(error.to_string()))?;
+        let mut children = lower(&lowering, &snapshot.objects);
         self.context
             .withdraw_refusal(self.namespace.as_str(), &snapshot.objects)
             .await;
@@ -65,7 +64,7 @@ impl Reconciliation<'_> {
     /// Runs the plan's steps that create keys, certificates, signing requests, and the ConfigMaps with signed public
     /// data or a genesis. Steps in back-off are skipped. Returns the number of successful steps.
     async fn write_steps(&mut self, snapshot: &NamespaceSnapshot, lowering: &LoweringContext<'_>) -> usize {
-        // Prune the back-off entries in every round, because a tenant can keep a reconciliation from reaching its end.
+        // Prune the back-off entries in every round, because constant changes can keep a reconciliation from reaching its end.
         let transactions = snapshot.plan.transactions.iter().map(BackoffKey::of_transaction);
         let pending: BTreeSet<_> = snapshot
             .plan

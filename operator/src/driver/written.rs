@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B256;
 
-use crate::child::{Child, ChildKind};
-use crate::json;
+use crate::child::{Child, ChildKind, digest};
 
 /// The generated objects that the current reconciliation has written.
 #[derive(Debug, Default)]
@@ -24,13 +23,13 @@ pub(super) struct WrittenChildren {
 impl WrittenChildren {
     pub(super) fn note(&mut self, child: &Child) {
         self.bodies
-            .insert((child.kind, child.name.clone()), json::digest(&child.body));
+            .insert((child.kind, child.name.clone()), digest(&child.body));
     }
 
     /// Exempts `child`, once, from the rule that a reconciliation never writes the same object body twice. If the
     /// stored object differs in the same way after the second write, a mutating admission controller is changing it.
     pub(super) fn allow_repeat(&mut self, child: &Child) {
-        if self.repeated.insert(json::digest(&child.body)) {
+        if self.repeated.insert(digest(&child.body)) {
             self.take(child);
         }
     }
@@ -39,7 +38,7 @@ impl WrittenChildren {
     /// object needs a write again: `true` then means that another client has reverted it, whereas a different body only
     /// means that the plan has changed.
     pub(super) fn take(&mut self, child: &Child) -> bool {
-        self.bodies.remove(&(child.kind, child.name.clone())) == Some(json::digest(&child.body))
+        self.bodies.remove(&(child.kind, child.name.clone())) == Some(digest(&child.body))
     }
 }
 

@@ -70,7 +70,7 @@ pub(crate) use signer::SIGNER_CONTAINER;
 pub(crate) use store::with_ephemeral_storage;
 pub(crate) use user_secrets::mounts_secret;
 
-use crate::cache::{BudgetExceeded, MemoryBudget, NamespaceObjects};
+use crate::cache::NamespaceObjects;
 use crate::child::Child;
 use node::NodeContext;
 
@@ -78,15 +78,7 @@ use node::NodeContext;
 ///
 /// Certificates are copied from the observation. After issuing a certificate, observe again before calling this
 /// function, or the old certificate would overwrite the new one.
-///
-/// # Errors
-///
-/// Fails as soon as the built objects and the `cached` ones together exceed the memory budget.
-pub fn lower(
-    lowering: &LoweringContext<'_>,
-    budget: MemoryBudget,
-    cached: &NamespaceObjects,
-) -> Result<Vec<Child>, BudgetExceeded> {
+pub fn lower(lowering: &LoweringContext<'_>, cached: &NamespaceObjects) -> Vec<Child> {
     let desired = lowering.desired;
     let genesis = desired
         .genesis
@@ -113,7 +105,7 @@ pub fn lower(
         let builder = lowering.builder(&ObjectRef::Node(node.clone()))?;
         Some(budget::budget(lowering, &builder, node))
     });
-    let all = lowering
+    let mut children: Vec<Child> = lowering
         .certificates()
         .chain(lowering.records())
         .chain(lowering.accepted())
@@ -126,10 +118,10 @@ pub fn lower(
         .chain(console::children(lowering))
         .chain(backup_pods::of_consortium(lowering).into_iter().flatten())
         .chain(amended)
-        .chain(held);
-    let mut children = budget.collect(cached, all)?;
+        .chain(held)
+        .collect();
     children.sort_by(|one, other| one.at().cmp(&other.at()));
-    Ok(children)
+    children
 }
 
 fn node_children(node: &NodeContext<'_>) -> Vec<Child> {

@@ -12,8 +12,8 @@ use futures::{StreamExt, stream};
 use tokio::net::TcpStream;
 use tracing::debug;
 
-use super::client::{RequestError, parse};
-use crate::json;
+use super::client::RequestError;
+use super::limits::{PARSED_BYTES_MAX, parse};
 
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum number of concurrent requests to the bridge agents (relayers) of one namespace. It limits the memory for
@@ -59,6 +59,6 @@ pub async fn ask_agents(agents: BTreeMap<AgentName, IpAddr>, before: &AgentAnswe
 async fn ask(address: SocketAddr) -> Result<AgentReport, RequestError> {
     let mut connection = Connection::over(TcpStream::connect(address).await?, "localhost", ()).await?;
     let body = connection.send(STATUS_PATH, None, STATUS_BYTES_MAX).await?;
-    let status: Status = parse(&body, json::COST_MAX / 2)?;
+    let status: Status = parse(&body, PARSED_BYTES_MAX / 2)?;
     Ok((&status).into())
 }

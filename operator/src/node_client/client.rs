@@ -28,15 +28,14 @@ use serde_json::{Value, json};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
 
-use super::limits::{self, GroupCounts};
+use super::limits::{self, GroupCounts, parse};
 use crate::apply::{WriteError, Writer};
+use crate::names;
 use crate::secrets::PublicFiles;
-use crate::{json, names};
 
 /// The timeout of one request to a node, including the connection setup.
 const TIMEOUT: Duration = Duration::from_secs(3);
-/// The maximum combined PEM size of an agency's admin certificate chain and trusted roots. They need their own limit,
-/// because they can stay cached after the memory budget has stopped counting their Secrets.
+/// The maximum combined PEM size of an agency's admin certificate chain and trusted roots.
 const CERTIFICATES_BYTES_MAX: usize = 128 << 10;
 
 /// The reason why a request to a node or bridge agent could not be sent or has failed.
@@ -118,8 +117,8 @@ pub struct RpcAddress {
     pub ip: IpAddr,
     /// The node's JSON-RPC port.
     pub port: u16,
-    /// The maximum memory, in bytes, that a response may take. Responses are untrusted, because a tenant can
-    /// impersonate its own nodes.
+    /// The maximum memory, in bytes, that a response may take. Responses are untrusted, because a node may be
+    /// compromised.
     pub response_bytes_max: usize,
 }
 
@@ -240,12 +239,6 @@ async fn round_trip<T: DeserializeOwned>(
     parse(&connection.send(path, Some(payload), limit).await?, limit)
 }
 
-/// Parses a JSON response into a value that takes at most `limit` bytes of memory.
-pub(super) fn parse<T: DeserializeOwned>(body: &[u8], limit: usize) -> Result<T, RequestError> {
-    let text = str::from_utf8(body).map_err(|error| RequestError::Answer(error.to_string()))?;
-    json::parse(text, limit).map_err(|error| RequestError::Answer(error.to_string()))
-}
-
 /// The TLS client certificate and key with which an agency's administrators authenticate to its nodes.
 #[derive(Debug)]
 pub struct AdminCredentials {
@@ -305,8 +298,8 @@ impl TlsConfigCache {
         if let Some(tls) = cached() {
             return Ok(tls);
         }
-        // Build one configuration at a time. A poll has 32 requests in flight, and each could read a Secret of 8 MB
-        // before the rate limiter knows its size.
+        // Build one configuration at a time. A poll has 32 requests in flight, and each would otherwise read
+        // the same key from the API server.
         let _guard = self.lock_of(namespace).lock_owned().await;
         if let Some(tls) = cached() {
             return Ok(tls);
@@ -355,7 +348,7 @@ fn admin_config(chain: &str, key: &str, trust: &str) -> Result<ClientConfig, Cre
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes()).map_err(|_| CredentialsError::Key)?;
     let chain = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<_, _>>()?;
     let mut config = tls::config(roots(trust)?, Some(ClientCertificate { chain, key }))?;
-    // The server chooses the size of its TLS session tickets, and no memory budget would cover them.
+    // The server chooses the size of its TLS session tickets, so they are not stored.
     config.resumption = Resumption::disabled();
     Ok(config)
 }

@@ -1,14 +1,17 @@
 //! Limits the memory that a node's response takes, including the copies that planning makes. Responses are untrusted,
-//! because a tenant can impersonate its own nodes.
+//! because a node may be compromised, and relays data from other agencies.
 
 use std::collections::BTreeMap;
 
 use althing_types::GroupId;
 use althing_types::status::{GroupStatus, NodeStatus};
+use serde::de::DeserializeOwned;
 
 use super::RequestError;
 use crate::events::truncate;
 
+/// The maximum estimated memory, in bytes, that one response may take once it is parsed.
+pub(crate) const PARSED_BYTES_MAX: usize = 8 << 20;
 /// The estimated memory, in bytes, that a plan uses for each sealer or peer in a node's report.
 const MEMBER_BYTES: usize = 128;
 /// The estimated memory, in bytes, of an empty group in a node's report. It is doubled because the nodes of a B-tree
@@ -20,6 +23,28 @@ pub type GroupCounts = BTreeMap<GroupId, usize>;
 
 pub(super) fn check(bytes: usize, limit: usize) -> Result<(), RequestError> {
     (bytes <= limit).then_some(()).ok_or(RequestError::TooLarge { limit })
+}
+
+/// Parses a JSON response. Fails if it is malformed, or if the parsed value would take more than `limit` bytes.
+pub(super) fn parse<T: DeserializeOwned>(body: &[u8], limit: usize) -> Result<T, RequestError> {
+    let text = str::from_utf8(body).map_err(|error| RequestError::Answer(error.to_string()))?;
+    let bytes = parsed_bytes(text);
+    if bytes > limit {
+        return Err(RequestError::Answer(format!(
+            "it would take {} KiB of memory, and {} are allowed",
+            bytes >> 10,
+            limit >> 10
+        )));
+    }
+    serde_json::from_str(text).map_err(|error| RequestError::Answer(truncate(&error.to_string())))
+}
+
+/// Estimates the bytes that a JSON text takes as a `serde_json::Value`. A megabyte of small objects can take a hundred
+/// megabytes once it is parsed.
+fn parsed_bytes(text: &str) -> usize {
+    let marks = [('{', 512), ('[', 128), (',', 64)];
+    let marks = marks.map(|(mark, bytes)| text.matches(mark).count() * bytes);
+    text.len() + marks.iter().sum::<usize>()
 }
 
 /// Truncates the strings in a node's report, and fails if the report would still take more than `limit` bytes during
@@ -82,6 +107,13 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn short_response_is_refused_when_it_has_many_small_objects() {
+        let text = format!("[{}0]", r#"{"a":0},"#.repeat(20_000));
+        let error = parse::<serde_json::Value>(text.as_bytes(), PARSED_BYTES_MAX).unwrap_err();
+        assert!(error.to_string().contains("KiB of memory"), "{error}");
+    }
 
     #[test]
     fn report_is_refused_when_many_groups_would_copy_it() {

@@ -14,4 +14,5 @@ pub use client::{
     fetch_removals, fetch_report, send, tls_over,
 };
 pub use limits::GroupCounts;
+pub(crate) use limits::PARSED_BYTES_MAX;
 pub use reports::{PollRate, PollResult, ReportCache};

@@ -37,7 +37,7 @@ use crate::lower::leaf;
 use crate::names;
 
 /// Builds the planner's view of a namespace. The caller must fill in `secret_faults`, `account_faults`, `cluster_issuer`,
-/// `agents`, `canary_period` and `genesis_budget`.
+/// `agents` and `canary_period`.
 pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let genesis = genesis(input.objects);
     let groups = group_names(input.manifests, &genesis);
@@ -99,8 +99,6 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         unconfirmed: pods.unconfirmed(),
         ended: annotated_groups(input.objects, names::annotation::ENDED),
         keeps_group_files: false,
-        // The driver fills this in from the memory budget.
-        genesis_budget: None,
         orphaned_ledgers: BTreeSet::new(),
         started: annotated_groups(input.objects, names::annotation::STARTED),
         restore: restore(input.objects),

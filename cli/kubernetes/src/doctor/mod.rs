@@ -157,7 +157,7 @@ async fn examine_namespace(client: Option<&Client>, snapshot: &NamespaceSnapshot
             subject(),
             Symptom::OperatorRefuses,
             why,
-            "see docs/guides/platform.md",
+            "correct or delete that object; the operator then resumes by itself",
         )),
         OperatorStatus::Unknown(why) => Some(Finding::warning(subject(), Symptom::OperatorUnknown, why, advice)),
     };

@@ -1,18 +1,14 @@
-//! The operator does nothing for a writer that the writer could not do, and one namespace has a budget (ADR 0041).
-
-use std::collections::BTreeSet;
-use std::time::Instant;
+//! The operator does nothing for a writer that the writer could not do (ADR 0041), and a fault in one namespace stops no other.
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator, Options, definitions};
 use anyhow::{Context, ensure};
 use k8s_openapi::api::apps::v1::StatefulSet;
-use k8s_openapi::api::core::v1::{ConfigMap, Secret};
-use k8s_openapi::api::policy::v1::PodDisruptionBudget;
-use kube::api::{DeleteParams, ListParams, PostParams};
+use k8s_openapi::api::core::v1::Secret;
+use kube::api::PostParams;
 use serde_json::{Value, json};
 
-use super::consortium::{API, CONVERGENCE, PROMISED, bare, delete_kept, manifests, node, uid, whole};
+use super::consortium::{API, CONVERGENCE, PROMISED, bare, delete_kept, node, uid, whole};
 use super::kubectl::Plugin;
 
 /// A Consortium and an Agency without nodes.
@@ -196,33 +192,6 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
     Ok(())
 }
 
-/// Each new object changes the count in the refusal. The operator writes it once in 5 s, however slow the machine is.
-async fn check_reports_are_rate_limited(tenant: &Case) -> anyhow::Result<()> {
-    let started = Instant::now();
-    let mut texts = BTreeSet::new();
-    for number in 0..30 {
-        let metadata =
-            json!({"name": format!("small-{number}"), "labels": {"app.kubernetes.io/managed-by": "althing"}});
-        tenant
-            .apply(&json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata}).to_string())
-            .await?;
-        texts.insert(tenant.api::<ConfigMap>().get("althing.operator").await?.data);
-    }
-    let writes = texts.len() as u64 - 1;
-    let seconds = started.elapsed().as_secs();
-    ensure!(
-        writes <= 1 + seconds / 5,
-        "the claim was written {writes} times in {seconds} s"
-    );
-    tenant
-        .eventually("the refusal to be updated", CONVERGENCE, || async {
-            let text = tenant.api::<ConfigMap>().get("althing.operator").await?.data;
-            ensure!(writes > 0 || !texts.contains(&text));
-            Ok(())
-        })
-        .await
-}
-
 /// A refused namespace has no plan that would notice the failure of another sealer.
 async fn check_evictions_are_blocked(tenant: &Case) -> anyhow::Result<()> {
     let labels =
@@ -244,45 +213,6 @@ async fn check_evictions_are_blocked(tenant: &Case) -> anyhow::Result<()> {
         ])
         .await?;
     tenant.delete("ledgernode/drained").await.map(drop)
-}
-
-/// The manifests of 40 Nodes fit into 1 MiB, and their children do not.
-async fn check_children_are_counted_first(tenant: &Case) -> anyhow::Result<()> {
-    let refusal = || tenant.kubectl(&["get", "configmap/althing.operator", "--output=jsonpath={.data.refusal}"]);
-    let nodes = (0..40).map(|n| format!("{API}\nkind: Node\nmetadata: {{name: n{n}}}\nspec: {{agency: large}}\n---\n"));
-    tenant.apply(&nodes.collect::<String>()).await?;
-    // No Node may reach the operator after its Agency, or the earlier ones would get their children.
-    tenant
-        .kubectl(&[
-            "wait",
-            "ledgernodes",
-            "--all",
-            "--for=condition=Ready=False",
-            "--timeout=120s",
-        ])
-        .await?;
-    tenant
-        .apply(&format!(
-            "{API}\nkind: Agency\nmetadata: {{name: large}}\nspec: {{consortium: trade}}"
-        ))
-        .await?;
-    tenant
-        .eventually("the refusal", CONVERGENCE, || async {
-            let text = refusal().await?;
-            ensure!(text.contains("for its manifests would exceed 1 MiB"), "{text}");
-            Ok(())
-        })
-        .await?;
-    ensure!(uid(tenant, "configmap/n0-config").await?.is_none());
-    tenant
-        .kubectl(&["delete", "ledgernodes", "--all", "--wait=false"])
-        .await?;
-    tenant
-        .eventually("the refusal to be withdrawn", CONVERGENCE, || async {
-            ensure!(refusal().await?.is_empty());
-            Ok(())
-        })
-        .await
 }
 
 pub(crate) async fn stateful_set_is_refused_when_it_could_fail_a_list(case: Case) -> anyhow::Result<()> {
@@ -310,108 +240,49 @@ pub(crate) async fn stateful_set_is_refused_when_it_could_fail_a_list(case: Case
     Ok(())
 }
 
-/// The API server bounds no name of a PodDisruptionBudget, and the URL of a list's next page contains the last name.
-pub(crate) async fn neighbour_is_served_when_a_list_cannot_end(case: Case) -> anyhow::Result<()> {
-    let (mut operator, tenant) = start(&case, "ALTHING_NAMESPACE_MIB", "16").await?;
-    operator.halt().await?;
-    let budgets = tenant.api::<PodDisruptionBudget>();
-    for number in 0..21 {
-        let name = format!("{number}{}", "x".repeat(60_000));
-        let budget = json!({"metadata": {"name": name, "labels": {"app.kubernetes.io/managed-by": "althing"}}});
-        budgets
-            .create(&PostParams::default(), &serde_json::from_value(budget)?)
-            .await?;
-    }
-    for namespace in [&case, &tenant] {
-        namespace.apply(&registrar("{managed: {}}")).await?;
-    }
-    operator.restart()?;
-    whole(&case, CONVERGENCE).await?;
-    Object::of(&tenant, "consortiums", "trade")
-        .wait_for_event("OverBudget")
-        .await?;
-    ensure!(
-        uid(&tenant, "secret/trade-chain-key").await?.is_none(),
-        "it was planned from a part of its objects"
-    );
-    budgets
-        .delete_collection(&DeleteParams::default(), &ListParams::default())
-        .await?;
-    whole(&tenant, CONVERGENCE).await?;
-    operator.stop().await
-}
-
-pub(crate) async fn neighbour_is_served_when_a_budget_is_exceeded(case: Case) -> anyhow::Result<()> {
-    let (operator, tenant) = start(&case, "ALTHING_NAMESPACE_MIB", "1").await?;
+pub(crate) async fn neighbour_is_served_when_an_object_cannot_be_parsed(case: Case) -> anyhow::Result<()> {
+    let (operator, tenant) = start(&case, "ALTHING_CONCURRENCY", "1").await?;
     tenant.apply(&registrar("{managed: {}}")).await?;
     whole(&tenant, CONVERGENCE).await?;
-    for name in ["junk-0", "junk-1"] {
-        let metadata = json!({"name": name, "labels": {"app.kubernetes.io/managed-by": "althing"}});
-        let junk = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"junk": "x".repeat(600_000)}});
-        tenant.apply(&junk.to_string()).await?;
-    }
-    Object::of(&tenant, "consortiums", "trade")
-        .wait_for_event("OverBudget")
-        .await?;
-    check_reports_are_rate_limited(&tenant).await?;
-    tenant
-        .apply(&format!(
-            "{API}\nkind: Agency\nmetadata: {{name: late}}\nspec: {{consortium: trade}}"
-        ))
-        .await?;
-    case.apply(&manifests(1)).await?;
-    whole(&case, CONVERGENCE).await?;
-    operator
-        .shows(
-            &format!(
-                "althing_node_running{{namespace=\"{}\",node=\"node-0\"}} 1",
-                case.namespace()
-            ),
-            CONVERGENCE,
-        )
-        .await?;
-    ensure!(
-        uid(&tenant, "secret/late-ca-key").await?.is_none(),
-        "it was planned from a part of its objects"
-    );
-    let claim = "configmap/althing.operator";
-    let own = tenant
-        .kubectl(&["get", claim, "--output=jsonpath={.data.namespace}"])
-        .await?;
-    for (holder, is_reported) in [("elsewhere", false), (own.trim(), true)] {
-        let patch = json!({"data": {"namespace": holder}}).to_string();
-        tenant.kubectl(&["patch", claim, "-p", &patch]).await?;
-        tenant
-            .eventually("only the holder to report the budget", CONVERGENCE, || async {
-                let page = operator.page("/metrics").await?;
-                ensure!(page.contains("althing_namespace_over_budget{") == is_reported);
-                Ok(())
-            })
-            .await?;
-    }
-    check_evictions_are_blocked(&tenant).await?;
-    // The other one was dropped, and no event of a watch brings it again.
-    tenant.delete("configmap/junk-0").await?;
-    whole(&tenant, CONVERGENCE).await?;
-
+    let metadata = json!({"name": "junk", "labels": {"app.kubernetes.io/managed-by": "althing"}});
+    let junk = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {"junk": "x"}});
+    tenant.apply(&junk.to_string()).await?;
     // The API server stores this time, and the operator's parser refuses it. A change of the time alone is ignored.
     let late = json!([
         {"op": "replace", "path": "/metadata/managedFields/0/time", "value": "9999-12-31T23:59:59Z"},
         {"op": "replace", "path": "/metadata/managedFields/0/manager", "value": "late"},
     ]);
     tenant
-        .kubectl(&["patch", "configmap/junk-1", "--type=json", "-p", &late.to_string()])
+        .kubectl(&["patch", "configmap/junk", "--type=json", "-p", &late.to_string()])
         .await?;
     let plugin = Plugin::new(&tenant)?;
     tenant
         .eventually("doctor to name the object", CONVERGENCE, || async {
             let said = plugin.run(&["doctor"]).await?;
-            ensure!(said.out.contains("until ConfigMap junk-1 is corrected"), "{said:?}");
+            ensure!(said.out.contains("until ConfigMap junk is corrected"), "{said:?}");
             Ok(())
         })
         .await?;
-    tenant.delete("configmap/junk-1").await?;
-    check_children_are_counted_first(&tenant).await?;
+    let counted = r#"althing_reconcile_errors_total{kind="Namespace",reason="Unreadable"}"#;
+    operator.shows(counted, CONVERGENCE).await?;
+
+    tenant
+        .apply(&format!(
+            "{API}\nkind: Agency\nmetadata: {{name: late}}\nspec: {{consortium: trade}}"
+        ))
+        .await?;
+    check_evictions_are_blocked(&tenant).await?;
+    case.apply(&registrar("{managed: {}}")).await?;
+    whole(&case, CONVERGENCE).await?;
+    ensure!(
+        uid(&tenant, "secret/late-ca-key").await?.is_none(),
+        "it was planned from a part of its objects"
+    );
+
+    tenant.delete("configmap/junk").await?;
+    whole(&tenant, CONVERGENCE).await?;
+    let refusal = tenant.kubectl(&["get", "configmap/althing.operator", "--output=jsonpath={.data.refusal}"]);
+    ensure!(refusal.await?.is_empty(), "the refusal was not withdrawn");
     operator.stop().await
 }
 

@@ -41,7 +41,6 @@ pub(crate) fn all() -> Vec<NamedCase> {
             let round = case!(sample::sample_is_ready_and_seals_within_three_minutes);
             let mut cases = vec![round; sample::rounds()];
             cases.extend([
-                case!(platform::tenant_gets_its_own_watch_when_its_objects_are_large),
                 case!(sample::an_operator_of_one_namespace_does_the_same, Form::Namespaced),
                 case!(
                     platform::sample_is_used_when_a_platform_enforces_rules,

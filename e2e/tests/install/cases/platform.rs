@@ -4,8 +4,6 @@ use althing_e2e::cluster::{Case, LOOKUP, documents, lookup_pod};
 use althing_e2e::operator::four_agencies;
 use althing_e2e::{Page, Shell};
 use anyhow::{Context, ensure};
-use k8s_openapi::api::core::v1::ConfigMap;
-use kube::api::PostParams;
 use serde_json::json;
 
 use crate::site::{CONVERGENCE, SAMPLE, Site};
@@ -54,29 +52,6 @@ pub(crate) async fn sample_is_used_when_a_platform_enforces_rules(site: &Site) -
     site.is_whole().await?;
     site.is_untouched(&traces, "connecting an application").await?;
     node_resolves_a_peer_when_its_pod_is_isolated(case).await
-}
-
-/// The API server sends each of them as 6 MB, so that the first page is too long.
-pub(crate) async fn tenant_gets_its_own_watch_when_its_objects_are_large(site: &Site) -> anyhow::Result<()> {
-    site.case().own_namespace("tenant").await?;
-    let tenant = site.case().within("tenant");
-    let system = tenant.within(site.form().system());
-    for name in ["large-0", "large-1", "large-2"] {
-        let metadata = json!({"name": name, "labels": {"app.kubernetes.io/managed-by": "althing"}});
-        let large = serde_json::from_value(json!({"metadata": metadata, "data": {"text": "<".repeat(1_000_000)}}))?;
-        tenant.api::<ConfigMap>().create(&PostParams::default(), &large).await?;
-    }
-    site.install_by_kubectl().await?;
-    system
-        .eventually("the operator to list everything", CONVERGENCE, || async {
-            let log = system.kubectl(&["logs", "deployment/althing-operator"]).await?;
-            ensure!(
-                log.contains("a watch of its own") && log.contains("every watch has listed its objects"),
-                "{log}"
-            );
-            Ok(())
-        })
-        .await
 }
 
 /// Nodes dial before the test cluster isolates their new pods, so only a later connection shows that egress is allowed.

@@ -140,6 +140,7 @@ pub(crate) async fn packaged_charts_and_images_run_the_kubernetes_tutorial(site:
 }
 
 /// Returns the guide's commands for Helm, with the packaged charts in `release` and the images that the cluster has.
+/// The operator watches all namespaces, as the tutorial's does, because the tutorial creates its namespace later.
 fn helm_installation(release: &Path) -> anyhow::Result<String> {
     let mut commands = Page::read("guides/install.md")?
         .section("## Install with Helm")?
@@ -150,5 +151,8 @@ fn helm_installation(release: &Path) -> anyhow::Result<String> {
         ensure!(commands.contains(&folder), "the guide does not install{folder}");
         commands = commands.replace(&folder, &format!(" '{}'", package.display()));
     }
+    let listed = "'watch.namespaces={trade}'";
+    ensure!(commands.contains(listed), "the guide does not set {listed}");
+    commands = commands.replace(listed, "watch.allNamespaces=true");
     Ok(commands.replace("registry.example.com", "localhost"))
 }

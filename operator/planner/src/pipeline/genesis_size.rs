@@ -1,4 +1,4 @@
-//! Refuses a new Group whose `spec.genesis.accounts` would exceed a node's ConfigMap or the namespace's memory budget.
+//! Refuses a new Group whose `spec.genesis.accounts` would exceed a node's ConfigMap.
 //! The check runs before the genesis is recorded, while it can still be changed.
 
 use std::collections::BTreeMap;
@@ -10,57 +10,31 @@ use crate::kinds::group::PlannedGroup;
 use crate::kinds::group::inventory::groups_run;
 use crate::kinds::{Context, PlanError};
 use crate::name::{GroupName, NodeName};
-use crate::plan::cost;
 
-/// The maximum total size of the genesis files in one node's ConfigMap, in KiB. The operator may use 8 MiB to parse an
-/// object, and estimates a list of small accounts at eleven times its text size.
+/// The maximum total size of the genesis files in one node's ConfigMap, in KiB. A ConfigMap holds 1 MiB, and the
+/// rest is left for the node's other files.
 pub(super) const NODE_KIB_MAX: usize = 600;
-/// The number of copies of a genesis in addition to one per member: the genesis record and the Group's accepted spec.
-const RECORDS: usize = 2;
 
-/// The bytes that genesis documents occupy in each node's ConfigMap and in the namespace's memory budget.
+/// The bytes that genesis documents occupy in each node's ConfigMap.
 #[derive(Default)]
-struct Taken {
-    by_node: BTreeMap<NodeName, usize>,
-    in_namespace: usize,
-}
+struct Taken(BTreeMap<NodeName, usize>);
 
 impl Taken {
     fn add(&mut self, document: &str, members: Vec<NodeName>) {
-        self.in_namespace += copies(document, &members);
         for node in members {
-            *self.by_node.entry(node).or_default() += document.len();
+            *self.0.entry(node).or_default() += document.len();
         }
     }
 
-    /// Explains why another genesis document does not fit, or returns `None` if it does. `available` is the namespace's
-    /// budget in bytes. The message omits the free space, which changes with every status update.
-    fn lack(&self, document: &str, members: &[NodeName], available: Option<usize>) -> Option<String> {
-        let is_full = |node: &&NodeName| self.by_node.get(*node).unwrap_or(&0) + document.len() > NODE_KIB_MAX << 10;
-        if let Some(node) = members.iter().find(is_full) {
-            return Some(format!(
-                "with these accounts, the genesis files of Node {node} would exceed {NODE_KIB_MAX} KiB; list fewer accounts, or choose \
-                 other members"
-            ));
-        }
-        let needed = copies(document, members);
-        (self.in_namespace + needed > available?).then(|| {
-            format!(
-                "the {} copies of the genesis would take {} KiB, more than the namespace's budget has left; list fewer accounts, or have \
-                 the operator's ALTHING_NAMESPACE_MIB raised",
-                members.len() + RECORDS,
-                needed >> 10
-            )
-        })
+    /// Returns the first of `members` whose ConfigMap has no room for another genesis document.
+    fn full_node<'a>(&self, document: &str, members: &'a [NodeName]) -> Option<&'a NodeName> {
+        let is_full = |node: &&NodeName| self.0.get(*node).unwrap_or(&0) + document.len() > NODE_KIB_MAX << 10;
+        members.iter().find(is_full)
     }
-}
-
-fn copies(document: &str, members: &[NodeName]) -> usize {
-    cost::cached(document) * (members.len() + RECORDS)
 }
 
 impl Outcomes {
-    /// Stalls each new Group whose genesis accounts exceed the size limits. Recorded groups are counted first, and then
+    /// Stalls each new Group whose genesis accounts exceed the size limit. Recorded groups are counted first, and then
     /// new ones by ascending number.
     pub(super) fn refuse_oversized_genesis(&mut self, ctx: &Context<'_>) {
         let mut new: Vec<_> = self.groups.values().flatten().filter(|it| it.is_new).collect();
@@ -94,14 +68,15 @@ impl Outcomes {
             let name = &planned.group.name;
             let document = &planned.genesis.document;
             let members = members(name);
-            let lack = taken.lack(document, &members, ctx.observed.genesis_budget);
-            if let Some(lack) = lack
-                && can_be_refused(planned)
-            {
-                let text = format!("spec.genesis.accounts: {lack}");
-                refused.push((name.clone(), Err(PlanError::stalled(Reason::InvalidSpec, text))));
-            } else {
-                taken.add(document, members);
+            match taken.full_node(document, &members) {
+                Some(node) if can_be_refused(planned) => {
+                    let text = format!(
+                        "spec.genesis.accounts: with these accounts, the genesis files of Node {node} would exceed \
+                         {NODE_KIB_MAX} KiB; list fewer accounts, or choose other members"
+                    );
+                    refused.push((name.clone(), Err(PlanError::stalled(Reason::InvalidSpec, text))));
+                }
+                _ => taken.add(document, members),
             }
         }
         self.groups.extend(refused);

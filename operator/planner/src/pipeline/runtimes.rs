@@ -58,7 +58,7 @@ impl NodeRuntime {
 }
 
 /// Fails if `bytes`, the total size of the node files planned so far, exceeds 32 MiB. Every node has a copy of its
-/// groups' files, so small manifests could otherwise demand gigabytes (ADR 0050).
+/// groups' files, so small manifests could otherwise demand gigabytes (ADR 0121).
 fn check_size(bytes: usize) -> Outcome<()> {
     const MIB_MAX: usize = 32;
     if bytes <= MIB_MAX << 20 {

@@ -17,7 +17,7 @@ pub const KEY_FILE: &str = "agent.key";
 /// in the Secret.
 pub const URLS_FILE: &str = "urls";
 /// The maximum number of bridge agents (relayers) in one namespace. Each has a copy of its allow list, so small
-/// manifests could otherwise demand gigabytes (ADR 0050).
+/// manifests could otherwise demand gigabytes (ADR 0121).
 pub const AGENTS_MAX: usize = 64;
 
 /// The number of characters to which each message from a bridge agent (relayer) is truncated.

@@ -15,7 +15,6 @@
 
 pub mod agent;
 pub mod console;
-pub mod cost;
 pub mod file;
 pub mod identity;
 mod observed;

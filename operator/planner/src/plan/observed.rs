@@ -50,9 +50,6 @@ pub struct Observed {
     /// Whether a node keeps the files of a group that is no longer in the plan, and so continues to run it. This is
     /// true for folders and false for ConfigMaps.
     pub keeps_group_files: bool,
-    /// The bytes that all copies of genesis documents may take, as [`cached`](crate::plan::cost::cached) counts them.
-    /// `None` means no limit.
-    pub genesis_budget: Option<usize>,
     /// The ledgers in nodes' data folders whose genesis file is missing. They are detected only on a single machine.
     pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
     /// The groups that a node may have run, even if its folder has since been lost. On Kubernetes, these are the

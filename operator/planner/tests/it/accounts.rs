@@ -81,13 +81,13 @@ fn new_group_that_would_overfill_a_node_is_not_recorded() {
 }
 
 #[test]
-fn lost_record_is_written_again_although_there_is_no_capacity() {
+fn lost_record_is_written_again_before_a_new_group_takes_its_space() {
     let (three, mut edge) = with_full_nodes();
     edge.observed.genesis.remove("group-4");
     edge.observed.statuses.clear();
-    edge.observed.genesis_budget = Some(0);
-    edge.converge(&three, "trade", now());
+    edge.converge(&with_group(&three, 3, &large()), "trade", now());
     assert!(edge.observed.genesis.contains_key("group-4"));
+    assert!(!edge.observed.genesis.contains_key("group-3"));
 }
 
 #[test]

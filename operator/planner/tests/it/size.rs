@@ -1,4 +1,4 @@
-//! Small manifests do not multiply into a large plan (ADR 0050).
+//! Small manifests do not multiply into a large plan (ADR 0121).
 
 use althing_planner::name::GroupName;
 use althing_planner::plan::NamespacePlan;

@@ -82,7 +82,7 @@ impl Survey {
             contents: summarise(spec, &items, &fingerprints(&state.locations, &state.observed), record),
             needed,
             suspect,
-            target: crate::json::digest(&json!(spec.target)),
+            target: crate::child::digest(&json!(spec.target)),
             supersedes: spec.supersedes.clone(),
             open_restore: if is_completed {
                 None
@@ -200,7 +200,7 @@ fn has_observed_key(snapshot: &NamespaceSnapshot, name: &str, secret: &Secret) -
 /// Converts a Secret, and adds its size to `bytes`. Fails if that sum is too large for a backup.
 fn counted(secret: &Secret, bytes: &mut usize) -> anyhow::Result<Item> {
     let item = Item::of_secret(secret)?;
-    *bytes += crate::json::weight(&json!(item));
+    *bytes += json!(item).to_string().len();
     check_size(*bytes)?;
     Ok(item)
 }

@@ -139,7 +139,7 @@ impl Transfer<'_> {
                 .builder
                 .child(ChildKind::ConfigMap, name, Retention::Owned, content)
                 .body;
-            // Without the operator's labels, the ConfigMap is neither charged to the memory budget nor pruned.
+            // Without the operator's labels, the ConfigMap is neither cached nor pruned.
             body["metadata"]["labels"] = json!(self.builder.template.labels);
             Box::pin(writer.create_unwatched(self.namespace(), &target, &body)).await?;
         }

@@ -25,7 +25,7 @@ use kube::core::ObjectMeta;
 use serde_json::{Value, json};
 
 use super::{LiveValues, Volume, leaf, lower};
-use crate::cache::{Entry, Item, MemoryBudget, NamespaceObjects};
+use crate::cache::{Entry, Item, NamespaceObjects};
 use crate::child::{Child, ChildKind};
 use crate::names::annotation;
 use crate::testing::{Fixture, applied, node};
@@ -373,7 +373,7 @@ fn held_node_receives_new_files_and_keeps_the_rest_of_its_config_map() {
     let item = Item::Child(live.kind, live.body.to_string().into(), None);
     let entry = Entry::of(&ObjectMeta::default(), item);
     let cached = NamespaceObjects::from([((live.kind.into(), live.name.clone()), entry.into())]);
-    let children = lower(&fixture.lowering(), MemoryBudget::default(), &cached).unwrap();
+    let children = lower(&fixture.lowering(), &cached);
     let amended = children.iter().find(|child| child.at() == live.at()).unwrap();
     let mut expected = live.body["data"].clone();
     expected["nodes.json"] = json!("amended");
@@ -413,7 +413,7 @@ fn object_has_no_children_when_external_or_without_uid() {
     };
     desired.processes.push(stranger);
     lowering.desired = &desired;
-    let children = lower(&lowering, MemoryBudget::default(), &NamespaceObjects::new()).unwrap();
+    let children = lower(&lowering, &NamespaceObjects::new());
     assert!(
         children
             .iter()

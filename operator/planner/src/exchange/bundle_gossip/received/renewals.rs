@@ -4,7 +4,7 @@
 //! it serves wherever the present certificate does. Otherwise the registrar could disconnect all nodes at any time.
 
 use super::admit::Arrivals;
-use super::{is_plain, root_of};
+use super::{is_short, root_of};
 use crate::exchange::bundle_gossip::{Contents, Record};
 use crate::kinds::Context;
 use crate::kinds::certificate::Certificate;
@@ -45,7 +45,7 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
             .filter(|(of, _)| of == name)
             .filter_map(|(_, pem)| Certificate::read(pem).ok())
             // The sender controls any text around the certificate, and that text would reach the nodes' files.
-            .filter(|it| is_plain(&it.pem) && it.pem.matches("-----BEGIN").count() == 1)
+            .filter(|it| is_short(&it.pem) && it.pem.matches("-----BEGIN").count() == 1)
             .filter(|it| it.info.key() == present.info.key())
             .filter(|it| it.info.not_before > present.info.not_before && it.info.is_valid_at(ctx.now))
             .filter_map(|it| Some((root_of(chain, &it)?, it)))

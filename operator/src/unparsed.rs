@@ -1,71 +1,15 @@
-//! Parses untrusted JSON within a memory limit.
-//!
-//! A megabyte of small JSON objects can take a hundred megabytes once it is parsed. The parsed size, called the *cost*,
-//! is therefore estimated from the text first.
+//! Carries Kubernetes objects as JSON text, so that each object of a list or watch is parsed by itself.
 
 use std::borrow::Cow;
 use std::marker::PhantomData;
 
-use alloy_primitives::{B256, keccak256};
-pub(crate) use althing_planner::plan::cost::parsed as cost;
 use kube::Resource;
 use kube::core::ObjectMeta;
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use serde_json::Value;
 use serde_json::value::RawValue;
-use tokio::runtime::{Handle, RuntimeFlavor};
 
 use crate::events::truncate;
-
-/// The maximum estimated memory ([`cost`]), in bytes, that one JSON text may take once it is parsed.
-pub(crate) const COST_MAX: usize = 8 << 20;
-/// The estimated parsed size, in bytes, above which a JSON text is parsed in `block_in_place`, so that it does not hold
-/// up other tasks.
-const INLINE_COST_MAX: usize = 512 << 10;
-
-/// Estimates the size of a request body for the rate limiter: the bytes of its strings and keys, plus a quarter of what
-/// [`cost`] adds for its structure.
-pub(crate) fn weight(value: &Value) -> usize {
-    match value {
-        Value::String(text) => text.len(),
-        Value::Array(items) => items.iter().fold(16, |sum, item| sum + 16 + weight(item)),
-        Value::Object(fields) => fields
-            .iter()
-            .fold(112, |sum, (key, field)| sum + 16 + key.len() + weight(field)),
-        _ => 0,
-    }
-}
-
-/// Returns the hash of a JSON value, to be kept for later comparison instead of a copy. Long-lived copies would use
-/// memory that a namespace's memory budget does not count.
-pub(crate) fn digest(value: &Value) -> B256 {
-    keccak256(value.to_string())
-}
-
-/// Why a JSON text was not parsed.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum ParseError {
-    #[error("it would take {} KiB of memory, and {} are allowed", .cost >> 10, .limit >> 10)]
-    TooLarge { cost: usize, limit: usize },
-    #[error("{}", truncate(&.0.to_string()))]
-    Malformed(serde_json::Error),
-}
-
-/// Parses a JSON text. Fails if it is malformed, or if its estimated parsed size ([`cost`]) exceeds `limit` bytes.
-pub(crate) fn parse<T: DeserializeOwned>(text: &str, limit: usize) -> Result<T, ParseError> {
-    let cost = cost(text);
-    if cost > limit {
-        return Err(ParseError::TooLarge { cost, limit });
-    }
-    let parse = || serde_json::from_str(text).map_err(ParseError::Malformed);
-    let has_workers = || Handle::try_current().is_ok_and(|it| it.runtime_flavor() == RuntimeFlavor::MultiThread);
-    if cost > INLINE_COST_MAX && has_workers() {
-        tokio::task::block_in_place(parse)
-    } else {
-        parse()
-    }
-}
 
 /// A Kubernetes object as raw JSON, of which only the name, namespace, UID and resource version are parsed.
 ///
@@ -79,16 +23,9 @@ pub(crate) struct Unparsed<K> {
 }
 
 impl<K: DeserializeOwned> Unparsed<K> {
-    pub(crate) fn bytes(&self) -> usize {
-        self.text.get().len()
-    }
-
-    pub(crate) fn cost(&self) -> usize {
-        cost(self.text.get())
-    }
-
-    pub(crate) fn parse(&self) -> Result<K, ParseError> {
-        parse(self.text.get(), COST_MAX)
+    /// Parses the whole object. The error is the parser's message, truncated because it can quote a long value.
+    pub(crate) fn parse(&self) -> Result<K, String> {
+        serde_json::from_str(self.text.get()).map_err(|error| truncate(&error.to_string()))
     }
 }
 
@@ -180,10 +117,6 @@ mod tests {
         for (fields, why) in [
             (r#""time":"9999-12-31T23:59:59Z""#.to_owned(), "line 1"),
             (format!(r#""fieldsV1":{deep}"#), "recursion limit"),
-            (
-                format!(r#""fieldsV1":[{}0]"#, r#"{"a":0},"#.repeat(20_000)),
-                "KiB of memory",
-            ),
         ] {
             let text = format!(
                 r#"{{"type":"ADDED","object":{{"metadata":{{"name":"odd","managedFields":[{{{fields}}}]}}}}}}"#
@@ -192,7 +125,7 @@ mod tests {
                 panic!("another event");
             };
             assert_eq!(object.name_any(), "odd");
-            let error = object.parse().unwrap_err().to_string();
+            let error = object.parse().unwrap_err();
             assert!(error.contains(why), "{error}");
         }
     }
