@@ -405,7 +405,7 @@ mod tests {
             serde_json::json!({"id": "", "subject": subject, "from": from, "to": to, "votes": 1, "needed": 2, "stage": stage})
         });
         let status =
-            serde_json::json!({"object": {"group": "group-1"}, "conditions": [], "details": {"changes": changes}});
+            serde_json::json!({"object": {"group": "group-1"}, "conditions": [], "facts": {"changes": changes}});
         let status: ObjectStatus = serde_json::from_value(status).unwrap();
         assert_eq!(admitted(&status).collect::<Vec<_>>(), ["invited"]);
     }

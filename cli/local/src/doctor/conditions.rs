@@ -98,7 +98,7 @@ mod tests {
                 variants::<ConditionStatus>().flat_map(|it| variants::<Reason>().map(move |reason| (it, reason)))
             {
                 let condition = json!({"type": kind, "status": truth, "reason": reason, "message": "m", "lastTransitionTime": "2026-01-01T00:00:00Z"});
-                let recorded = json!({"object": {"group": "group-1"}, "conditions": [condition], "details": {}});
+                let recorded = json!({"object": {"group": "group-1"}, "conditions": [condition], "facts": {}});
                 let found = examine(&status, &[serde_json::from_value(recorded).unwrap()], &[]);
                 let is_asked_for = kind == ConditionType::Suspended || reason == Reason::Suspended;
                 if truth != kind.when_healthy()

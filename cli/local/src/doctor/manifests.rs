@@ -100,8 +100,7 @@ mod tests {
     fn permission_that_is_not_in_force_is_a_warning() {
         for (reason, is_found) in [(Reason::PermissionDiffers, true), (Reason::ChainDiffers, false)] {
             let mut status: ObjectStatus =
-                serde_json::from_value(json!({"object": {"group": "group-1"}, "conditions": [], "details": {}}))
-                    .unwrap();
+                serde_json::from_value(json!({"object": {"group": "group-1"}, "conditions": [], "facts": {}})).unwrap();
             let found = ConditionUpdate::new(
                 ConditionType::InSync,
                 ConditionStatus::False,

@@ -227,7 +227,8 @@ pub struct ObjectStatus {
     pub object: ObjectRef,
     /// The object's conditions, in the order of [`ConditionType`].
     pub conditions: Vec<Condition>,
-    /// The status fields other than conditions.
+    /// The status fields other than conditions. State directories store them under the key `facts`.
+    #[serde(rename = "facts")]
     pub details: StatusDetails,
 }
 
