@@ -83,6 +83,10 @@ impl ObjectCache {
             // Different Events are cached under the name of one object, so their versions prove nothing.
             return None;
         }
+        if !entry.name.is_ascii() {
+            // Names that differ only in invalid UTF-8 are equal in JSON, so the cached object may be another one.
+            return None;
+        }
         let known = self.entry(namespace, entry.kind(), &entry.name);
         let known = known.map(|known| (known.cached_at, known.resource_version.clone()));
         let tombstones = self.tombstones();
@@ -366,6 +370,16 @@ mod tests {
         assert_eq!(before(&entry("deleted", "2", "4")).as_deref(), Some("8"));
         assert_eq!(before(&entry("changed", "1", "9")), None);
         assert_eq!(before(&entry("other", "3", "1")), None);
+    }
+
+    #[test]
+    fn no_restore_is_detected_when_two_names_are_equal_in_json() {
+        let cache = ObjectCache::default();
+        cache.put("a", entry("a\u{fffd}", "2", "2"));
+        assert_eq!(
+            cache.version_before("a", &entry("a\u{fffd}", "1", "1"), cache.now()),
+            None
+        );
     }
 
     #[test]
