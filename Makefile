@@ -22,8 +22,9 @@ up: ## Build and start a sample consortium on this machine; SAMPLE=deploy/sample
 	@scripts/setup.sh build
 	@if grep -rqs '^kind: Bridge' $(SAMPLE); then scripts/setup.sh bridge; fi
 	@echo; echo '=== building althing, althing-node, althing-bridge and althing-signer; the first build takes several minutes'
+	@# A node that moves out of MongoDB still needs the driver. Its manifests then name only the address of that database.
 	@cargo build --locked -p althing-local -p althing-node -p althing-bridge -p althing-signer \
-		$$(if grep -rqsE '^[^#]*engine"?: *.?MongoDB' $(SAMPLE); then echo --features mongodb; fi)
+		$$(if grep -rqsE '^[^#]*(engine"?: *.?MongoDB|mongodb://)' $(SAMPLE); then echo --features mongodb; fi)
 	@$(BIN)/althing up -f $(SAMPLE) --canary-seconds 3
 
 down: ## Stop the sample consortium; keys and ledgers are kept

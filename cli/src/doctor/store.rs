@@ -64,7 +64,11 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
 fn of_member(status: &NamespaceStatus, node: &NodeState, member: &MemberState) -> Option<Finding> {
     let store = member.store.as_ref()?;
     let location = Subject::member(&node.name, member.group);
-    let mut why = format!("{} at {}", store.engine, store.address);
+    let mut why = store.engine.to_string();
+    // The address is unknown if the node has refused the connection's files.
+    if !store.address.is_empty() {
+        why = format!("{why} at {}", store.address);
+    }
     why.extend(store.percent.map(|percent| format!(": {percent} % are copied")));
     why.extend(store.message.as_ref().map(|message| format!(": {message}")));
     // A server chooses parts of the message, which could contain terminal escape sequences.

@@ -34,6 +34,10 @@ impl StatusContext<'_> {
                     Reason::StoreUnavailable,
                     format!("the database at {address} is unavailable"),
                 ),
+                // The address is unknown if the node has refused the connection's files.
+                StoreState::Refused if address.is_empty() => {
+                    (Reason::StoreRefused, "its database cannot be used".to_owned())
+                }
                 StoreState::Refused => (
                     Reason::StoreRefused,
                     format!("the database at {address} cannot be used"),
