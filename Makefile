@@ -43,7 +43,7 @@ conformance: ## Run Ethereum's tools on idle groups, and OpenZeppelin's own test
 	@scripts/check/conformance.sh $(PART)
 
 e2e: ## Run chosen end-to-end cases; CASE=text filters by name, KIND=local|install|cluster by kind
-	@scripts/e2e.sh $(KIND) $(CASE)
+	@scripts/e2e.sh $(or $(KIND),all) $(CASE)
 
 cluster: ## Start a Kubernetes cluster on this machine, with the project's images; needs root
 	@[ "$$(id -u)" -eq 0 ] || { echo 'a cluster needs root: sudo --preserve-env=HOME,PATH make cluster' >&2; exit 1; }
@@ -121,9 +121,7 @@ book: ## Build docs/ as a book with search, in target/book
 	@echo 'Open target/book/index.html in a browser.'
 
 deny: ## Check licences, banned crates and sources of dependencies
-	@scripts/setup.sh checks
 	@scripts/check/supply_chain.sh deny
 
 audit: ## Check dependencies for known vulnerabilities
-	@scripts/setup.sh checks
 	@scripts/check/supply_chain.sh audit

@@ -15,7 +15,7 @@ pauses() {
   require_root 'bench PART=pauses'
   require_full_run 'bench PART=pauses'
   export ALTHING_E2E_BOUNDS=1
-  [ $# -eq 0 ] || exec scripts/e2e.sh "$@"
+  [ $# -eq 0 ] || exec scripts/e2e.sh all "$@"
   for kind in local install cluster; do scripts/e2e.sh "$kind" || code=$?; done
   exit "$code"
 }

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Runs end-to-end cases, after installing the third-party programs that they use (e2e/third-party.txt).
 #
-#   scripts/e2e.sh                 all cases: on processes, of the installation methods, and on a cluster
-#   scripts/e2e.sh NAME            those whose name contains NAME
+#   scripts/e2e.sh all [NAME]      all cases, or those whose name contains NAME
 #   scripts/e2e.sh KIND [NAME]     those of one kind: local, install or cluster; or helm3 or flux, which install with that program
 #   scripts/e2e.sh release [NAME]  those of a release, for scripts/release/test.sh
 #   scripts/e2e.sh test            those of `make test`: the local cases in e2e/fast-tier.txt that use no third-party program
@@ -14,11 +13,10 @@ set -euo pipefail
 source "$(dirname "$0")/common.sh"
 cd "$root"
 
-kinds=(local install cluster)
 tier= part=
 case ${1:-} in
   test) tier=test && set -- local ;;
-  test-e2e) tier=test-e2e && set -- "${2:?expected local, install or cluster}" ;;
+  test-e2e) tier=test-e2e && set -- "${2:-}" ;;
   # The name of a part begins with the kind of its cases.
   part)
     part=${2:-}
@@ -30,11 +28,11 @@ case ${1:-} in
     ;;
 esac
 case ${1:-} in
-  local | install | cluster | helm3 | flux | release)
-    kinds=("$1")
-    shift
-    ;;
+  all) kinds=(local install cluster) ;;
+  local | install | cluster | helm3 | flux | release) kinds=("$1") ;;
+  *) say "expected local, install, cluster or all as the kind of cases, found '${1:-}'" >&2 && exit 2 ;;
 esac
+shift
 
 has_cluster() {
   [ "$(id -u)" -eq 0 ] || [ -n "${ALTHING_E2E_KUBECONFIG:-}" ]

@@ -2,10 +2,11 @@
 # Installs the named parts on Debian 12. Each target of make asks for the parts that it needs, and nothing is installed twice.
 #
 #   scripts/setup.sh build     what compiling and running needs (make up)
-#   scripts/setup.sh checks    cargo-deny and cargo-audit, which need no root (make test)
+#   scripts/setup.sh deny      cargo-deny, which needs no root (make test)
 #
 # make test-e2e also needs these, and e2e/third-party.txt says which case needs which:
 #
+#   scripts/setup.sh toolchains  nothing; it only checks that Go and Node.js are there
 #   scripts/setup.sh npm       the npm packages: Ethereum's clients, Foundry, and the contracts of tests and benchmarks
 #   scripts/setup.sh bridge    Hyperlane's and Safe's contracts, which `althing bridge deploy` needs
 #   scripts/setup.sh browser   Chromium, Playwright, axe-core and fonts, for the web console
@@ -15,10 +16,12 @@
 #   scripts/setup.sh softhsm   SoftHSM, a hardware security module in software
 #   scripts/setup.sh postgres  the PostgreSQL that tests start as a store
 #   scripts/setup.sh cluster   the programs of the Kubernetes cluster that the end-to-end suite starts
+#   scripts/setup.sh helm4     the current Helm
 #   scripts/setup.sh kube-checks  what checks charts, manifests and alert rules
 #
 # Only make test-full, make conformance, make bench and the targets for releases need:
 #
+#   scripts/setup.sh audit     cargo-audit
 #   scripts/setup.sh node      nothing; it only checks that Node.js is there
 #   scripts/setup.sh web3py    web3.py with its test suite
 #   scripts/setup.sh ethclient the test program for go-ethereum's client library
@@ -28,7 +31,6 @@
 #   scripts/setup.sh seaweedfs the S3 server that tests back ledgers up to
 #   scripts/setup.sh azurite   the emulator of Azure Blob Storage
 #   scripts/setup.sh fake-gcs  the emulator of Google Cloud Storage
-#   scripts/setup.sh helm4     the Helm that packages charts
 #   scripts/setup.sh images    what packs images
 #   scripts/setup.sh debian-root  a minimal Debian root file system, in which a release is tested; needs root
 #   scripts/setup.sh actionlint   the linter of GitHub's workflows
@@ -221,19 +223,22 @@ fisco_go_client() {
   (cd "$root/e2e/clients/fisco-go" && go build -o "$cache/bin/fisco-go" .)
 }
 
-# Both as built by the maintainers of a public tool chain, at the hashes in the file; from source where that fails.
-check_tools() {
-  local wanted=$root/scripts/setup/tools.txt stamp=$tools/.installed
-  if stamp_is_fresh "$stamp" "$wanted"; then
+# cargo_tool NAME installs the version that scripts/setup/tools.txt pins into $tools/NAME. It comes ready made from the maintainers of a
+# public tool chain, or from source where that fails.
+cargo_tool() {
+  local folder=$tools/$1 pins=$root/scripts/setup/tools.txt pin
+  if stamp_is_fresh "$folder/.installed" "$pins"; then
     say 'unchanged'
     return
   fi
-  python3 -m venv --clear "$tools"
-  if ! "$tools/bin/pip" install --quiet --disable-pip-version-check --no-deps --require-hashes -r "$wanted"; then
-    say 'no ready binaries with the pinned hashes for this machine (see above): building both (several minutes)'
-    env -u CARGO_TARGET_DIR cargo install --locked --quiet --root "$tools" cargo-deny@0.20.2 cargo-audit@0.22.2
+  pin=$(grep -F -- "-$1==" "$pins")
+  python3 -m venv --clear "$folder"
+  echo "$pin" >"$folder/requirements.txt"
+  if ! "$folder/bin/pip" install --quiet --disable-pip-version-check --no-deps --require-hashes -r "$folder/requirements.txt"; then
+    say "there is no ready-made $1 with the pinned hash for this machine (see above), so it is built, which takes several minutes"
+    env -u CARGO_TARGET_DIR cargo install --locked --quiet --root "$folder" "$1@$(grep -oP '==\K\S+' <<<"$pin")"
   fi
-  write_stamp "$stamp" "$wanted"
+  write_stamp "$folder/.installed" "$pins"
 }
 
 # The last go-ethereum that seals with Clique. Its linker flag: a dependency of it reaches into the Go runtime, which Go
@@ -340,10 +345,6 @@ sm_peers() {
   step "Go's gmsm module" gmsm
 }
 
-checks() {
-  step 'cargo-deny, cargo-audit' check_tools
-}
-
 peers() {
   step 'geth with Clique, the peer of the benchmarks (the first time takes some minutes)' geth
 }
@@ -410,7 +411,9 @@ for part in "$@"; do
     go-sdk) step "Go modules (FISCO's go-sdk)" fisco_go_client ;;
     etl) step 'Python packages (ethereum-etl)' python_packages "$root/scripts/setup/ethereum-etl.txt" "$cache/ethereum-etl" ;;
     geth) step 'geth (the first time takes some minutes)' current_geth ;;
-    checks) checks ;;
+    deny) step 'cargo-deny' cargo_tool cargo-deny ;;
+    audit) step 'cargo-audit' cargo_tool cargo-audit ;;
+    toolchains) step 'Go and Node.js' toolchains go node npm ;;
     cluster) cluster ;;
     kube-checks) kube_checks ;;
     sm-peers) sm_peers ;;

@@ -57,7 +57,6 @@ target_tests() {
 
 # check_sources step|try_step runs the static checks, each with that function.
 check_sources() {
-  step 'install the dependency checkers' scripts/setup.sh checks
   "$1" 'formatting' cargo fmt --all --check
   "$1" 'references to pages' scripts/check/references.py
   "$1" 'unused settings' scripts/check/settings.py
@@ -90,7 +89,7 @@ first_tier() {
 }
 
 e2e_tier() {
-  step 'install third-party programs' scripts/setup.sh build postgres softhsm npm bridge cluster kube-checks
+  step 'install third-party programs' scripts/setup.sh toolchains build postgres softhsm npm bridge cluster kube-checks
   compile
   begin 'charts, GitOps examples, alerts, dashboards; end-to-end: installation methods' 3 \
     bash -o pipefail -c 'scripts/check/charts.sh && counted scripts/e2e.sh test-e2e install'

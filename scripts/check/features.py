@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Says when a package that `make up` compiled would be compiled again for tests, because they ask for other features of it.
 
-Cargo gives a crate the features that the selected packages ask for together: `make up` selects three packages, `make test` all of
+Cargo gives a crate the features that the selected packages ask for together: `make up` selects four packages, `make test` all of
 them, a person one. workspace-hack/Cargo.toml makes the answer the same, and `cargo hakari generate` writes it.
 
 It also fails if a build without the feature `mongodb` compiles MongoDB's driver or its TLS provider.

@@ -6,15 +6,17 @@ cd "$root"
 
 case ${1:-} in
   deny)
-    "$tools/bin/cargo-deny" --workspace check licenses bans sources
+    scripts/setup.sh deny
+    "$tools/cargo-deny/bin/cargo-deny" --workspace check licenses bans sources
     ;;
   audit)
+    scripts/setup.sh audit
     advisories=${ALTHING_ADVISORY_DB:-}
     if [ -z "$advisories" ]; then
       say "fetching RustSec's advisory database; on a machine without access to it, name a copy in ALTHING_ADVISORY_DB"
-      "$tools/bin/cargo-audit" audit --db "$cache/advisory-db"
+      "$tools/cargo-audit/bin/cargo-audit" audit --db "$cache/advisory-db"
     elif [ -d "$advisories/crates" ]; then
-      "$tools/bin/cargo-audit" audit --db "$advisories" --no-fetch --stale
+      "$tools/cargo-audit/bin/cargo-audit" audit --db "$advisories" --no-fetch --stale
       newest=$(grep -rhoP '^date = "\K[0-9-]+' "$advisories/crates" | sort | tail -n 1)
       say "checked against the copy at $advisories; advisories after its newest, of $newest, are not known here"
     else
