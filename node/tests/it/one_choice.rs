@@ -16,7 +16,7 @@ const ASKING: [&str; 8] = [
 ];
 
 /// Where an edition is what a file is about, and why.
-const ABOUT_EDITIONS: [(&str, &str); 16] = [
+const ABOUT_EDITIONS: [(&str, &str); 17] = [
     ("sim/src/", "draws one for each run, and is in no node's path"),
     ("src/app.rs", "chooses"),
     (
@@ -27,6 +27,7 @@ const ABOUT_EDITIONS: [(&str, &str); 16] = [
     ("src/tls/channel.rs", "reads a key on secp256k1 in both"),
     ("src/fuzzing.rs", "gives the fuzzer one suite, and is in no node's path"),
     ("rpc/src/longest.rs", "holds test data, and is compiled only for tests"),
+    ("signer/src/", "names a key's curve to the HSM, and is another program"),
     ("crypto/src/", "is the two suites"),
     ("network/src/edition.rs", "is what they bring to TLS"),
     (
