@@ -52,6 +52,11 @@ pub(super) struct ListWatch<K> {
     api: Api<K>,
     config: watcher::Config,
     stream: Events<K>,
+    /// The watch that was running before the current list started. It continues until that list ends, so that changes
+    /// still arrive while lists are slow or fail.
+    previous: Events<K>,
+    /// Whether `stream` has finished its list and now delivers changes.
+    is_watching: bool,
     period: Duration,
     next_list: Pin<Box<Sleep>>,
 }
@@ -69,6 +74,8 @@ where
             stream: begin(&api, &config),
             api,
             config,
+            previous: empty().boxed(),
+            is_watching: false,
             period,
             next_list: Box::pin(tokio::time::sleep(period)),
         }
@@ -81,8 +88,15 @@ where
             tokio::select! {
                 Some(event) = self.stream.next() => {
                     match &event {
-                        // After some errors, kube begins a list itself. The timer must not abort that one.
-                        Ok(watcher::Event::Init) => self.list_after(self.period),
+                        Ok(watcher::Event::Init) => {
+                            self.is_watching = false;
+                            // After some errors, kube begins a list itself. The timer must not abort that one.
+                            self.list_after(self.period);
+                        }
+                        Ok(watcher::Event::InitDone) => {
+                            self.is_watching = true;
+                            self.previous = empty().boxed();
+                        }
                         Ok(_) => {}
                         Err(error) => {
                             if is_stalled(error) {
@@ -93,12 +107,30 @@ where
                     }
                     return event;
                 }
-                () = &mut self.next_list => {
-                    self.stream = begin(&self.api, &self.config);
-                    self.list_after(self.period);
-                }
+                Some(event) = self.previous.next() => match event {
+                    Ok(watcher::Event::Apply(_) | watcher::Event::Delete(_)) => return event,
+                    // The watcher reconnects by itself after an interruption.
+                    Err(error) if !is_stalled(&error) => {}
+                    _ => self.previous = empty().boxed(),
+                },
+                () = &mut self.next_list => self.list_now(),
             }
         }
+    }
+
+    /// Returns whether a full list is in progress. Changes then come from the previous watch, which may be ahead of the
+    /// list or behind it.
+    pub(super) const fn is_listing(&self) -> bool {
+        !self.is_watching
+    }
+
+    /// Starts a full list, followed by a new watch.
+    pub(super) fn list_now(&mut self) {
+        let replaced = std::mem::replace(&mut self.stream, begin(&self.api, &self.config));
+        if std::mem::take(&mut self.is_watching) {
+            self.previous = replaced;
+        }
+        self.list_after(self.period);
     }
 
     fn list_after(&mut self, delay: Duration) {
@@ -135,5 +167,30 @@ mod tests {
             let event = tokio::time::timeout(PATIENCE, list_watch.next()).await;
             assert!(matches!(event, Ok(Ok(watcher::Event::Init))));
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn change_arrives_while_lists_fail() {
+        let server = tower::service_fn(|_: hyper::Request<_>| async {
+            Err::<hyper::Response<String>, tower::BoxError>("lists fail".into())
+        });
+        let api = Api::<ConfigMap>::all(Client::new(server, ""));
+        let mut list_watch = ListWatch::new(api, watcher::Config::default());
+        let (watch, events) = futures::channel::mpsc::unbounded();
+        list_watch.stream = events.boxed();
+        let interruption = || Err(watcher::Error::NoResourceVersion);
+        watch.unbounded_send(Ok(watcher::Event::InitDone)).unwrap();
+        watch.unbounded_send(interruption()).unwrap();
+        let mut lists = 0;
+        while lists < 3 {
+            lists += u32::from(matches!(list_watch.next().await, Ok(watcher::Event::Init)));
+        }
+
+        watch.unbounded_send(interruption()).expect("the old watch is kept");
+        watch
+            .unbounded_send(Ok(watcher::Event::Apply(ConfigMap::default())))
+            .unwrap();
+        let change = async { while !matches!(list_watch.next().await, Ok(watcher::Event::Apply(_))) {} };
+        tokio::time::timeout(PATIENCE, change).await.unwrap();
     }
 }

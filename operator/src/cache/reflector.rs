@@ -23,6 +23,8 @@ use crate::unparsed::Unparsed;
 /// How long the operator's startup waits for the initial list of Events. Events only explain why a pod fails, and
 /// listing them is slow in a cluster that has many, because the API server does not cache them.
 const WARNINGS_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a new watch may take to show the objects that were created during its list, before another list is made.
+const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A namespaced Kubernetes resource type that a `Reflector` can watch.
 pub(super) trait WatchedResource:
@@ -60,6 +62,10 @@ struct WatchState {
     /// The cache's logical time just before the current list was requested.
     list_started: LogicalTime,
     listed: BTreeSet<(String, String)>,
+    /// The namespace and name of each object that the previous watch delivered during a list, and that neither a list
+    /// nor the new watch has shown since. The previous watch may have ended just before the object's deletion, so
+    /// another list must check that it still exists.
+    unconfirmed: BTreeSet<(String, String)>,
 }
 
 impl<K: WatchedResource> Reflector<K> {
@@ -78,14 +84,21 @@ impl<K: WatchedResource> Reflector<K> {
             first,
             list_started: self.cache.now(),
             listed: BTreeSet::new(),
+            unconfirmed: BTreeSet::new(),
         };
+        let mut confirmation_deadline = tokio::time::Instant::now();
         loop {
+            let awaits_confirmation = !state.unconfirmed.is_empty() && !list_watch.is_listing();
             tokio::select! {
                 event = list_watch.next() => {
-                    if let Some(restored) = self.apply(&mut state, &event) {
+                    if let Some(restored) = self.apply(&mut state, &event, list_watch.is_listing()) {
                         return restored;
                     }
+                    if matches!(event, Ok(Event::InitDone)) {
+                        confirmation_deadline = tokio::time::Instant::now() + CONFIRMATION_TIMEOUT;
+                    }
                 }
+                () = tokio::time::sleep_until(confirmation_deadline), if awaits_confirmation => list_watch.list_now(),
                 () = tokio::time::sleep_until(warnings_deadline), if is_warning && state.first.is_some() => {
                     state.first.take().into_iter().for_each(FirstList::end);
                 }
@@ -97,13 +110,19 @@ impl<K: WatchedResource> Reflector<K> {
         self.scope.as_ref().is_none_or(|only| only == namespace)
     }
 
-    fn apply(&self, state: &mut WatchState, event: &watcher::Result<Event<Unparsed<K>>>) -> Option<StoreRestored> {
+    fn apply(
+        &self,
+        state: &mut WatchState,
+        event: &watcher::Result<Event<Unparsed<K>>>,
+        is_listing: bool,
+    ) -> Option<StoreRestored> {
         let cache = &self.cache;
         let kind = self.kind;
         match event {
             Ok(Event::Init) => {
                 state.list_started = cache.now();
                 state.listed.clear();
+                state.unconfirmed.clear();
             }
             Ok(Event::InitApply(object)) => {
                 let namespace = object.namespace().unwrap_or_default();
@@ -121,13 +140,23 @@ impl<K: WatchedResource> Reflector<K> {
             }
             Ok(Event::InitDone) => {
                 let listed = std::mem::take(&mut state.listed);
+                state.unconfirmed.retain(|key| !listed.contains(key));
                 for namespace in cache.retain(|it| self.covers(it), kind, &listed, state.list_started) {
                     self.queue.push(&namespace);
                 }
                 self.set_forbidden(false);
                 state.first.take().into_iter().for_each(FirstList::end);
             }
-            Ok(Event::Apply(object)) => self.put(&object.namespace().unwrap_or_default(), self.entry(object)?),
+            Ok(Event::Apply(object)) => {
+                let entry = self.entry(object)?;
+                let key = (object.namespace().unwrap_or_default(), entry.name.clone());
+                self.put(&key.0, entry);
+                if is_listing {
+                    state.unconfirmed.insert(key);
+                } else {
+                    state.unconfirmed.remove(&key);
+                }
+            }
             Ok(Event::Delete(object)) => {
                 let name = self.name(object);
                 let [namespace, uid, version] =
@@ -135,6 +164,7 @@ impl<K: WatchedResource> Reflector<K> {
                 if cache.record_deletion(&namespace, kind, &name, &uid, &version) {
                     self.queue.push(&namespace);
                 }
+                state.unconfirmed.remove(&(namespace, name));
             }
             Err(error) => {
                 warn!(?kind, "a watch was interrupted and resumes: {error}");
