@@ -69,7 +69,7 @@ pub enum WriteError {
         remedy: String,
     },
     /// A generated object or a pod cannot be parsed, so its namespace is not reconciled.
-    #[error("the namespace is not reconciled until {what} is corrected or deleted: {why}")]
+    #[error("the namespace is not reconciled until {what} is corrected: {why}")]
     Unreadable {
         /// The kind and name of the object.
         what: String,

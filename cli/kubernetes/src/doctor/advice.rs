@@ -98,7 +98,9 @@ const REASONS: [Reason; 74] = [
 pub(crate) const fn rule_remedy(rule: Rule) -> &'static str {
     match rule {
         Rule::SuccessorFirst => "remove the cause that would keep its new pod from starting",
-        Rule::OneAtATime => "wait until the other node that is down or restarting is back",
+        Rule::OneAtATime => {
+            "wait until the other node that is down or restarting is back; if a node was evicted and still has spec.allowEviction, remove that field"
+        }
         Rule::InSyncFirst => "wait until the named node is in sync, or repair it",
         Rule::NewImageProvenFirst => {
             "wait until one node has run the new image for its canary period, or correct the image"

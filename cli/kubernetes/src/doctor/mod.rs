@@ -157,7 +157,7 @@ async fn examine_namespace(client: Option<&Client>, snapshot: &NamespaceSnapshot
             subject(),
             Symptom::OperatorRefuses,
             why,
-            "correct or delete that object; the operator then resumes by itself",
+            "correct the field that is named, and the operator resumes by itself; deleting the object also helps, but never delete a Secret with a key, a genesis ConfigMap or a *.accepted record",
         )),
         OperatorStatus::Unknown(why) => Some(Finding::warning(subject(), Symptom::OperatorUnknown, why, advice)),
     };

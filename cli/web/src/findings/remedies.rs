@@ -113,7 +113,7 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         KeysUnprotected => "命名空间一旦丢失，清单只能重建出使用新密钥的空链。请为联盟添加 `spec.backup`。",
         NoOperator | OperatorUnknown => "没有控制器时，任何故障都不会被修复，状态也不会更新。请检查控制器的 Pod。",
         OperatorRefuses => {
-            "控制器无法解析此命名空间中的某个对象，详见详细信息。请更正或删除该对象，控制器随后会自动恢复工作。"
+            "控制器无法解析此命名空间中的某个对象，详见详细信息。请更正其中指出的字段，控制器随后会自动恢复工作。也可以删除该对象，但切勿删除含有密钥的 Secret、创世 ConfigMap 或 *.accepted 记录。"
         }
         Unexamined => "目前无法询问该节点。请稍后再试。",
         Condition {
