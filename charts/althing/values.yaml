@@ -48,6 +48,8 @@ watch:
   # The namespaces whose manifests the operator turns into ledgers, with one Role in each. Empty: the namespace of the release.
   # They must trust each other not to exhaust the operator. Install a separate release for any other tenant.
   namespaces: []
+  # Also read the cluster's machines, with a ClusterRole for that alone. Without it, the operator notices no drain or cordon.
+  machines: false
   # Watch every namespace and the machines instead. The ClusterRole for that may read and write every Secret of the cluster.
   allNamespaces: false
 

@@ -73,7 +73,7 @@ spec:
               value: {{ join "," (include "althing.watched" $ | fromJsonArray) | quote }}
               {{- end }}
             - name: ALTHING_WATCH_MACHINES
-              value: {{ include "althing.watchesAll" . | default "false" | quote }}
+              value: {{ or .Values.watch.allNamespaces .Values.watch.machines | quote }}
             - name: ALTHING_NODE_IMAGE
               value: {{ include "althing.podImage" (list . .Values.nodeImage) }}
             - name: ALTHING_BRIDGE_IMAGE

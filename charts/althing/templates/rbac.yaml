@@ -1,13 +1,17 @@
 {{- if .Values.rbac.create }}
-{{- if include "althing.watchesAll" . }}
+{{- if or .Values.watch.allNamespaces .Values.watch.machines }}
+{{- /* The releases of several tenants can have the same name, and a ClusterRole belongs to no namespace. */}}
+{{- $name := ternary (include "althing.fullname" .) (printf "%s-machines-%s" (include "althing.fullname" .) .Release.Namespace) .Values.watch.allNamespaces }}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
-  name: {{ include "althing.fullname" . }}
+  name: {{ $name }}
   labels:
     {{- include "althing.labels" . | nindent 4 }}
 rules:
+  {{- if .Values.watch.allNamespaces }}
   {{- include "althing.rules" . | nindent 2 }}
+  {{- end }}
   - apiGroups: [""]
     resources: [nodes]
     verbs: [get, list, watch]
@@ -18,13 +22,13 @@ rules:
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
-  name: {{ include "althing.fullname" . }}
+  name: {{ $name }}
   labels:
     {{- include "althing.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
-  name: {{ include "althing.fullname" . }}
+  name: {{ $name }}
 subjects:
   - kind: ServiceAccount
     name: {{ include "althing.serviceAccountName" . }}

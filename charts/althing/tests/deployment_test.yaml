@@ -78,6 +78,11 @@ tests:
     asserts:
       - contains: {path: "spec.template.spec.containers[0].env", content: {name: ALTHING_WATCH_NAMESPACES, value: "agency-a,agency-b"}}
       - contains: {path: "spec.template.spec.containers[0].env", content: {name: ALTHING_WATCH_MACHINES, value: "false"}}
+  - it: watches the machines beside the namespaces it is given
+    set: {watch: {namespaces: [agency-a], machines: true}}
+    asserts:
+      - contains: {path: "spec.template.spec.containers[0].env", content: {name: ALTHING_WATCH_NAMESPACES, value: "agency-a"}}
+      - contains: {path: "spec.template.spec.containers[0].env", content: {name: ALTHING_WATCH_MACHINES, value: "true"}}
   - it: watches its own namespace, whichever that is
     release: {namespace: agency-a}
     set: {watch.namespaces: [agency-a]}

@@ -49,6 +49,21 @@ tests:
           path: rules
           content: {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
         documentIndex: 0
+  - it: may only read the machines outside the namespaces that it watches
+    template: rbac.yaml
+    set: {watch: {namespaces: [agency-a], machines: true}}
+    asserts:
+      - hasDocuments: {count: 6}
+      - equal:
+          path: rules
+          value:
+            - {apiGroups: [""], resources: [nodes], verbs: [get, list, watch]}
+            - {apiGroups: [karpenter.sh], resources: [nodeclaims], verbs: [list]}
+        documentIndex: 0
+      - equal: {path: metadata.name, value: althing-operator-machines-althing-system}
+        documentIndex: 0
+      - equal: {path: roleRef.name, value: althing-operator-machines-althing-system}
+        documentIndex: 1
   - it: writes manifests nowhere, and their status only
     template: rbac.yaml
     documentIndex: 0

@@ -19,6 +19,8 @@ resources:
   - operator-namespace.yaml
   - ../../base
   - role.yaml
+  # To let the operator read the machines, add this file and set ALTHING_WATCH_MACHINES below to "true".
+  # - machines.yaml
 # `namespace:` would move the Role as well.
 transformers:
   - |
