@@ -13,7 +13,7 @@ use super::layout::{FORMAT, Layout};
 /// An exclusive lock on a state directory. It is released when dropped, or when the process dies.
 #[derive(Debug)]
 pub(super) struct Lock {
-    _file: File,
+    file: File,
 }
 
 impl Lock {
@@ -45,7 +45,14 @@ impl Lock {
         };
         write(&mut file).map_err(failed)?;
         check_format(layout)?;
-        Ok(Self { _file: file })
+        Ok(Self { file })
+    }
+}
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        // Closing the file is not enough: a child that another thread is starting shares it until it runs its program.
+        let _ = flock(&self.file, FlockOperation::Unlock);
     }
 }
 
@@ -73,6 +80,16 @@ mod tests {
         let lock = Lock::take(&layout).unwrap();
         let error = Lock::take(&layout).unwrap_err().to_string();
         assert!(error.contains(&format!("process {}", std::process::id())), "{error}");
+        drop(lock);
+        Lock::take(&layout).unwrap();
+    }
+
+    #[test]
+    fn lock_is_released_although_a_child_still_shares_its_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let layout = Layout::new(folder.path());
+        let lock = Lock::take(&layout).unwrap();
+        let _inherited = lock.file.try_clone().unwrap();
         drop(lock);
         Lock::take(&layout).unwrap();
     }
