@@ -152,6 +152,12 @@ pub trait Backend: Send + Sync {
     /// Reads the objects that have been applied to the namespace, with their statuses. A new namespace has none.
     fn applied(&self) -> Pending<'_, NamespaceManifests>;
 
+    /// Asks the platform to update the files of an agency's running nodes now, if it would otherwise do so later. A
+    /// failure is ignored, because it only costs time.
+    fn refresh_files<'a>(&'a self, _agency: &'a AgencyName) -> LocalBoxFuture<'a, ()> {
+        Box::pin(async {})
+    }
+
     /// Applies the manifests in `folder`, which `objects` holds in parsed form.
     /// With `until_blocks`, a platform without a running operator also waits for the groups' first blocks.
     fn apply<'a>(

@@ -12,7 +12,8 @@ use crate::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::{
-    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, recover, state, store, token, vote,
+    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, lock_out, recover, state, store,
+    token, vote,
 };
 
 /// The pause between two queries of `status --watch`.
@@ -22,7 +23,7 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// and how it opens backends from those options.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait Program: Sized {
-    /// The additional options of `init`, the invitation commands and `token revoke`.
+    /// The additional options of `init`, the invitation commands, `token revoke` and `lock-out`.
     type FoundingOptions: Args + Debug;
     /// The additional options of `approvals` and `vote`.
     type VoteOptions: Args + Debug;
@@ -85,6 +86,15 @@ pub enum Command<P: Program> {
     ///
     /// The command creates, signs or checks the recovery document, which then goes into spec.recovery of the Group.
     Recover(recover::RecoverArgs),
+    /// Replace an agency's keys after a break-in, and list what needs its partners
+    ///
+    /// The command revokes the agency's client keys and tokens, voids its earlier votes, and starts the replacement of its CA key.
+    LockOut {
+        #[command(flatten)]
+        args: lock_out::LockOutArgs,
+        #[command(flatten)]
+        common: founding::Common<P::FoundingOptions>,
+    },
     /// Run the commands of FISCO's console
     #[command(after_help = fisco_console::ABOUT)]
     Console(fisco_console::ConsoleArgs),
@@ -129,6 +139,15 @@ impl<P: Program> Command<P> {
                 vote::run(&StatusClient::new(open(Selection::Vote(options)).await?), args, format).await
             }
             Self::Recover(args) => recover::run(&*open(Selection::Namespace).await?, args, format).await,
+            Self::LockOut { args, common } => {
+                Box::pin(lock_out::run(
+                    open(Selection::Founding(common)).await?,
+                    args,
+                    common,
+                    format,
+                ))
+                .await
+            }
             Self::Console(args) => {
                 return fisco_console::run(open(Selection::Namespace).await?, args, format).await;
             }

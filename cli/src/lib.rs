@@ -28,6 +28,7 @@
 //! - `fisco_console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect
 //!   with.
 //! - `token` issues and revokes the bearer tokens with which other applications connect.
+//! - `lock_out` replaces an agency's keys after a break-in, and `revocation` has the steps that it shares with `token`.
 //! - `import` generates manifests from FISCO's node folders, and accounts from other nodes' genesis files.
 //! - `lifecycle` has the shared parts of `restart` and `stop`.
 //! - `bridge` operates token bridges, and `privacy` creates keys, ciphertexts and signatures for the privacy contracts.
@@ -59,6 +60,7 @@ pub mod import;
 mod key_file;
 pub mod lifecycle;
 mod lifetime;
+pub mod lock_out;
 pub mod logs;
 pub mod manual;
 pub mod metrics;
@@ -69,6 +71,7 @@ pub mod phrase;
 pub mod privacy;
 pub mod recover;
 pub mod resume;
+mod revocation;
 pub mod sdk;
 pub mod state;
 pub mod status;

@@ -5,24 +5,23 @@
 
 use std::collections::BTreeSet;
 use std::io::Read;
+use std::time::Duration;
 
-use althing_crds::v1alpha1::AgencyTokens;
+use althing_crds::v1alpha1::{AccessRecord, AgencyTokens};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::AgencyName;
 use althing_planner::plan::Identity;
 use althing_tokens::{AgencyToken, looks_like_token, revocation_of};
 use althing_types::GroupId;
 use althing_types::tokens::{NAME_BYTES_MAX, Revocation, Rights, Role, is_name};
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use clap::{Args, Subcommand, ValueEnum};
-use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
 use crate::backend::Backend;
 use crate::founding::Common;
-use crate::founding::folder::Folder;
-use crate::status::Platform;
+use crate::revocation::{AgencyManifest, confirm, confirmed_by, own_agency, written_lines};
 use crate::terminal::output::{self, Format};
 
 /// The maximum number of bytes that `token revoke` reads from standard input. No node accepts a longer token.
@@ -33,7 +32,7 @@ const INPUT_BYTES_MAX: u64 = 32 << 10;
 pub enum Command<F: Args> {
     /// Print a new token, which the nodes of one agency accept until it expires
     Create(CreateArgs),
-    /// Add a token to the revoked ones in your Agency's manifest, and apply it
+    /// Add a token to the revoked ones in your Agency's manifest, apply it, and wait for your nodes
     Revoke {
         #[command(flatten)]
         args: RevokeArgs,
@@ -125,7 +124,8 @@ fn content(
     );
     ensure!(
         !revoked(manifests, &agency).contains(&Revocation::Subject(args.subject.clone()).to_string()),
-        "the subject {} is revoked; choose another, or remove it from spec.tokens.revoked of Agency {agency}",
+        "the subject {} is revoked; choose another, or remove it from spec.tokens.revoked of Agency {agency} and raise \
+         spec.tokens.sequence",
         args.subject
     );
     let groups = args.groups.iter().map(|group| group_id(manifests, group));
@@ -149,7 +149,8 @@ fn content(
 ///
 /// # Errors
 ///
-/// Fails if the folder lacks the Agency, or cannot be written or applied.
+/// Fails if the folder lacks the Agency, or cannot be written or applied, and if a running node does not confirm the
+/// revocation in time.
 pub async fn revoke<F: Args>(
     backend: &dyn Backend,
     args: &RevokeArgs,
@@ -157,48 +158,41 @@ pub async fn revoke<F: Args>(
     format: Format,
 ) -> anyhow::Result<bool> {
     let applied = backend.applied().await?;
-    let dir = common.folder(backend.source());
-    let before = Folder::load(&dir, applied.namespace.clone())?;
-    let manifests = before.manifests()?;
-    ensure!(
-        !manifests.agencies.is_empty(),
-        "{} has no Agency; give -f the folder that has your manifests",
-        dir.display()
-    );
-    let agency = own_agency(&manifests, args.agency.as_deref())?;
+    let mut manifest = AgencyManifest::load(backend, &applied, common, args.agency.as_deref())?;
+    let agency = manifest.name.clone();
     let text = match args.tokens.as_str() {
         "-" => std::io::read_to_string(std::io::stdin().take(INPUT_BYTES_MAX)).context("read standard input")?,
         given => given.to_owned(),
     };
-    let spec = applied.agencies.get(&*agency).and_then(|it| it.spec.tokens.clone());
+    let spec = applied.agencies.get(&agency).and_then(|it| it.spec.tokens.clone());
     let (revocation, doubt) = revocation_in(text.trim(), &spec.unwrap_or_default())?;
-    // The folder may lack what somebody else has revoked since, and applying it must not undo that.
-    let known = [revoked(&manifests, &agency), revoked(&applied, &agency)].concat();
+    // The folder may lack what somebody else has revoked since, and should list it again.
+    let declared = manifest.spec.tokens.clone().unwrap_or_default().revoked;
+    let known = [&declared, revoked(&applied, agency.as_str())].concat();
     let list = with_revocation(&known, &revocation, Timestamp::now());
-    let mut folder = before.clone();
-    folder.set(("Agency", &agency), &["spec", "tokens", "revoked"], json!(list))?;
-    folder.manifests().context("nothing was changed")?;
-    let written = folder.save(&before, &dir)?;
-    if !common.no_apply {
-        backend.apply(&dir, &[folder.get("Agency", &agency)?], false).await?;
-    }
+    let written = manifest
+        .change(backend, &[(&["tokens", "revoked"], json!(list))])
+        .await?;
     doubt.iter().for_each(|doubt| output::line_to_stderr(doubt));
-    if format == Format::Json {
-        return output::json(&json!({"revoked": revocation, "written": written, "applied": !common.no_apply}))
-            .map(|()| true);
+    let mut confirmed = None;
+    if !common.no_apply {
+        let entry = revocation.to_string();
+        let is_recorded =
+            |record: &AccessRecord| record.revoked_tokens.contains(&entry) || revocation.is_obsolete(Timestamp::now());
+        confirmed = Some(confirm(backend, &agency, Duration::from_secs(common.timeout), is_recorded).await?);
     }
-    let when = match backend.platform() {
-        _ if common.no_apply => "once that is applied",
-        Platform::Machine => "within a few seconds",
-        Platform::Cluster => {
-            "once their files are updated, normally within two minutes. kubectl althing doctor names a node whose files cannot be written"
-        }
+    if format == Format::Json {
+        let report =
+            json!({"revoked": revocation, "written": written, "applied": !common.no_apply, "confirmedBy": confirmed});
+        return output::json(&report).map(|()| true);
+    }
+    let result = match confirmed {
+        Some(nodes) => format!("The nodes of {agency} refuse {revocation}. {}", confirmed_by(&nodes)),
+        None => format!(
+            "The nodes of {agency} refuse {revocation} once that is applied. The Agency's condition InSync shows when all have confirmed it."
+        ),
     };
-    let written: String = written
-        .iter()
-        .map(|file| format!("Written, for Git: {}\n", file.display()))
-        .collect();
-    output::text(&format!("{written}The nodes of {agency} refuse {revocation} {when}.\n")).map(|()| true)
+    output::text(&format!("{}{result}\n", written_lines(&written))).map(|()| true)
 }
 
 /// Returns the entry for the argument of `token revoke`, and a note if it may not match the tokens that the user means.
@@ -216,7 +210,7 @@ fn revocation_in(text: &str, spec: &AgencyTokens) -> anyhow::Result<(Revocation,
     let revocation = in_audit_log.map_or(text, |(subject, _)| subject).parse().ok();
     let revocation = revocation.context("TOKENS: accepted are a token, id/ID or subject/NAME")?;
     let doubt = match &revocation {
-        Revocation::Id(id) if AgencyToken::last_day(id).is_none() => {
+        Revocation::Id(_) if revocation.last_day().is_none() => {
             let shape = "the ids of your own tokens look like id/2027-04-01-5f0c2b7e91d4a386";
             let has_other_issuers = !spec.issuers.is_empty() || !spec.service_accounts.is_empty();
             ensure!(has_other_issuers, "no token can have {revocation}: {shape}");
@@ -233,36 +227,25 @@ fn revocation_in(text: &str, spec: &AgencyTokens) -> anyhow::Result<(Revocation,
 
 /// Returns the list of revoked tokens with `new` in it, and without the agency's own tokens that expired before yesterday.
 fn with_revocation(list: &[String], new: &Revocation, now: Timestamp) -> Vec<String> {
-    // The day of margin covers nodes whose clocks are late.
-    let yesterday = now.to_zoned(TimeZone::UTC).date().yesterday().ok();
-    let is_needed = |entry: &&String| match entry.parse() {
-        Ok(Revocation::Id(id)) => AgencyToken::last_day(&id).is_none_or(|day| Some(day) >= yesterday),
-        _ => true,
-    };
+    let is_needed = |entry: &&String| !entry.parse::<Revocation>().is_ok_and(|it| it.is_obsolete(now));
     let new = new.to_string();
     let mut seen = BTreeSet::new();
     let all = list.iter().filter(is_needed).chain([&new]);
     all.filter(|entry| seen.insert(*entry)).cloned().collect()
 }
 
+/// Returns the tokens that an agency has revoked: those in its status, which has all that are in force, or else in its spec.
 fn revoked<'a>(manifests: &'a NamespaceManifests, agency: &str) -> &'a [String] {
-    let tokens = manifests.agencies.get(agency).and_then(|it| it.spec.tokens.as_ref());
-    tokens.map_or(&[], |tokens| &tokens.revoked)
-}
-
-/// Returns the local agency that `--as` names, or the only one.
-fn own_agency(manifests: &NamespaceManifests, wanted: Option<&str>) -> anyhow::Result<String> {
-    let own = manifests.agencies.iter().filter(|(_, it)| it.spec.external.is_none());
-    let own: Vec<&str> = own.map(|(name, _)| name.as_str()).collect();
-    match (wanted, own.as_slice()) {
-        (_, []) => bail!(
-            "namespace {} has no agency of yours, or its folder of manifests has moved",
-            manifests.namespace
-        ),
-        (None, [only]) => Ok((*only).to_owned()),
-        (Some(wanted), _) if own.contains(&wanted) => Ok(wanted.to_owned()),
-        _ => bail!("give --as with one of your agencies: {}", own.join(", ")),
-    }
+    let Some(agency) = manifests.agencies.get(agency) else {
+        return &[];
+    };
+    let recorded = agency
+        .status
+        .as_ref()
+        .and_then(|it| Some(&it.access.as_ref()?.revoked_tokens));
+    recorded
+        .or_else(|| Some(&agency.spec.tokens.as_ref()?.revoked))
+        .map_or(&[], Vec::as_slice)
 }
 
 /// Returns the id of the group with this name or number.

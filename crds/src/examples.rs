@@ -49,6 +49,8 @@ pub fn agency() -> Agency {
         approval: Some(Approval::Manifest),
         image: None,
         suspend: false,
+        client_keys: None,
+        revoked_keys: vec![],
         tokens: None,
         hsm: None,
     };
@@ -75,6 +77,8 @@ pub fn external_agency() -> Agency {
         approval: None,
         image: None,
         suspend: false,
+        client_keys: None,
+        revoked_keys: vec![],
         tokens: None,
         hsm: None,
     };

@@ -40,7 +40,15 @@ const GUARDS: [FieldGuard; 10] = [
     FieldGuard {
         name: "governed-agencies",
         plurals: &["agencies"],
-        fields: &["approval", "certificate", "external", "consortium", "tokens"],
+        fields: &[
+            "approval",
+            "certificate",
+            "external",
+            "consortium",
+            "tokens",
+            "clientKeys",
+            "revokedKeys",
+        ],
         only_value: None,
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,

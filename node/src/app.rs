@@ -10,8 +10,7 @@ use std::time::Duration;
 
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
-use althing_rpc::{AdminToken, ChannelConfig, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
-use althing_tokens::Authenticator;
+use althing_rpc::{ChannelConfig, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
 use althing_types::NodeId;
 use althing_types::config::NodeConfig;
 use althing_types::genesis::Cryptography;
@@ -38,8 +37,9 @@ use crate::supervisor::Supervisor;
 use crate::supervisor::groups::Groups;
 use crate::supervisor::lifecycle::GroupLifecycles;
 use crate::supervisor::reload::{ReloadContext, Watcher};
+use crate::tls::access::Access;
+use crate::tls::channel;
 use crate::tls::rpc::{JsonRpc, RpcListenerTls};
-use crate::tls::{channel, token_file};
 
 /// How long a stopping node waits for its RPC connections to close.
 const GRACE: Duration = Duration::from_secs(5);
@@ -85,8 +85,9 @@ impl Node {
         let key = files.key(&config, suite.as_ref())?;
         let own = NodeId::new(key.public_key());
         let settings = files.network_settings(&config, &key)?;
-        let tokens = Arc::new(Authenticator::default());
-        tokens.set_policy(files.token_policy(&config)?, &tokio::runtime::Handle::current());
+        let token_folder = config.rpc.tls.is_none().then(|| files.data_folder(&config));
+        let policy = files.access_policy(&config)?;
+        let access = Arc::new(Access::new(policy, token_folder, &tokio::runtime::Handle::current()));
         let mut registry = Registry::default();
         let metrics = NodeMetrics::register(&mut registry);
         watcher.register(&mut registry);
@@ -123,6 +124,7 @@ impl Node {
 
         let (amop, amop_task) = crate::relay::amop::connect(&network, &mut registry, stop.clone());
         let backend = NodeRpc::new(BackendInputs {
+            access: Arc::clone(&access),
             amop,
             key,
             disk_key,
@@ -136,18 +138,10 @@ impl Node {
             started_at: clock.unix_ms() / 1_000,
             lifecycle: (!config.rpc.disable_dynamic_group).then(|| GroupLifecycles::new(Arc::clone(&supervisor))),
         });
-        let tls = rpc_tls(&files, &config)?;
-        let channel_tls = channel::load(&files, &config, &mut registry)?;
-        let serve = serve_config(
-            &config,
-            tls.clone(),
-            channel_tls.clone(),
-            Arc::clone(&tokens),
-            connections,
-        );
-        if tls.is_none() {
-            token_file::publish(&serve.token, &files.data_folder(&config));
-        }
+        let tls = rpc_tls(&files, &config, &access)?;
+        let channel_tls = channel::load(&files, &config, &access, &mut registry)?;
+        let serve = serve_config(&config, tls.clone(), channel_tls.clone(), &access, connections);
+        access.publish_admin_token();
         let client_threads = ClientThreads::start().context("start the threads for JSON-RPC")?;
         client_threads.spawn(amop_task);
         client_threads.spawn(bundles_task);
@@ -173,7 +167,7 @@ impl Node {
             rpc: Arc::clone(&rpc),
             rpc_tls: tls,
             channel_tls,
-            tokens,
+            access,
         };
         watcher.watch(reloaded, stop.clone());
         unless_started.0 = None;
@@ -278,8 +272,12 @@ async fn start_network(
     })
 }
 
-fn rpc_tls(files: &NodeFiles, config: &NodeConfig) -> anyhow::Result<Option<Arc<RpcListenerTls>>> {
-    let load = |tls| RpcListenerTls::load(files, config, tls, Arc::new(JsonRpc)).map(Arc::new);
+fn rpc_tls(
+    files: &NodeFiles,
+    config: &NodeConfig,
+    access: &Arc<Access>,
+) -> anyhow::Result<Option<Arc<RpcListenerTls>>> {
+    let load = |tls| RpcListenerTls::load(files, Arc::clone(access), tls, Arc::new(JsonRpc)).map(Arc::new);
     Ok(config.rpc.tls.clone().map(load).transpose()?)
 }
 
@@ -287,7 +285,7 @@ fn serve_config(
     NodeConfig { rpc, flow, .. }: &NodeConfig,
     tls: Option<Arc<RpcListenerTls>>,
     channel_tls: Option<Arc<RpcListenerTls>>,
-    tokens: Arc<Authenticator>,
+    access: &Access,
     connections: usize,
 ) -> ServeConfig {
     let origins = Origins::from_list(&rpc.cors_origins, tls.is_some());
@@ -309,8 +307,8 @@ fn serve_config(
             listen: SocketAddr::new(rpc.channel_listen_ip, rpc.channel_listen_port),
             tls,
         }),
-        token: AdminToken::generate(),
-        tokens,
+        token: access.admin_token.clone(),
+        tokens: Arc::clone(&access.tokens),
         origins,
         limits,
     }

@@ -14,13 +14,13 @@ use althing_replica::{GroupSpec, RecoveryFile};
 use althing_signer_client::MonitoredKey;
 use althing_signer_types::{Curve, KeyReference};
 use althing_types::CheckpointFile;
+use althing_types::access::{AccessPolicy, POLICY_FILE};
 use althing_types::config::{
     ConfigError, GroupConfig, IdentityFiles, NodeConfig, NodesJsonError, Ports, parse_group_config, parse_node_config,
     parse_nodes_json, without_allowlist,
 };
 use althing_types::genesis::{Cryptography, GenesisError, genesis_hash, parse_genesis};
 use althing_types::recovery::parse_recovery;
-use althing_types::tokens::{POLICY_FILE, TokenPolicy};
 use althing_types::{B256, Genesis, GroupId, NodeId};
 use zeroize::Zeroizing;
 
@@ -154,7 +154,7 @@ impl NodeFiles {
     }
 
     /// Reads the certificate chain that the node presents to its peers.
-    pub(crate) fn own_certificate(&self, config: &NodeConfig) -> Result<PemText, FilesError> {
+    fn own_certificate(&self, config: &NodeConfig) -> Result<PemText, FilesError> {
         pem_text(self.security(config, &config.security.certificate))
     }
 
@@ -243,19 +243,17 @@ impl NodeFiles {
         })
     }
 
-    /// Reads `tokens.json`, or returns `None` if it does not exist. The agency's key is left out if it is blacklisted, so
-    /// that revoking a stolen key also revokes the tokens that it signs.
-    pub(crate) fn token_policy(&self, config: &NodeConfig) -> Result<Option<TokenPolicy>, FilesError> {
+    /// Reads `access.json`, or returns `None` if it does not exist.
+    pub(crate) fn access_policy(&self, config: &NodeConfig) -> Result<Option<AccessPolicy>, FilesError> {
         let file = self.security(config, POLICY_FILE);
         if !file.exists() {
             return Ok(None);
         }
         let text = read(&file, "make it readable or remove it")?;
-        let mut policy: TokenPolicy = serde_json::from_str(&text).map_err(|error| FilesError::Value {
+        let policy = serde_json::from_str(&text).map_err(|error| FilesError::Value {
             file,
             what: error.to_string(),
         })?;
-        policy.key.take_if(|key| config.blacklist.node_ids.contains(key));
         Ok(Some(policy))
     }
 

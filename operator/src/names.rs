@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::iter;
 
-use althing_planner::clients::ListenerFiles;
+use althing_planner::clients::files as client_file;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{
@@ -135,6 +135,8 @@ pub const ATTESTATIONS_FILE: &str = "attestations.json";
 pub const SPEC_FILE: &str = "spec.json";
 /// The ConfigMap entry that holds an agency's signed bundle of certificates and addresses, which nodes gossip.
 pub const BUNDLE_FILE: &str = "bundle.json";
+/// The ConfigMap entry that holds an agency's record of client keys and revocations.
+pub const ACCESS_RECORD_FILE: &str = "record.json";
 /// The name of the ConfigMap that records the namespace's last restore.
 pub const RESTORE_RECORD: &str = "althing.restore";
 /// The entry of [`RESTORE_RECORD`] that holds the id of the restore.
@@ -143,6 +145,9 @@ pub const RESTORE_ID: &str = "id";
 pub const RESTORE_COMPLETE: &str = "complete";
 /// The annotation by which `kubectl althing restart` and `kubectl rollout restart` change the template of a pod.
 pub const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
+/// The variable in a signer's pod with the signer's public key. A new key thus replaces the pods, and the operator can tell
+/// which of them have it.
+pub const SIGNER_KEY_VARIABLE: &str = "ALTHING_SIGNER_PUBLIC_KEY";
 /// The suffix of the name of a node's ConfigMap.
 pub const CONFIG_SUFFIX: &str = "-config";
 /// The suffix of the name of a node's PersistentVolumeClaim.
@@ -174,6 +179,11 @@ pub fn accepted(object: &ObjectRef) -> String {
 /// Returns the name of the ConfigMap with an agency's signed bundle of certificates and addresses, which nodes gossip.
 pub fn bundle(agency: &AgencyName) -> String {
     format!("agency.{agency}.bundle")
+}
+
+/// Returns the name of the ConfigMap with an agency's record of client keys and revocations.
+pub fn access_record(agency: &AgencyName) -> String {
+    format!("agency.{agency}.access")
 }
 
 /// Returns the name of a node's StatefulSet, ServiceAccount, client Service, PodDisruptionBudget and NetworkPolicy.
@@ -331,8 +341,8 @@ pub struct MountedIdentity {
 }
 
 impl MountedIdentity {
-    /// Returns the pairs of key and certificate that a node's pod mounts: the node's main pair, that of its RPC
-    /// listener if it has a separate one, and that of its channel port (for FISCO's SDKs).
+    /// Returns the pairs of key and certificate that a node's pod mounts: the node's main pair, that of its ports for
+    /// clients, and that for FISCO SDKs which need secp256k1.
     pub fn of_node(manifests: &NamespaceManifests, node: &NodeName) -> Vec<Self> {
         let agency = manifests.nodes.get(node).map(|object| &object.spec.agency);
         let edition = agency.and_then(|agency| manifests.edition_of_agency(agency));
@@ -343,19 +353,19 @@ impl MountedIdentity {
             trust: Some(files.chain_certificates),
             key: files.key,
         };
-        let listener = manifests.listener(node).map(|identity| Self {
-            identity,
-            certificate: ListenerFiles::SECOND.certificate,
-            trust: Some(ListenerFiles::SECOND.authority),
-            key: ListenerFiles::SECOND.key,
-        });
+        let listener = Self {
+            identity: Identity::Listener(node.clone()),
+            certificate: client_file::CERTIFICATE,
+            trust: Some(client_file::AUTHORITY),
+            key: client_file::KEY,
+        };
         let channel = Self {
             identity: Identity::Channel(node.clone()),
-            certificate: ListenerFiles::CHANNEL_CERTIFICATE,
+            certificate: client_file::CHANNEL_CERTIFICATE,
             trust: None,
-            key: ListenerFiles::CHANNEL_KEY,
+            key: client_file::CHANNEL_KEY,
         };
-        iter::once(own).chain(listener).chain([channel]).collect()
+        vec![own, listener, channel]
     }
 
     /// Returns the certificate and trust files, each as its entry in the Secret and its file name in the pod.
@@ -519,25 +529,23 @@ mod tests {
     #[test]
     fn edition_changes_mounted_names_but_not_certificate_secret() {
         let channel = ("channel/node-0", "channel.crt", None, "channel.key");
-        for (edition, expected) in [
+        let listener = (
+            "listener/node-0",
+            "origin_cert/node.crt",
+            Some("origin_cert/ca.crt"),
+            "origin_cert/node.key",
+        );
+        for (edition, own) in [
             (
                 Cryptography::Standard,
-                vec![("node/node-0", "node.crt", Some("ca.crt"), "node.key"), channel],
+                ("node/node-0", "node.crt", Some("ca.crt"), "node.key"),
             ),
             (
                 Cryptography::Sm,
-                vec![
-                    ("node/node-0", "gmnode.crt", Some("gmca.crt"), "gmnode.key"),
-                    (
-                        "listener/node-0",
-                        "origin_cert/node.crt",
-                        Some("origin_cert/ca.crt"),
-                        "origin_cert/node.key",
-                    ),
-                    channel,
-                ],
+                ("node/node-0", "gmnode.crt", Some("gmca.crt"), "gmnode.key"),
             ),
         ] {
+            let expected = [own, listener, channel];
             let mounted = MountedIdentity::of_node(&one_node(edition), &NodeName::new("node-0").unwrap());
             let seen = mounted
                 .iter()

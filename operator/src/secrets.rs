@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use althing_key_files::PASSPHRASE;
+use althing_key_files::{PASSPHRASE, certificate_over};
 use althing_planner::kinds::bridge::recorded_agents;
 use althing_planner::kinds::consortium;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgentName, BridgeName};
-use althing_planner::pki::{KeyError, PrivateKey, inspect, issuers};
+use althing_planner::pki::{KeyError, PrivateKey, inspect};
 use althing_planner::plan::signer::ObservedReference;
 use althing_planner::plan::{FileDigest, Identity, KeyState, PublicKey};
 use althing_planner::sdk;
@@ -143,7 +143,7 @@ pub struct SecretContents {
     /// The digests of the configuration and certificate files in the Secret for each agency's applications. Immutable
     /// Secrets are omitted.
     pub sdk_files: BTreeMap<Identity, SdkDigests>,
-    /// The certificate in each user-provided key Secret followed by its issuers, in PEM.
+    /// The certificate in each user-provided key Secret, in PEM.
     pub provided_certificate: BTreeMap<Identity, String>,
     /// The identities whose key comes from a user's TLS Secret (`tls.key`) instead of the entry that the operator
     /// writes.
@@ -227,10 +227,10 @@ pub(crate) fn entry<'a>(secret: &'a Secret, name: &str) -> Option<&'a [u8]> {
     Some(&secret.data.as_ref()?.get(name)?.0)
 }
 
-/// Returns the certificate for `key` and its issuers from a user-provided Secret. If the entry `tls.crt` has no
+/// Returns the certificate for `key` from a user-provided Secret. If the entry `tls.crt` has no
 /// certificate, returns the beginning of its text, so that the planner can report what is wrong.
 pub(crate) fn provided_certificate(key: &PublicKey, secret: &Secret) -> Option<String> {
     let file = entry(secret, PROVIDED_CERTIFICATE_FILE)?;
-    let found = issuers::path_in_secret(&key.point()?, file, entry(secret, names::TRUST_FILE));
+    let found = certificate_over(key.point()?.as_bytes(), file);
     Some(found.unwrap_or_else(|_| String::from_utf8_lossy(file).chars().take(16 << 10).collect()))
 }

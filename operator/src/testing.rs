@@ -175,6 +175,11 @@ impl Fixture {
                 observed.key = KeyState::Present(key.public());
                 self.keys.insert(order.identity.clone(), key);
             }
+            Step::ReplaceKey(order) => self.execute(&Step::CreateKey(althing_planner::plan::KeyOrder {
+                identity: order.identity.clone(),
+                kind: order.old.kind(),
+                hsm: None,
+            })),
             Step::CreateRequest(order) => {
                 let pem = request::make(order, &self.keys[&order.identity]).unwrap();
                 self.observed

@@ -50,6 +50,9 @@ const SNAPSHOT_AGE_MAX: Duration = Duration::from_secs(2);
 /// How long the web console caches the user's permissions and the certificates read from Secrets.
 const EXTRAS_AGE_MAX: Duration = Duration::from_secs(60);
 
+/// The annotation on a pod whose change makes the kubelet update the pod's files.
+const REFRESHED_AT: &str = "althing.dev/refreshed-at";
+
 /// What a backend is used for, which determines what it reads and how long it waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Purpose {
@@ -281,7 +284,7 @@ impl ClusterBackend {
         let port = port.ok_or_else(|| Unreachable::Stopped("it does not run".to_owned()))?;
         let (forward, stream) = self.tunnels.open(node, port, timeout).await?;
         let snapshot = self.snapshot();
-        let identity = snapshot.manifests.rpc_identity(node);
+        let identity = Identity::Listener(node.clone());
         let trust = match self.purpose {
             Purpose::Inspection | Purpose::SharedWeb => Err(anyhow!(
                 "the CA certificate needed to verify Node {node} is not in any object's status"
@@ -488,6 +491,23 @@ impl Backend for ClusterBackend {
         })
     }
 
+    fn refresh_files<'a>(&'a self, agency: &'a AgencyName) -> LocalBoxFuture<'a, ()> {
+        Box::pin(async move {
+            // The kubelet updates a pod's volumes about once a minute, and whenever the pod changes.
+            let annotations = serde_json::json!({REFRESHED_AT: jiff::Timestamp::now()});
+            let patch = kube::api::Patch::Merge(serde_json::json!({"metadata": {"annotations": annotations}}));
+            let manifests = &self.snapshot().manifests;
+            let is_own = |node: &NodeName| manifests.agency_name_of(node.as_str()) == Some(agency.as_str());
+            let pods = self.api::<k8s_openapi::api::core::v1::Pod>();
+            for node in self.running().into_keys().filter(is_own) {
+                drop(
+                    pods.patch(&names::pod(&node), &kube::api::PatchParams::default(), &patch)
+                        .await,
+                );
+            }
+        })
+    }
+
     fn apply<'a>(&'a self, _: &'a Path, objects: &'a [Value], _: bool) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(crate::apply::apply(&self.client, self.namespace(), objects))
     }
@@ -506,19 +526,13 @@ fn parse(node: &NodeName, answer: Result<String, RequestError>) -> anyhow::Resul
     serde_json::from_str(&text).with_context(|| format!("read the answer of Node {node}"))
 }
 
-/// Returns the PEM root certificates that verify a node's RPC listener, from the status of its Agency or Consortium.
+/// Returns the PEM certificate that verifies a node's RPC listener, from the status of its Agency.
 /// This is the fallback for a user who may not read Secrets.
 fn published_trust(manifests: &NamespaceManifests, node: &NodeName) -> Option<String> {
     let agency = manifests
         .agencies
         .get(manifests.nodes.get(node)?.spec.agency.as_str())?;
-    if manifests.listener(node).is_some() {
-        return agency.status.as_ref()?.client_authority.clone();
-    }
-    let consortium = manifests.consortiums.get(agency.spec.consortium.as_str())?;
-    // Leave out the issuers that follow each chain certificate, because they also certify strangers.
-    let trusted = consortium.status.as_ref()?.trusted.iter();
-    Some(trusted.map(|pem| leaf(pem)).collect::<Vec<_>>().join("\n"))
+    agency.status.as_ref()?.client_authority.clone()
 }
 
 /// Returns whether a JSON-RPC response, or any response in a batch, refuses the client because of the `read`

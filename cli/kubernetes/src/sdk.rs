@@ -13,7 +13,6 @@ use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::AgencyName;
 use althing_planner::plan::Identity;
 use althing_planner::sdk;
-use althing_types::config::Blacklist;
 use anyhow::{anyhow, ensure};
 use clap::{ArgGroup, Args};
 use k8s_openapi::ByteString;
@@ -64,8 +63,6 @@ pub(crate) async fn run(target: &Target, options: &Options, format: Format) -> a
     let files = secrets::texts(&backend.secret(&secret).await?);
     let peers = files.get(sdk::CONFIG).map(|text| sdk::peers(text)).unwrap_or_default();
     let folder = SdkFolder::new(&options.sdk, files, peers)?;
-    let replace = format!("run kubectl -n {here} delete secret {secret}");
-    let folder = folder.unless_revoked(&revoked(&snapshot.manifests, agency), &replace)?;
     if let Some(out) = &options.out {
         folder.write(out, format)?;
         if options.sdk.peers.is_empty() {
@@ -132,19 +129,6 @@ async fn copy(
     written.map(drop).map_err(failed)
 }
 
-/// Returns the keys and agencies that the consortium of `agency` has revoked.
-fn revoked(manifests: &NamespaceManifests, agency: &AgencyName) -> Blacklist {
-    let agency = manifests.agencies.get(agency);
-    let consortium = agency.and_then(|it| manifests.consortiums.get(it.spec.consortium.as_str()));
-    let list = consortium.and_then(|it| it.spec.revocations.as_ref());
-    list.map_or_else(Blacklist::default, |list| Blacklist {
-        node_ids: list.node_ids.iter().filter_map(|id| id.parse().ok()).collect(),
-        key_hashes: list.key_hashes.iter().filter_map(|hash| hash.parse().ok()).collect(),
-        accounts: list.accounts.iter().filter_map(|it| it.parse().ok()).collect(),
-        ..Blacklist::default()
-    })
-}
-
 /// Returns whether the manifests list `namespace` as a client namespace of one of the agency's nodes or their groups,
 /// so that a NetworkPolicy lets its client pods connect.
 fn admits(manifests: &NamespaceManifests, agency: &AgencyName, namespace: &str) -> bool {
@@ -169,7 +153,7 @@ fn admits(manifests: &NamespaceManifests, agency: &AgencyName, namespace: &str) 
 #[cfg(test)]
 mod tests {
     use althing_crds::examples;
-    use althing_planner::name::{ConsortiumName, GroupName, Namespace, NodeName};
+    use althing_planner::name::{GroupName, Namespace, NodeName};
     use serde_json::{from_value, json};
 
     use super::*;
@@ -187,22 +171,5 @@ mod tests {
             manifests.nodes.insert(NodeName::new("node").unwrap(), node.clone());
             assert_eq!(admits(&manifests, &agency, "far"), is_admitted);
         }
-    }
-
-    #[test]
-    fn revocations_are_read_as_nodes_read_them() {
-        let mut consortium = examples::consortium();
-        let agency = examples::agency();
-        let account = format!("0x{}", "Ab".repeat(20));
-        let list = json!({"sequence": 1, "nodeIds": ["ab".repeat(64)], "accounts": [account]});
-        consortium.spec.revocations = from_value(list).unwrap();
-        let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
-        manifests
-            .consortiums
-            .insert(ConsortiumName::new(&agency.spec.consortium).unwrap(), consortium);
-        let name = AgencyName::new("a").unwrap();
-        manifests.agencies.insert(name.clone(), agency);
-        let found = revoked(&manifests, &name);
-        assert!(found.node_ids.len() == 1 && found.accounts.len() == 1, "{found:?}");
     }
 }

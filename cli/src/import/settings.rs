@@ -34,7 +34,9 @@ type Reason<'a> = &'a dyn Fn(&str, &str) -> Option<&'static str>;
 pub(super) fn node(file: &str, text: &str) -> anyhow::Result<Converted<NodeConfig>> {
     convert(file, text, parse_node_config, &|section, key| match (section, key) {
         ("chain", "id" | "sm_crypto") | ("log", "level" | "max_log_file_size") => None,
-        ("secure", _) if is_setting("network_security", key) => None,
+        ("network_security" | "secure", "check_cert_issuer") => {
+            Some("a node accepts only the certificates of its own agency; althing sdk writes them")
+        }
         _ if is_setting(section, key) => None,
         ("chain", "sm_crypto_channel" | "rsa_crypto_channel") => Some(
             "the SDK channel port uses standard TLS, even with SM cryptography; althing sdk writes the certificates",

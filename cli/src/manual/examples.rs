@@ -48,6 +48,7 @@ const MACHINE: &[&str] = &[
     "state export --group main --out main.snapshot",
     "state load main.snapshot --group successor",
     "store verify node-0",
+    "lock-out agency-a --yes -f ours",
     "backup now",
     "backup now node-0 --full",
     "backup list node-0",

@@ -14,7 +14,10 @@ const HEADINGS: [(&str, &[&str]); 7] = [
     ),
     ("Change a consortium", &["approvals", "vote", "bundle"]),
     ("Connect applications", &["token", "sdk", "console"]),
-    ("Back up and repair", &["backup", "namespace", "recover", "store"]),
+    (
+        "Back up and repair",
+        &["backup", "namespace", "recover", "store", "lock-out"],
+    ),
     ("Migrate and extend", &["import", "state", "bridge", "privacy"]),
     ("Set up your shell", &["completion", "man"]),
 ];

@@ -7,6 +7,7 @@ use kube_derive::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::access::{AccessRecord, ClientKeys};
 use super::common::{Attestation, PublicDataSource};
 use super::group::AgreedMember;
 use super::hsm::Hsm;
@@ -56,6 +57,8 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
         .message("spec.external excludes spec.certificate and spec.approval: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.suspend))").message("spec.external excludes spec.image and spec.suspend: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
+    validation = Rule::new("!has(self.external) || !(has(self.clientKeys) || has(self.revokedKeys))")
+        .message("spec.external excludes spec.clientKeys and spec.revokedKeys: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.tokens)").message("spec.external excludes spec.tokens: it applies only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.hsm)").message("spec.external excludes spec.hsm: the agency has no keys here"),
 )]
@@ -89,6 +92,15 @@ pub struct AgencySpec {
     /// Consortium's template. A change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub template: Option<Template>,
+    /// Further client keys that the agency's nodes accept, such as an old key during an overlap, or the keys of
+    /// certificates that the agency issues itself. A change needs no restart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_keys: Option<ClientKeys>,
+    /// The hashes of keys that must never be used again, as in `status.access.keys`. The nodes refuse such a key, and if
+    /// the operator has generated it, the operator replaces it. Removing an entry does not readmit its key.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 512), inner(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$")))]
+    pub revoked_keys: Vec<String>,
     /// The bearer tokens that the agency's nodes accept on JSON-RPC, besides those from `althing token create`. A change
     /// needs no restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -232,7 +244,8 @@ pub struct AgencyStatus {
     /// The `metadata.generation` from which the operator computed this status.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// The conditions of the agency. Their types are Ready, Reconciling, Stalled, CertificatesValid and Suspended.
+    /// The conditions of the agency. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync and
+    /// Suspended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
@@ -260,12 +273,18 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate: Option<String>,
-    /// The PEM certificate of the agency's separate P-256 CA for clients. Clients verify the agency's nodes against it,
-    /// and it issues the certificates of applications and administrators. Set only with `SM` cryptography, for an
-    /// agency that is managed in this namespace.
+    /// The PEM certificate of the agency's CA for clients. Clients verify the agency's nodes against it, and it issues the
+    /// certificates of applications and administrators. Set only for an agency that is managed in this namespace.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub client_authority: Option<String>,
+    /// The keys that the agency uses with its clients, and the keys and tokens that it has revoked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access: Option<AccessRecord>,
+    /// The digest of the access policy that the agency's nodes should enforce. Each node reports the digest of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 66))]
+    pub access_digest: Option<String>,
     /// The account with which the agency votes on the chain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 42))]
@@ -279,7 +298,7 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub key_hash: Option<String>,
-    /// The expiry time of the agency certificate or of the agency's separate CA for clients (`clientAuthority`),
+    /// The expiry time of the agency certificate or of the agency's CA for clients (`clientAuthority`),
     /// whichever is earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,

@@ -61,7 +61,7 @@ pub struct ConsortiumSpec {
     #[schemars(range(min = 1, max = 274_877_906_942_i64))]
     pub chain_id: i64,
     /// The set of cryptographic algorithms: `Standard` (P-256, secp256k1, Keccak-256) or `SM` (the Chinese standards
-    /// SM2, SM3 and SM4). With `SM`, clients still use standard TLS, for which each agency has a separate P-256 CA.
+    /// SM2, SM3 and SM4). With `SM`, clients still use standard TLS.
     /// Immutable.
     #[serde(default)]
     pub cryptography: Cryptography,
@@ -185,8 +185,7 @@ pub struct Admission {
 #[serde(rename_all = "camelCase")]
 pub struct Trust {
     /// The trusted root CA certificates in PEM, in addition to that of `spec.registrar`. There are several during a
-    /// rollover. Nodes trust only the first certificate of each entry. Its issuers may follow it, and are added to the
-    /// `ca.crt` of applications.
+    /// rollover. Nodes trust only the first certificate of each entry.
     #[serde(default)]
     #[schemars(length(max = 8), inner(length(min = 64, max = 16384)))]
     pub certificates: Vec<String>,
@@ -223,16 +222,16 @@ pub struct Revocations {
     /// The version of the list. Increase it with every change.
     #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
     pub sequence: i64,
-    /// Revoked nodeIDs or public keys of clients, 128 hex digits each.
+    /// Revoked nodeIDs, 128 hex digits each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024), inner(length(equal = 128), regex(pattern = "^[0-9a-f]{128}$")))]
     pub node_ids: Vec<String>,
     /// Revoked agencies, by governance account (`status.governanceAccount` of the Agency), `0x` and 40 hex digits each.
-    /// An entry covers all nodes and clients of the agency, under every CA key that it has ever had.
+    /// An entry covers all nodes of the agency, under every CA key that it has ever had.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$")))]
     pub accounts: Vec<String>,
-    /// The hashes of revoked CA keys (`status.keyHash` of the Agency) or client keys, 64 hex digits each. An entry covers
+    /// The hashes of revoked CA keys (`status.keyHash` of the Agency), 64 hex digits each. An entry covers
     /// one key and the certificates issued under it. To expel an agency, use `accounts`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$")))]
@@ -304,7 +303,7 @@ pub struct ConsortiumStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 64))]
     pub fingerprint: Option<String>,
-    /// All trusted root CA certificates in PEM, the issuing one first. Each is followed by its issuers, if it has any.
+    /// All trusted root CA certificates in PEM, the issuing one first.
     /// Other namespaces copy the entries into `spec.trust.certificates`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16), inner(length(max = 16384)))]

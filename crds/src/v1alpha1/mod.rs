@@ -7,6 +7,7 @@
     reason = "the KubeSchema derive makes a private twin of every struct with its visibility"
 )]
 
+mod access;
 mod agency;
 mod backup;
 mod bridge;
@@ -27,6 +28,7 @@ mod tokens;
 mod tolerance;
 mod verification;
 
+pub use access::{AccessRecord, ClientKeys};
 pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, RequestedSeat, SignedGenesis,
     SignedRequests,

@@ -142,8 +142,8 @@ pub struct NodeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log: Option<NodeLog>,
     /// Settings for the node's `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The
-    /// allowed keys are `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit`, `flow_control.*` and
-    /// `network_security.check_cert_issuer`. Changing any but the last causes a rolling restart.
+    /// allowed keys are `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit` and `flow_control.*`. A change
+    /// causes a rolling restart.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub settings: BTreeMap<String, String>,

@@ -134,19 +134,10 @@ impl Ledger {
         Rpc::new(format!("http://{local}/group/{}", self.group))?.through(open, token)
     }
 
-    /// The Secret of a node's listener, if that has a certificate of its own: in the SM edition, or with an HSM.
-    async fn listener(&self, node: &str) -> anyhow::Result<Option<Secret>> {
-        let secrets: kube::Api<Secret> = kube::Api::namespaced(self.case.client(), &self.namespace);
-        Ok(secrets.get_opt(&format!("{node}-tls")).await?)
-    }
-
     #[expect(deprecated, reason = "ring stays the provider of our connections")]
     async fn trust(&self, node: &str) -> anyhow::Result<ClientConfig> {
         let secrets: kube::Api<Secret> = kube::Api::namespaced(self.case.client(), &self.namespace);
-        // The clients' trust root is stored beside the listener's certificate, which defaults to the node's own.
-        let name = format!("{node}-certificate");
-        let (listener, own) = tokio::join!(self.listener(node), secrets.get(&name));
-        let secret = listener?.map_or(own, Ok)?;
+        let secret = secrets.get(&format!("{node}-tls")).await?;
         let pem = secret
             .data
             .and_then(|mut data| data.remove("ca.crt"))

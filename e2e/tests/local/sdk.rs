@@ -99,34 +99,26 @@ async fn stolen_key_is_revoked_even_beside_a_wrong_channel_key() {
     for ((consortium, node, stolen), wrong) in [&standard, &sm].into_iter().zip(keys) {
         let is_served = async |folder| ask("python3", "ask.py", folder, node).await.is_ok();
         let has_failed = |value| async move { node.metric("althing_reload_failed").await == Some(value) };
-        let key = inspect::first(&read(&stolen.0.join("sdk.crt")))
-            .unwrap()
-            .public_key
-            .unwrap();
+        let key = inspect::first(&read(&stolen.0.join("sdk.crt"))).unwrap().key_hash;
 
         put(&node.folder.join("conf/channel.key"), &wrong);
         until("the fault", BOUND, || has_failed(1.0)).await.unwrap();
         assert!(is_served(stolen).await);
-        let config = node.folder.join("config.ini");
-        let list = "[certificate_blacklist]\n";
-        put(&config, &read(&config).replace(list, &format!("{list}crl.0={key}\n")));
+        let policy = node.folder.join("conf/access.json");
+        put(&policy, &read(&policy).replace(&key.to_string(), &"0".repeat(64)));
         until("the refusal", BOUND, || async { !is_served(stolen).await })
             .await
             .unwrap();
 
-        // The steps of docs/add-ons/fisco.md. `up` also writes both files again.
+        // `up` replaces the revoked key, and writes both files again.
         let manifest = consortium.manifests().join("consortium.yaml");
-        let revoked = format!("  revocations: {{sequence: 1, nodeIds: [\"{key}\"]}}\n  registrar:");
-        put(&manifest, &read(&manifest).replacen("  registrar:", &revoked, 1));
+        let agency = "name: agency-a}\nspec: {";
+        put(
+            &manifest,
+            &read(&manifest).replacen(agency, &format!("{agency}revokedKeys: [\"{key}\"], "), 1),
+        );
         consortium.up().await.unwrap();
         until("the repair", BOUND, || has_failed(0.0)).await.unwrap();
-        let refusal = SdkFolder::write(consortium, "agency-a", node)
-            .await
-            .unwrap_err()
-            .to_string();
-        let file = refusal.split_once("For a new key, delete ").expect(&refusal).1;
-        std::fs::remove_file(file.split_once(" and run althing up").unwrap().0).unwrap();
-        consortium.up().await.unwrap();
         assert!(!is_served(stolen).await);
         let renewed = SdkFolder::write(consortium, "agency-a", node).await.unwrap();
         ask("python3", "ask.py", &renewed, node).await.unwrap();

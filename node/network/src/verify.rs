@@ -97,63 +97,35 @@ pub(crate) fn verify_as_of(
 /// any key type and needs to allow only client authentication.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClientIdentity {
-    /// The certificate's organisational unit, if present: `sdk`, `admin` or `node`.
-    pub role: Option<String>,
-    /// The name of the client's agency: the common name of the intermediate certificate directly below the root, or of
-    /// the root if there is no intermediate. It is only for display.
-    pub agency: String,
-    /// The key of the certificate that `agency` names. The root can certify this key under any name, but only its holder
-    /// can issue certificates below it.
-    pub agency_key: AgencyKeyHash,
     /// The common name in the client's certificate.
     pub name: String,
-    pub serial: Serial,
-    /// The expiry time of the client's certificate, in seconds since the Unix epoch.
-    pub not_after: u64,
-    /// The DER-encoded public key of the certificate's issuer. Certificates with the same issuer key belong to one
-    /// agency, even if the agency's own certificate is renamed or renewed.
-    pub issuer_key: Vec<u8>,
+    /// The hash of the client's public key.
+    pub key: AgencyKeyHash,
     /// The client's public key in the format of a nodeID, or `None` if it is neither a P-256 nor an SM2 key.
     pub public_key: Option<NodeId>,
 }
 
 /// Verifies a client's certificate chain (leaf first) and returns the client's identity.
 ///
-/// Unlike [`verify_peer`], this accepts any key type, requires only the client authentication usage, and ignores the
-/// whitelist, which lists nodes.
+/// Unlike [`verify_peer`], this accepts any key type, requires only the client authentication usage, and applies no
+/// lists. The caller must check that the key is one that the node's agency accepts.
 ///
 /// # Errors
 ///
-/// Fails if the chain is malformed, has no valid path to a trusted root or is blacklisted, or if the leaf is a CA
-/// certificate.
+/// Fails if the chain is malformed or has no valid path to a trusted root, or if the leaf is a CA certificate.
 pub fn verify_client(
     chain: &[CertificateDer<'_>],
     roots: &TrustSet,
-    blacklist: &Blacklist,
     unix_time: u64,
 ) -> Result<ClientIdentity, Refusal> {
     let (leaf_der, rest) = split_chain(chain)?;
     let leaf = parse(leaf_der)?;
     check_leaf_is_no_ca(&leaf)?;
-    let path = check_path(leaf_der, &leaf, rest, roots, (unix_time, unix_time), Direction::Inbound)?;
-    let serial = Serial::new(leaf.raw_serial());
-    let node_id = key_of(&leaf).map(|key| NodeId::new(key.point));
-    // No quorum depends on a client, so waiting entries apply too.
-    check_blacklist(node_id.as_ref(), &path, blacklist, false)?;
-    let hash = key_hash(&leaf);
-    if blacklist.key_hashes.contains(&hash) {
-        let detail = format!("the client's key {hash} is on the blacklist");
-        return Err(Refusal::new(RefusalReason::Blacklisted, detail));
-    }
+    check_path(leaf_der, &leaf, rest, roots, (unix_time, unix_time), Direction::Inbound)?;
     Ok(ClientIdentity {
-        role: single_organisational_unit(leaf.subject()),
-        agency: path.agency,
-        agency_key: path.agency_key,
         name: common_name(leaf.subject())?,
-        serial,
-        not_after: u64::try_from(leaf.validity().not_after.timestamp()).unwrap_or(0),
-        issuer_key: path.issuer_key,
-        public_key: node_id,
+        key: key_hash(&leaf),
+        public_key: key_of(&leaf).map(|key| NodeId::new(key.point)),
     })
 }
 
@@ -161,15 +133,6 @@ pub fn verify_client(
 pub fn not_after(certificate: &CertificateDer<'_>) -> u64 {
     let read = parse(certificate).map(|certificate| certificate.validity().not_after.timestamp());
     read.map_or(0, |end| u64::try_from(end).unwrap_or(0))
-}
-
-/// Returns the organisational unit (OU) of a distinguished name, or `None` unless it has exactly one.
-fn single_organisational_unit(name: &X509Name<'_>) -> Option<String> {
-    let mut units = name.iter_organizational_unit();
-    match (units.next(), units.next()) {
-        (Some(only), None) => only.as_str().ok().map(str::to_owned),
-        _ => None,
-    }
 }
 
 fn split_chain<'c, 'd>(
@@ -256,8 +219,6 @@ struct IssuerPath {
     agency_key: AgencyKeyHash,
     /// The intermediate certificates, from the leaf's issuer towards the root.
     above: Vec<Issuer>,
-    /// The DER-encoded public key of the leaf certificate's issuer.
-    issuer_key: Vec<u8>,
     /// The SHA-256 hash of the certificate that issued the leaf, or `None` if a root issued it directly.
     issuer: Option<[u8; 32]>,
 }
@@ -327,7 +288,6 @@ fn build_path<'p>(
 
 fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<IssuerPath, Refusal> {
     let mut above = Vec::new();
-    let mut issuer_key = None;
     let mut issuer = None;
     let mut agency = roots
         .root_of(path.anchor(), time)
@@ -348,7 +308,6 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Iss
         }
         let key = key_hash(&parsed);
         above.push(Issuer::of(&parsed));
-        issuer_key.get_or_insert_with(|| parsed.public_key().raw.to_vec());
         issuer.get_or_insert_with(|| sha256(&der));
         agency = Some((common_name(parsed.subject())?, key));
     }
@@ -358,12 +317,10 @@ fn read_path(path: &VerifiedPath<'_>, roots: &TrustSet, time: u64) -> Result<Iss
             "the certificate was not issued under any of this node's chain certificates".to_owned(),
         )
     })?;
-    let issuer_key = issuer_key.unwrap_or_else(|| path.anchor().subject_public_key_info.to_vec());
     Ok(IssuerPath {
         agency,
         agency_key,
         above,
-        issuer_key,
         issuer,
     })
 }
@@ -508,8 +465,7 @@ fn check_leaf_is_no_ca(leaf: &X509Certificate<'_>) -> Result<(), Refusal> {
 /// Checks that a certificate's key usages suit a node. It needs `digitalSignature`, and any extended key usage must
 /// allow both server and client authentication.
 ///
-/// This prevents the client certificate of an application or administrator, which has the same root, from being used as
-/// a node's.
+/// This prevents a certificate that an agency has issued for another purpose from being used as a node's.
 fn check_leaf_usage(leaf: &X509Certificate<'_>) -> Result<(), Refusal> {
     let wrong = |what: &str| {
         let detail = format!("the certificate of {:?} has {what}", leaf.subject().to_string());
@@ -576,17 +532,12 @@ pub(crate) fn common_name(name: &X509Name<'_>) -> Result<String, Refusal> {
     Ok(text.to_owned())
 }
 
-/// Fails if the blacklist covers a key or its issuers. `is_spared` is true for the peer connection of a sealer, which is
-/// refused only for an entry that no longer waits.
-fn check_blacklist(
-    node_id: Option<&NodeId>,
-    path: &IssuerPath,
-    blacklist: &Blacklist,
-    is_spared: bool,
-) -> Result<(), Refusal> {
+/// Fails if the blacklist covers a node or its issuers. A sealer is refused only for an entry that no longer waits.
+fn check_blacklist(node_id: &NodeId, path: &IssuerPath, blacklist: &Blacklist) -> Result<(), Refusal> {
+    let is_spared = blacklist.sealers.contains(node_id);
     let blacklisted = |detail: String| Err(Refusal::new(RefusalReason::Blacklisted, detail));
     let applies = |entry: &str| !(is_spared && blacklist.waiting.contains(entry));
-    if let Some(node_id) = node_id.filter(|id| blacklist.node_ids.contains(*id) && applies(&id.to_string())) {
+    if blacklist.node_ids.contains(node_id) && applies(&node_id.to_string()) {
         return blacklisted(format!("nodeID {node_id} is on the blacklist"));
     }
     // A root that issues certificates itself is their agency.
@@ -598,7 +549,7 @@ fn check_blacklist(
     if let Some(entry) = issuers.find_map(|issuer| refused_issuer(issuer, blacklist, applies)) {
         return blacklisted(format!("{entry} of agency {:?} is on the blacklist", path.agency));
     }
-    let is_known = is_spared && node_id.is_some_and(|id| blacklist.known_sealers.contains(id));
+    let is_known = is_spared && blacklist.known_sealers.contains(node_id);
     // Only the certificate that the root has signed counts, because an agency can write any account below that.
     let below_root = path.above.last();
     if !is_known && below_root.is_some_and(|it| it.is_unattributed(blacklist, applies)) {
@@ -612,8 +563,7 @@ fn check_blacklist(
 }
 
 fn check_lists(identity: &PeerIdentity, path: &IssuerPath, lists: &Lists) -> Result<(), Refusal> {
-    let is_spared = lists.blacklist.sealers.contains(&identity.node_id);
-    check_blacklist(Some(&identity.node_id), path, &lists.blacklist, is_spared)?;
+    check_blacklist(&identity.node_id, path, &lists.blacklist)?;
     if !lists.whitelist.is_empty() && !lists.whitelist.contains(&identity.node_id) {
         let detail = format!(
             "nodeID {} is not among the {} nodeIDs of the whitelist",

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | plain, on loopback | programs that present the admin token; never web pages |
 //! | plain, elsewhere | none |
-//! | TLS | clients that present the *admin* certificate of the node's own agency |
+//! | TLS | clients whose key the node's agency lists as an administrator's |
 //!
 //! A request with a bearer token has the rights of that token alone, on any listener, and is never an administrator's.
 
@@ -46,7 +46,7 @@ pub enum ClientRefusal {
 }
 
 /// Provides a listener's TLS settings and authenticates its clients. It is consulted at every handshake, so that
-/// certificates and blacklists can change without a restart.
+/// certificates and accepted keys can change without a restart.
 pub trait ListenerTls: Send + Sync + Debug {
     /// Returns the TLS configuration for the next handshake.
     fn server_config(&self) -> Arc<ServerConfig>;
@@ -54,49 +54,31 @@ pub trait ListenerTls: Send + Sync + Debug {
     fn client(&self, chain: &[CertificateDer<'static>]) -> Result<Client, ClientRefusal>;
 }
 
-/// A client with a verified certificate.
+/// A client of the node's own agency, with a verified certificate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Client {
-    /// The role in the certificate, if any: `sdk`, `admin` or `node`.
-    pub role: Option<String>,
-    /// The name of the agency that issued the client's certificate. It is only for display, because the holder of the
-    /// root key can sign any name.
-    pub agency: String,
-    /// The CA key of the client's agency.
-    pub agency_key: AgencyKeyHash,
-    /// The governance accounts to which the node's configuration assigns the key of the client's agency. There is none
-    /// for an unknown agency, and normally one otherwise.
-    pub accounts: Vec<Address>,
     /// The name of the client in its certificate.
     pub name: String,
-    /// Whether the certificate was issued with the key of the agency that runs this node.
-    pub own_agency: bool,
+    /// The hash of the certificate's public key, by which the agency has admitted the client.
+    pub key: AgencyKeyHash,
     /// The certificate's public key in the form used by `sdk_allowlist`, or `None` for other key types such as RSA.
     pub public_key: Option<NodeId>,
+    /// The governance account of the node's agency.
+    pub account: Address,
+    /// Whether the client may call administrative methods.
+    pub is_administrator: bool,
 }
 
 impl Client {
     /// Returns the identity to which per-client limits apply.
-    pub(crate) fn id(&self) -> ClientId {
-        ClientId::Certificate(self.agency_key, self.name.clone())
-    }
-
-    fn is_administrator(&self) -> bool {
-        self.own_agency && self.role.as_deref() == Some(ADMIN)
-    }
-
-    /// Returns whether `readers` lists the client's agency or its certificate.
-    fn is_among(&self, readers: &Grantees) -> bool {
-        self.accounts.iter().any(|it| readers.name_client(*it, &self.name))
+    pub(crate) const fn id(&self) -> ClientId {
+        ClientId::Certificate(self.key)
     }
 }
 
 /// A connected client's identity. A reload of the node's configuration updates it, so that open connections gain and
 /// lose rights like new ones.
 pub(crate) type SharedClient = Arc<RwLock<Client>>;
-
-/// The role in a client certificate that permits administrative methods.
-const ADMIN: &str = "admin";
 
 /// How a client has connected and authenticated, which determines what it may do.
 #[derive(Clone, Debug)]
@@ -145,7 +127,10 @@ impl Access {
     /// governance votes.
     fn may_read(&self, readers: &Grantees) -> bool {
         let is_named = || match self {
-            Self::Authenticated(client) => client.read().is_among(readers),
+            Self::Authenticated(client) => {
+                let client = client.read();
+                readers.name_client(client.account, &client.name)
+            }
             Self::Bearer(bearer) => readers.name_agency(bearer.account),
             _ => false,
         };
@@ -166,7 +151,7 @@ impl Access {
             Self::AdminToken => Some("admin token".to_owned()),
             Self::Authenticated(client) => {
                 let client = client.read();
-                Some(format!("certificate {} of {}", client.name, client.agency))
+                Some(format!("certificate {} with the key {}", client.name, client.key))
             }
             Self::Bearer(bearer) => Some(format!("{} of {}", bearer.subject, bearer.issuer)),
             Self::Loopback | Self::WebPage | Self::Plain | Self::Anonymous => None,
@@ -176,7 +161,7 @@ impl Access {
     /// Returns whether the client may call administrative methods.
     pub(crate) fn is_administrator(&self) -> bool {
         match self {
-            Self::Authenticated(client) => client.read().is_administrator(),
+            Self::Authenticated(client) => client.read().is_administrator,
             other => matches!(other, Self::AdminToken),
         }
     }
@@ -235,18 +220,7 @@ impl Access {
             }
             Self::Anonymous => "no client certificate was shown".to_owned(),
             Self::Authenticated(client) => {
-                let client = client.read();
-                let role = client.role.as_deref().unwrap_or("no");
-                let agency: &str = &client.agency;
-                let whose = if client.own_agency {
-                    "its own agency"
-                } else {
-                    "another agency"
-                };
-                format!(
-                    "the certificate shown, {:?} of {agency:?} ({whose}), has the role {role}",
-                    client.name
-                )
+                format!("the certificate shown, {:?}, is an application's", client.read().name)
             }
         };
         Err(RpcError::new(
@@ -347,39 +321,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn namesakes_under_different_keys_share_no_quota() {
-        let client = |key| Client {
-            role: None,
-            agency: "bank".to_owned(),
-            agency_key: AgencyKeyHash([key; 32]),
-            accounts: vec![],
-            name: "bank-sdk".to_owned(),
-            own_agency: false,
-            public_key: None,
-        };
-        assert_ne!(client(1).id(), client(2).id());
-    }
-
-    #[test]
     fn a_reader_is_known_by_its_agency_or_by_agency_and_name() {
         let [a, b, c] = [1, 2, 3].map(Address::repeat_byte);
         let readers = Grantees::parse(Permission::Read, &format!("agency/{a},certificate/{b}/audit")).unwrap();
-        for (agency, name, role, own_agency, may) in [
-            (a, "any", "sdk", false, true),
-            (b, "audit", "sdk", false, true),
-            (b, "b-sdk", "sdk", true, false),
-            (c, "audit", "sdk", false, false),
-            (c, "a", ADMIN, false, false),
-            (c, "c-admin", ADMIN, true, true),
+        for (account, name, is_administrator, may) in [
+            (a, "any", false, true),
+            (b, "audit", false, true),
+            (b, "b-sdk", false, false),
+            (c, "audit", false, false),
+            (c, "c-admin", true, true),
         ] {
             let access = Access::Authenticated(Arc::new(RwLock::new(Client {
-                role: Some(role.to_owned()),
-                agency: "a".to_owned(),
-                agency_key: AgencyKeyHash::default(),
-                accounts: vec![agency],
                 name: name.to_owned(),
-                own_agency,
+                key: AgencyKeyHash::default(),
                 public_key: None,
+                account,
+                is_administrator,
             })));
             assert_eq!(access.may_read(&readers), may, "{access:?}");
         }

@@ -20,11 +20,13 @@ use crate::metrics::NodeMetrics;
 use crate::relay::bundles::Bundles;
 use crate::supervisor::groups::{Groups, describe_inactive};
 use crate::supervisor::lifecycle::{GroupLifecycles, RequestedState};
+use crate::tls::access::Access;
 
 /// The inputs for constructing a node's backend.
 #[derive(Debug)]
 pub struct BackendInputs {
     pub groups: Arc<Groups>,
+    pub access: Arc<Access>,
     /// The group that is served at the path `/`. `None` selects the lowest running group.
     pub default_group: Option<GroupId>,
     /// The consortium's chain id.
@@ -199,6 +201,7 @@ impl NodeBackend for NodeRpc {
                 certificates: Some(own_certificates(&self.inputs.network)),
                 peers: self.inputs.network.peers().iter().map(certificates_of).collect(),
             },
+            access_digest: self.inputs.access.digest(),
             groups: opening.chain(failed).chain(running).collect(),
             stores: self.inputs.groups.stores.statuses(),
             backups,

@@ -6,12 +6,12 @@
 //! | java-sdk, web3sdk | its first choice other than X25519 | `channel_cert` |
 //! | Python and Node.js SDKs, Caliper | secp256k1 | `channel_secp256k1_cert` |
 
-use std::path::Path;
 use std::sync::Arc;
 
 use althing_crypto::{StandardSuite, Suite};
 use althing_network::{Refusal, RefusalReason};
 use althing_types::config::{ClientAuth, NodeConfig, RpcTls};
+use anyhow::Context;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
@@ -20,17 +20,19 @@ use rustls::crypto::{CryptoProvider, SupportedKxGroup};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::{CipherSuite, NamedGroup};
-use tracing::warn;
+use tracing::{info, warn};
 
 use crate::files::NodeFiles;
+use crate::tls::access::Access;
 use crate::tls::rpc::{Port, RpcListenerTls, RpcTlsError, certificates, content};
 use crate::tls::secp256k1::{HandshakeKey, KeyExchange, KeyPair};
 
 /// Loads the TLS settings of the channel port, which FISCO's SDKs use. Returns `None`, which disables the port, if no
-/// files are configured for it and the node's own certificate is unsuitable, as with SM cryptography.
+/// files are configured for it.
 pub(crate) fn load(
     files: &NodeFiles,
     config: &NodeConfig,
+    access: &Arc<Access>,
     registry: &mut Registry,
 ) -> anyhow::Result<Option<Arc<RpcListenerTls>>> {
     let named = &config.rpc.channel_tls;
@@ -39,38 +41,27 @@ pub(crate) fn load(
         named.secp256k1_certificate.is_some() == named.secp256k1_key.is_some(),
         "config.ini [rpc]: channel_secp256k1_cert and channel_secp256k1_key go together; give both or none"
     );
+    let names = match (&named.certificate, &named.key, &named.client_ca) {
+        (None, None, None) => {
+            info!("the channel stays closed to FISCO's SDKs, because config.ini [rpc] names no channel_cert");
+            return Ok(None);
+        }
+        (Some(certificate), Some(key), Some(client_ca)) => RpcTls {
+            certificate: certificate.clone(),
+            key: key.clone(),
+            client_ca: Some(client_ca.clone()),
+            client_auth: ClientAuth::Required,
+        },
+        _ => anyhow::bail!(
+            "config.ini [rpc]: channel_cert, channel_key and channel_client_ca go together; give all three or none"
+        ),
+    };
     let port = ChannelPort {
         secp256k1,
         refusals: Refusals::register(registry),
     };
-    match RpcListenerTls::load(files, config, names(config), Arc::new(port)) {
-        Ok(tls) => Ok(Some(Arc::new(tls))),
-        Err(error) if *named == Default::default() => {
-            warn!(
-                "the channel stays closed to FISCO's SDKs, because the node's own certificate cannot serve it: {error}. To open it, name \
-                 P-256 certificates in channel_cert, channel_key and channel_client_ca"
-            );
-            Ok(None)
-        }
-        Err(error) => Err(anyhow::Error::new(error).context("the channel")),
-    }
-}
-
-/// Returns the paths of the TLS files for the channel port, which FISCO's SDKs use. Any that `config.ini` does not set
-/// default to the node's own.
-fn names(config: &NodeConfig) -> RpcTls {
-    let named = &config.rpc.channel_tls;
-    let own = &config.security;
-    let file = |named: &Option<String>, default: &str| {
-        let default = || Path::new(&own.data_path).join(default).to_string_lossy().into_owned();
-        named.clone().unwrap_or_else(default)
-    };
-    RpcTls {
-        certificate: file(&named.certificate, &own.certificate),
-        key: file(&named.key, &own.key),
-        client_ca: Some(file(&named.client_ca, &own.chain_certificates)),
-        client_auth: ClientAuth::Required,
-    }
+    let tls = RpcListenerTls::load(files, Arc::clone(access), names, Arc::new(port));
+    Ok(Some(Arc::new(tls.context("the channel")?)))
 }
 
 #[derive(Debug)]
@@ -89,10 +80,6 @@ impl Port for ChannelPort {
             kx_groups: vec![kx_group::SECP256R1, kx_group::SECP384R1, &KeyExchange],
             ..ring::default_provider()
         }
-    }
-
-    fn checks_issuer(&self, config: &NodeConfig) -> bool {
-        config.security.checks_issuer_on_channel()
     }
 
     fn second_pair(&self, files: &NodeFiles) -> Result<Option<Arc<CertifiedKey>>, RpcTlsError> {

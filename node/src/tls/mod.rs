@@ -1,5 +1,6 @@
-//! Authentication of clients: TLS for the JSON-RPC and channel ports, and the admin token of a plain loopback port.
+//! Authentication of clients: the access policy, TLS for the JSON-RPC and channel ports, and the admin token of a plain loopback port.
 
+pub(crate) mod access;
 pub(crate) mod channel;
 pub(crate) mod client;
 pub(crate) mod rpc;

@@ -2,17 +2,15 @@
 //! share this code, and differ in their [`Port`].
 //!
 //! It is independent of the TLS between peers, and uses standard algorithms even in the SM edition (spec/ledger.md 6).
-//! All files are reloaded without a restart, and the peer blacklist also applies to clients.
+//! All files are reloaded without a restart. A client's certificate must have a key that the node's [`Access`] lists.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use althing_network::{
-    Blacklist, CertificateDer, PemText, Refusal, RefusalReason, TlsEdition, TrustSet, not_after, verify_client,
+    CertificateDer, PemText, Refusal, RefusalReason, TlsEdition, TrustSet, not_after, verify_client,
 };
 use althing_rpc::{Client, ClientRefusal, ListenerTls};
-use althing_types::AgencyKey;
-use althing_types::config::{ClientAuth, NodeConfig, RpcTls};
+use althing_types::config::{ClientAuth, RpcTls};
 use arc_swap::ArcSwap;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::CryptoProvider;
@@ -27,6 +25,7 @@ use rustls::{
 
 use crate::files::{FilesError, NodeFiles};
 use crate::os::clock::unix_seconds;
+use crate::tls::access::Access;
 
 /// The listener's TLS files cannot be loaded.
 #[derive(Debug, thiserror::Error)]
@@ -48,12 +47,6 @@ pub(crate) trait Port: std::fmt::Debug + Send + Sync {
     #[expect(deprecated, reason = "ring stays the provider of our connections")]
     fn provider(&self) -> CryptoProvider {
         rustls::crypto::ring::default_provider()
-    }
-
-    /// Returns whether this port refuses client certificates from other agencies (`check_cert_issuer`, whose default
-    /// depends on the port).
-    fn checks_issuer(&self, config: &NodeConfig) -> bool {
-        config.security.checks_issuer_on_http()
     }
 
     /// Reads the port's alternative certificate and key, if it has any. The port for FISCO's SDKs uses one for clients
@@ -82,64 +75,23 @@ pub(crate) struct JsonRpc;
 
 impl Port for JsonRpc {}
 
-/// The server certificates and keys of a listener, and the node's own certificate. A reload replaces each
-/// independently, and only with a valid one.
+/// The server certificates and keys of a listener. A reload replaces each independently, and only with a valid one.
 #[derive(Debug)]
 struct Shown {
     usual: Arc<CertifiedKey>,
     second: Option<Arc<CertifiedKey>>,
-    /// The node's certificate for peer connections.
-    own: Vec<CertificateDer<'static>>,
 }
 
-/// Verifies client certificates against the CAs and the blacklist that were last loaded.
+/// Verifies client certificates against the CAs that were last loaded, and against the present access policy.
 #[derive(Debug)]
 struct ClientPolicy {
     roots: TrustSet,
-    blacklist: Blacklist,
-    /// The CA keys of each agency, from the node's own configuration.
-    agency_keys: BTreeSet<AgencyKey>,
-    /// The issuer keys of this node's certificates. A client with one of these issuers belongs to this node's agency.
-    own_issuers: Vec<Vec<u8>>,
-    /// The issuer certificates above this node's own, which are also used to verify clients. An agency keeps its key
-    /// when its certificate is renewed, so a client that presents the old certificate still verifies under the new one,
-    /// and removing an old root ends no session.
-    own_chain: Vec<CertificateDer<'static>>,
-    /// Whether clients with certificates from other agencies are refused (`check_cert_issuer`).
-    own_agency_only: bool,
+    access: Arc<Access>,
 }
 
 impl ClientPolicy {
     fn client(&self, chain: &[CertificateDer<'_>], unix_seconds: u64) -> Result<Client, Refusal> {
-        let verify = |parts: &[&[CertificateDer<'_>]]| {
-            verify_client(&parts.concat(), &self.roots, &self.blacklist, unix_seconds)
-        };
-        // Of two issuers with the same name, only the first is tried, so a failure is retried with the node's chain
-        // first.
-        let (leaf, above) = chain.split_at(chain.len().min(1));
-        let identity = verify(&[chain, &self.own_chain]).or_else(|refusal| match refusal.reason {
-            RefusalReason::ForeignChain | RefusalReason::Expired | RefusalReason::NotYetValid => {
-                verify(&[leaf, &self.own_chain, above]).map_err(|_| refusal)
-            }
-            _ => Err(refusal),
-        })?;
-        let own_agency = self.own_issuers.contains(&identity.issuer_key);
-        if self.own_agency_only && !own_agency {
-            let name = &identity.name;
-            let agency = &identity.agency;
-            let detail = format!("{name:?} of {agency:?} is not of this node's agency, and check_cert_issuer is on");
-            return Err(Refusal::new(RefusalReason::ForeignChain, detail));
-        }
-        let entries = self.agency_keys.iter().filter(|it| it.key == identity.agency_key);
-        Ok(Client {
-            own_agency,
-            public_key: identity.public_key,
-            role: identity.role,
-            agency: identity.agency,
-            agency_key: identity.agency_key,
-            accounts: entries.map(|it| it.account).collect(),
-            name: identity.name,
-        })
+        self.access.client(verify_client(chain, &self.roots, unix_seconds)?)
     }
 }
 
@@ -155,49 +107,46 @@ struct LoadedTls {
 #[derive(Debug)]
 pub(crate) struct RpcListenerTls {
     current: ArcSwap<LoadedTls>,
-    /// The paths of the TLS files, which are fixed at start-up. Only their contents and the access lists are reloaded.
+    /// The paths of the TLS files, which are fixed at start-up. Only their contents are reloaded.
     names: RpcTls,
     port: Arc<dyn Port>,
+    access: Arc<Access>,
 }
 
 impl RpcListenerTls {
     /// Builds a listener's TLS configuration from the files in `names`. Fails if one is unreadable or invalid.
     pub(crate) fn load(
         files: &NodeFiles,
-        config: &NodeConfig,
+        access: Arc<Access>,
         names: RpcTls,
         port: Arc<dyn Port>,
     ) -> Result<Self, RpcTlsError> {
         let shown = Shown {
             usual: usual_pair(files, &names, &*port)?,
             second: port.second_pair(files)?,
-            own: own_chain(files, config)?,
         };
-        let current = ArcSwap::from_pointee(LoadedTls::load(files, config, &names, &port, shown)?);
-        Ok(Self { current, names, port })
+        let current = ArcSwap::from_pointee(LoadedTls::load(files, &access, &names, &port, shown)?);
+        Ok(Self {
+            current,
+            names,
+            port,
+            access,
+        })
     }
 
-    /// Reloads the TLS files and the blacklist, and returns any errors.
+    /// Reloads the TLS files, and returns any errors.
     ///
-    /// If a certificate or key is invalid, its old pair stays in use and the rest is still applied, so that revocations
-    /// are not delayed. The node's own certificate is replaced only if the peer network has accepted it
-    /// (`is_own_accepted`). Any other error keeps the whole old configuration.
-    pub(crate) fn reload(&self, files: &NodeFiles, config: &NodeConfig, is_own_accepted: bool) -> Vec<RpcTlsError> {
+    /// If a certificate or key is invalid, its old pair stays in use and the rest is still applied. Any other error
+    /// keeps the whole old configuration.
+    pub(crate) fn reload(&self, files: &NodeFiles) -> Vec<RpcTlsError> {
         let current = self.current.load_full();
         let old = &current.shown;
         let mut faults = Vec::new();
-        let mut shown = Shown {
+        let shown = Shown {
             usual: or_keep(usual_pair(files, &self.names, &*self.port), &old.usual, &mut faults),
             second: or_keep(self.port.second_pair(files), &old.second, &mut faults),
-            own: or_keep(own_chain(files, config), &old.own, &mut faults),
         };
-        if !is_own_accepted {
-            if shown.usual.cert == shown.own {
-                shown.usual = Arc::clone(&old.usual);
-            }
-            shown.own.clone_from(&old.own);
-        }
-        match LoadedTls::load(files, config, &self.names, &self.port, shown) {
+        match LoadedTls::load(files, &self.access, &self.names, &self.port, shown) {
             Ok(loaded) => self.current.store(Arc::new(loaded)),
             Err(fault) => faults.push(fault),
         }
@@ -233,10 +182,6 @@ fn usual_pair(files: &NodeFiles, tls: &RpcTls, port: &dyn Port) -> Result<Arc<Ce
     pair.map(Arc::new).map_err(|e| content(&certificate, e))
 }
 
-fn own_chain(files: &NodeFiles, config: &NodeConfig) -> Result<Vec<CertificateDer<'static>>, RpcTlsError> {
-    certificates(&files.own_certificate(config)?)
-}
-
 impl ListenerTls for RpcListenerTls {
     fn server_config(&self) -> Arc<ServerConfig> {
         Arc::clone(&self.current.load().config)
@@ -252,11 +197,10 @@ impl ListenerTls for RpcListenerTls {
 }
 
 impl LoadedTls {
-    /// Reads the client CAs and the blacklist, and builds a TLS configuration that presents the certificates in
-    /// `shown`.
+    /// Reads the client CAs, and builds a TLS configuration that presents the certificates in `shown`.
     fn load(
         files: &NodeFiles,
-        node: &NodeConfig,
+        access: &Arc<Access>,
         tls: &RpcTls,
         port: &Arc<dyn Port>,
         shown: Shown,
@@ -272,9 +216,11 @@ impl LoadedTls {
             None => (builder.with_no_client_auth(), None),
             Some(file) => {
                 let file = files.pem(file)?;
-                let blacklist = node.blacklist.clone();
-                let policy =
-                    Arc::new(shown.policy(&file, blacklist, node.agency_keys.clone(), port.checks_issuer(node))?);
+                let roots = TrustSet::from_pem(std::slice::from_ref(&file), &TlsEdition::standard());
+                let policy = Arc::new(ClientPolicy {
+                    roots: roots.map_err(|e| content(&file, e))?,
+                    access: Arc::clone(access),
+                });
                 let verifier =
                     ClientVerifier::new(&file, Arc::clone(&policy), tls.client_auth, provider, Arc::clone(port))?;
                 (builder.with_client_cert_verifier(Arc::new(verifier)), Some(policy))
@@ -282,7 +228,7 @@ impl LoadedTls {
         };
         let usual = Arc::new(SingleCertAndKey::from(Arc::clone(&shown.usual)));
         let mut config = builder.with_cert_resolver(port.resolver(usual, shown.second.clone()));
-        // A resumed session presents no certificate, so it would bypass the lists.
+        // A resumed session presents no certificate, so it would bypass the access policy.
         config.session_storage = Arc::new(NoServerSessionStorage {});
         config.send_tls13_tickets = 0;
         Ok(Self {
@@ -293,47 +239,7 @@ impl LoadedTls {
     }
 }
 
-impl Shown {
-    /// Builds the policy for verifying clients, which includes identifying the node's own agency.
-    ///
-    /// That agency is the issuer of the listener's certificate or of the peer certificate, whichever verify under
-    /// `client_ca`. With SM cryptography this is the listener's certificate. If a third party issued that one, it is
-    /// the peer certificate.
-    fn policy(
-        &self,
-        client_ca: &PemText,
-        blacklist: Blacklist,
-        agency_keys: BTreeSet<AgencyKey>,
-        own_agency_only: bool,
-    ) -> Result<ClientPolicy, RpcTlsError> {
-        let roots = TrustSet::from_pem(std::slice::from_ref(client_ca), &TlsEdition::standard())
-            .map_err(|e| content(client_ca, e))?;
-        let mut own_issuers = Vec::new();
-        let mut own_chain = Vec::new();
-        for (whose, shown) in [("listener", &self.usual.cert), ("node", &self.own)] {
-            match verify_client(shown, &roots, &Blacklist::default(), unix_seconds()) {
-                Ok(own) => {
-                    own_issuers.push(own.issuer_key);
-                    let above = shown.iter().skip(1).filter(|it| !own_chain.contains(*it)).cloned();
-                    own_chain.extend(above.collect::<Vec<_>>());
-                }
-                Err(refusal) => tracing::debug!(
-                    "the {whose}'s certificate does not identify an agency that administers this node: {refusal}"
-                ),
-            }
-        }
-        Ok(ClientPolicy {
-            roots,
-            blacklist,
-            agency_keys,
-            own_issuers,
-            own_chain,
-            own_agency_only,
-        })
-    }
-}
-
-/// The rustls verifier for client certificates. [`ClientPolicy`] checks the chain and the blacklist, and rustls' own
+/// The rustls verifier for client certificates. [`ClientPolicy`] checks the chain and the key, and rustls' own
 /// verifier checks the handshake signature.
 #[derive(Debug)]
 struct ClientVerifier {
@@ -421,7 +327,7 @@ const fn alert(reason: RefusalReason) -> CertificateError {
     match reason {
         RefusalReason::Expired => CertificateError::Expired,
         RefusalReason::NotYetValid => CertificateError::NotValidYet,
-        RefusalReason::Blacklisted => CertificateError::Revoked,
+        RefusalReason::NotWhitelisted => CertificateError::Revoked,
         RefusalReason::WrongUsage => CertificateError::InvalidPurpose,
         RefusalReason::Malformed => CertificateError::BadEncoding,
         _ => CertificateError::UnknownIssuer,

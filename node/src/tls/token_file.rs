@@ -12,7 +12,7 @@ use althing_types::config::ADMIN_TOKEN_FILE;
 /// the node still starts, but cannot be administered.
 pub(crate) fn publish(token: &AdminToken, data_folder: &Path) {
     let file = data_folder.join(ADMIN_TOKEN_FILE);
-    if let Err(error) = fs::create_dir_all(data_folder).and_then(|()| replace(&file, token.expose())) {
+    if let Err(error) = fs::create_dir_all(data_folder).and_then(|()| replace(&file, &token.expose())) {
         let file = file.display();
         tracing::warn!(
             "write {file}: {error}; administrative methods are refused until the node restarts and can write it"

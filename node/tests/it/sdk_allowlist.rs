@@ -1,4 +1,4 @@
-//! `sdk_allowlist` and `check_cert_issuer`, and their changes while a node runs.
+//! `sdk_allowlist`, and its changes while a node runs.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -6,7 +6,7 @@ use std::net::TcpStream;
 use alloy_primitives::Address;
 use serde_json::{Value, json};
 
-use crate::rpc_access::{Person, anonymous, with_tls};
+use crate::rpc_access::{Person, Site};
 use crate::suite::account::Account;
 use crate::suite::client::Client;
 use crate::suite::folder::{Folder, node_id};
@@ -28,17 +28,16 @@ fn code(client: &mut Client) -> Value {
 
 #[test]
 fn allowlist_admits_its_keys_and_the_administrator() {
-    let folder = with_tls("optional");
-    let people = ["sdk", "sdk", "admin"].map(|role| Person::of(&folder.agency, role));
-    list(&folder, &node_id(&people[0].key));
-    let mut running = start(&folder);
-    let mut clients = people.each_ref().map(|person| person.connect(&folder));
+    let site = Site::new("optional");
+    let folder = &site.folder;
+    let people = [&site.sdk, &Person::of(&site.authority, "sdk"), &site.admin];
+    site.accept(&people[2..], &people[..2]);
+    list(folder, &node_id(&people[0].key));
+    let mut running = start(folder);
+    let mut clients = people.map(|person| site.client(person));
     assert_eq!(json!(clients.each_mut().map(code)), json!([null, -40012, null]));
-    let foreign_admin = Person::of(&folder.chain.agency("agency-b"), "admin");
-    for mut client in [anonymous(&folder), foreign_admin.connect(&folder)] {
-        assert_eq!(code(&mut client), -40012);
-    }
-    list(&folder, &node_id(&people[1].key));
+    assert_eq!(code(&mut site.anonymous()), -40012);
+    list(folder, &node_id(&people[1].key));
     running.until_said("sdk_allowlist was reloaded");
     assert_eq!(json!(clients.each_mut().map(code)), json!([-40012, null, null]));
     assert_eq!(running.times_said("applies at the next restart"), 0);
@@ -76,28 +75,4 @@ fn subscription_ends_when_its_client_is_no_longer_allowed() {
     running.until_said("sdk_allowlist was reloaded");
     Account::new(&running, 1).send(Address::ZERO, vec![], 21_000).unwrap();
     assert!(!read_until(&mut socket, "may no longer read").contains("parentHash"));
-}
-
-#[test]
-fn check_cert_issuer_disconnects_and_refuses_other_agencies() {
-    let folder = with_tls("required");
-    let mut running = start(&folder);
-    // The same name over another key is another agency.
-    let own = Person::of(&folder.agency, "sdk");
-    let other = Person::of(&folder.chain.agency("agency-a"), "sdk");
-    let mut stays = own.connect(&folder);
-    let mut goes = other.connect(&folder);
-    assert_eq!(json!([&mut stays, &mut goes].map(code)), json!([null, null]));
-    folder.replace(
-        "config.ini",
-        "[network_security]\n",
-        "[network_security]\ncheck_cert_issuer=true\n",
-    );
-    running.until_said("check_cert_issuer is on");
-    assert!(goes.ask("getBlockNumber", json!([1])).is_err());
-    assert!(other.connect(&folder).ask("getBlockNumber", json!([1])).is_err());
-    assert_eq!(
-        json!([&mut stays, &mut own.connect(&folder)].map(code)),
-        json!([null, null])
-    );
 }

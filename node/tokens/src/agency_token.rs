@@ -5,7 +5,6 @@ use anyhow::Context;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jiff::Timestamp;
-use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use p256::ecdsa::signature::Signer;
 use p256::ecdsa::{Signature, SigningKey};
@@ -41,13 +40,6 @@ impl AgencyToken {
     /// in UTC, so that a list of revoked ids shows which entries are no longer needed.
     pub fn id(&self) -> String {
         format!("{}-{:016x}", self.expires.to_zoned(TimeZone::UTC).date(), self.nonce)
-    }
-
-    /// Returns the day on which the token with this id expires, or `None` if [`Self::id`] did not make the id.
-    pub fn last_day(id: &str) -> Option<Date> {
-        let (day, nonce) = id.rsplit_once('-')?;
-        let is_own = nonce.len() == 16 && u64::from_str_radix(nonce, 16).is_ok();
-        if is_own { day.parse().ok() } else { None }
     }
 
     /// Signs the token with ES256, and returns it in compact form.

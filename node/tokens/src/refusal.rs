@@ -18,7 +18,7 @@ impl From<Reason> for Refusal {
 /// Why a token is refused. The messages are for the client, and never quote the token.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Reason {
-    #[error("this node accepts no tokens, because it has no file tokens.json")]
+    #[error("this node accepts no tokens, because it has no file access.json")]
     NoPolicy,
     /// The token is too long. Holds the limit in bytes.
     #[error("the token has more than {0} bytes; have its issuer leave out claims")]

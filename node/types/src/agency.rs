@@ -7,9 +7,11 @@
 use std::fmt;
 use std::str::FromStr;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
 use crate::Address;
 
-/// The SHA-256 hash of the public key of an agency's CA, written as 64 hex digits.
+/// The SHA-256 hash of one of an agency's public keys, such as that of its CA or of a client, written as 64 hex digits.
 ///
 /// The hashed bytes are a certificate's `subjectPublicKey`, which for an elliptic curve is the uncompressed point. The
 /// algorithm identifier is left out, because an SM2 key has two, and must not have two hashes.
@@ -27,6 +29,18 @@ impl FromStr for AgencyKeyHash {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         hex::FromHex::from_hex(text).map(Self)
+    }
+}
+
+impl Serialize for AgencyKeyHash {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for AgencyKeyHash {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
     }
 }
 

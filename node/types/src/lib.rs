@@ -16,7 +16,7 @@
 //! - History: `snapshot`, `checkpoint` and `available_range` (the old blocks that a node still has).
 //! - Configuration: `genesis` and `config`, which are built on `ini_file`. `backup`, `encryption` and `store` (external
 //!   databases) have the file names and status of those features.
-//! - The client interface: `call`, `query`, `events`, `status`, `halt`, `rpc_code` and `tokens` (whose bearer tokens
+//! - The client interface: `call`, `query`, `events`, `status`, `halt`, `rpc_code`, `access` and `tokens` (whose certificates and tokens
 //!   a node accepts).
 //! - Traffic: `lane` (the two connections between peers) and `bucket` (rate limiting).
 //! - `text` makes untrusted text safe to show in errors, logs and terminals.
@@ -24,6 +24,7 @@
 //! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is
 //! needed, the caller passes its edition's [`HashFn`].
 
+pub mod access;
 mod agency;
 pub mod available_range;
 pub mod backup;

@@ -29,6 +29,9 @@ pub struct NodeStatus {
     /// The certificates of the node and its peers.
     #[serde(flatten)]
     pub tls: TlsStatus,
+    /// The digest of the access policy that the node enforces, or `None` if it has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub access_digest: Option<B256>,
     /// Every group that the node has files for, including those that could not be opened.
     pub groups: BTreeMap<GroupId, GroupStatus>,
     /// The external database of each group that has one and is not stopped, even if the group has not started yet.

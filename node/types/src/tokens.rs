@@ -1,18 +1,19 @@
-//! The file `tokens.json`, which tells a node whose bearer tokens it accepts on JSON-RPC, and what their holders may do
-//! (docs/guides/tokens.md). The operator writes it from `spec.tokens` of the node's Agency.
+//! The part of a node's [access policy](crate::access) that says whose bearer tokens it accepts on JSON-RPC, and what their
+//! holders may do (docs/guides/tokens.md). The operator writes it from `spec.tokens` of the node's Agency.
 
 use std::collections::BTreeSet;
 use std::fmt;
 use std::net::IpAddr;
 use std::str::FromStr;
 
+use jiff::Timestamp;
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
 use crate::text::{is_unprintable, shortened};
 use crate::{Address, GroupId, NodeId};
 
-/// The name of the file with the [`TokenPolicy`], in the folder of the node's key.
-pub const POLICY_FILE: &str = "tokens.json";
 /// The maximum length in bytes of a token's subject and of its id. OpenID Connect has the same limit for subjects.
 pub const NAME_BYTES_MAX: usize = 255;
 
@@ -105,6 +106,24 @@ pub enum Revocation {
     Id(String),
     /// All tokens with this value in the claim `sub`, including future ones.
     Subject(String),
+}
+
+impl Revocation {
+    /// Returns the day on which the token expires, in UTC, if the entry names a token that the agency has issued itself.
+    /// The id of such a token is that day followed by 16 hex digits.
+    pub fn last_day(&self) -> Option<Date> {
+        let Self::Id(id) = self else { return None };
+        let (day, nonce) = id.rsplit_once('-')?;
+        let is_own = nonce.len() == 16 && u64::from_str_radix(nonce, 16).is_ok();
+        if is_own { day.parse().ok() } else { None }
+    }
+
+    /// Returns whether no list needs the entry any more, because its token expired before yesterday. The day of margin
+    /// covers nodes whose clocks are late.
+    pub fn is_obsolete(&self, now: Timestamp) -> bool {
+        let yesterday = now.to_zoned(TimeZone::UTC).date().yesterday().ok();
+        self.last_day().is_some_and(|day| Some(day) < yesterday)
+    }
 }
 
 /// The error for a text that is not a [`Revocation`].

@@ -7,7 +7,7 @@ use super::durable::{self, Mode};
 use super::supervise::{Children, Supervisor};
 use super::{LocalError, certificates, keys};
 use althing_planner::name::Namespace;
-use althing_planner::plan::{File, FileContent, GenesisRecord, Identity, KeyOrder, Step};
+use althing_planner::plan::{File, FileContent, GenesisRecord, Identity, KeyOrder, KeyReplacement, Step};
 
 /// Applies one step of a plan. A process that it starts is added to `children`.
 pub(super) fn apply(
@@ -27,6 +27,7 @@ pub(super) fn apply(
             Some(hsm) => supervisor.obtain_key(namespace, order, hsm),
             None => make_key(supervisor, namespace, order),
         },
+        Step::ReplaceKey(order) => replace_key(supervisor, namespace, order),
         Step::CreateRequest(order) => {
             let request = certificates::request(layout, namespace, order)?;
             durable::replace(
@@ -77,6 +78,20 @@ fn make_key(supervisor: &Supervisor, namespace: &Namespace, order: &KeyOrder) ->
     }
     let pem = keys::make(&format!("make the key of {}", order.identity), order.kind)?;
     durable::create_once(&path, pem.as_bytes(), Mode::Private).map(drop)
+}
+
+/// Overwrites a revoked private key with a new one, unless another key has already taken its place.
+fn replace_key(supervisor: &Supervisor, namespace: &Namespace, order: &KeyReplacement) -> Result<(), LocalError> {
+    let stored = private_key(&supervisor.layout, namespace, &order.identity)?;
+    if keys::public_key(order.identity.purpose(), &stored) != Ok(order.old) {
+        return Ok(());
+    }
+    let pem = keys::make(&format!("replace the key of {}", order.identity), order.old.kind())?;
+    durable::replace(
+        &supervisor.layout.key(namespace, &order.identity),
+        pem.as_bytes(),
+        Mode::Private,
+    )
 }
 
 /// Reads the PEM file of an identity's private key. Fails with `KeyMissing` if it does not exist.

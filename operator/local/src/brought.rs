@@ -1,12 +1,12 @@
 //! Imports private keys that users supply in Secrets among the manifests. The Secrets have the same names as on
 //! Kubernetes. The keys are stored unencrypted, like all others in the state directory.
 
-use althing_key_files::PASSPHRASE;
+use althing_key_files::{PASSPHRASE, certificate_over};
 
 use super::durable::{self, Mode};
 use super::{Layout, LocalError, keys};
 use althing_planner::manifest::{Manifests, NamespaceManifests};
-use althing_planner::pki::{PrivateKey, issuers};
+use althing_planner::pki::PrivateKey;
 use althing_planner::plan::Identity;
 
 /// Copies user-supplied keys from Secrets into the state directory. The key and certificate of the consortium's root CA
@@ -31,8 +31,7 @@ pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManife
         let found = durable::read(&path)?.map(|bytes| keys::public_key(identity.purpose(), &bytes));
         let is_other = found.is_some_and(|found| found != Ok(key.public()));
         if let (Identity::ChainCa(_), Some(point)) = (&identity, key.public().point()) {
-            let certificate =
-                issuers::path_in_secret(&point, secret.get("tls.crt").unwrap_or_default(), secret.get("ca.crt"));
+            let certificate = certificate_over(point.as_bytes(), secret.get("tls.crt").unwrap_or_default());
             let certificate = certificate.map_err(|error| failed(format!("tls.crt: {error}")))?;
             let path = layout.certificate(namespace, &identity);
             if durable::read_text(&path)?.as_ref() != Some(&certificate) {

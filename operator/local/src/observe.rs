@@ -64,23 +64,21 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
     })
 }
 
-/// Adds the previously trusted certificates to `identities`: the chain certificates alone to the chain keys, and with
-/// their issuers to the applications. On one machine, statuses are protected as well as keys are, so they may supply them.
+/// Adds the previously trusted chain certificates to the chain keys in `identities`.
+/// On one machine, statuses are protected as well as keys are, so they may supply them.
 fn add_trusted(identities: &mut BTreeMap<Identity, ObservedIdentity>, statuses: &[ObjectStatus]) {
     for status in statuses.iter().filter(|status| !status.details.trusted.is_empty()) {
-        let paths = &status.details.trusted;
         for (identity, found) in &mut *identities {
-            match identity {
-                Identity::ChainCa(key) if status.object == ObjectRef::Consortium(key.consortium().clone()) => {
-                    let certificates = paths.iter().filter_map(|pem| Certificate::read(pem).ok());
-                    found.is_tls_pair = key.is_provided();
-                    found.trusted = Some(certificates.map(|it| it.pem + "\n").collect());
-                }
-                Identity::Sdk(_) => found
+            if let Identity::ChainCa(key) = identity
+                && status.object == ObjectRef::Consortium(key.consortium().clone())
+            {
+                let certificates = status
+                    .details
                     .trusted
-                    .get_or_insert_default()
-                    .push_str(&(paths.join("\n") + "\n")),
-                _ => {}
+                    .iter()
+                    .filter_map(|pem| Certificate::read(pem).ok());
+                found.is_tls_pair = key.is_provided();
+                found.trusted = Some(certificates.map(|it| it.pem + "\n").collect());
             }
         }
     }

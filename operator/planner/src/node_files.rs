@@ -1,4 +1,4 @@
-//! Renders the files in a node's folder: its configuration, peer list, certificates and token policy, and each group's genesis and
+//! Renders the files in a node's folder: its configuration, peer list, certificates and access policy, and each group's genesis and
 //! settings.
 //!
 //! Each configuration file is rendered by a typed writer of `althing_types`, parsed back and compared with its input.
@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use std::slice;
 
 use alloy_primitives::keccak256;
+use althing_types::access::{AccessPolicy, POLICY_FILE};
 use althing_types::config::{
     Blacklist, ChannelTls, ClientAuth, GroupConfig, IdentityFiles, LogFormat, NetworkSecurity, NodeConfig, PeerAddress,
     RpcTls, parse_group_config, parse_node_config, parse_nodes_json, render_group_config, render_node_config,
@@ -16,18 +17,18 @@ use althing_types::config::{
 };
 use althing_types::genesis::{parse_genesis, render_genesis};
 use althing_types::recovery::{parse_recovery, render_recovery};
-use althing_types::tokens::{POLICY_FILE, TokenPolicy};
 use althing_types::{AgencyKey, B256, GroupId, Recovery};
 
-use crate::clients::ListenerFiles;
+use crate::clients::files as client_file;
 use crate::health::status::Reason;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::consortium::PlannedConsortium;
 use crate::kinds::group::PlannedGroup;
+use crate::kinds::node::listener::Listener;
 use crate::kinds::node::{OwnNode, PlannedNode, group_config};
 use crate::kinds::{Outcome, PlanError};
 use crate::name::NodeName;
-use crate::plan::{Endpoint, File, FileContent, FileRef, Identity, LogTarget, Peer, RpcSecurity};
+use crate::plan::{Endpoint, File, FileContent, FileRef, Folders, Identity, LogTarget, Peer, RpcSecurity};
 
 /// The rendered files of one node, with the digests that show whether a change needs a restart.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -54,7 +55,7 @@ pub fn node_files(
     agency_keys: BTreeSet<AgencyKey>,
     groups: &[&PlannedGroup],
     peers: &[Peer],
-    tokens: Option<&TokenPolicy>,
+    policy: &AccessPolicy,
 ) -> Outcome<NodeFiles> {
     let config = NodeConfig {
         agency_keys,
@@ -65,10 +66,6 @@ pub fn node_files(
         blacklist: Blacklist::default(),
         whitelist: Default::default(),
         agency_keys: BTreeSet::new(),
-        security: NetworkSecurity {
-            check_cert_issuer: None,
-            ..config.security.clone()
-        },
         ..config.clone()
     };
     let folders = &own.endpoint.folders;
@@ -83,12 +80,6 @@ pub fn node_files(
         ),
         (folders.configured(names.node_id), format!("{}\n", node.node_id)),
     ];
-    if let Some(tokens) = tokens {
-        texts.push((
-            folders.configured(POLICY_FILE),
-            format!("{}\n", serde_json::json!(tokens)),
-        ));
-    }
     let mut settings_digests = BTreeMap::new();
     for group in groups {
         let id = group.group.id;
@@ -105,28 +96,6 @@ pub fn node_files(
             texts.push((folders.configured(&file), recovery_text(&file, recovery)?));
         }
     }
-    // A client authority is a root that clients already have. An agency's certificate is an intermediate, so it is
-    // appended.
-    let authority = own.listener.as_ref().and_then(|it| it.authority.as_ref());
-    let for_clients = |certificate: &Certificate| match authority {
-        Some(_) => bundle(slice::from_ref(certificate)),
-        None => bundle(&[certificate.clone(), own.agency_certificate.clone()]),
-    };
-    if let Some(listener) = &own.listener {
-        let names = ListenerFiles::SECOND;
-        let roots = authority.map_or(chain.trusted.as_slice(), slice::from_ref);
-        texts.extend([
-            (folders.configured(names.authority), bundle(roots)),
-            (
-                folders.configured(names.certificate),
-                for_clients(&listener.certificate),
-            ),
-        ]);
-    }
-    texts.push((
-        folders.configured(ListenerFiles::CHANNEL_CERTIFICATE),
-        for_clients(&own.channel),
-    ));
     let file = |path: String, content| File {
         at: FileRef {
             node: node.name.clone(),
@@ -142,16 +111,7 @@ pub fn node_files(
         folders.configured(names.key),
         FileContent::PrivateKey(Identity::Node(node.name.clone())),
     ));
-    files.push(file(
-        folders.configured(ListenerFiles::CHANNEL_KEY),
-        FileContent::PrivateKey(Identity::Channel(node.name.clone())),
-    ));
-    if own.listener.is_some() {
-        files.push(file(
-            folders.configured(ListenerFiles::SECOND.key),
-            FileContent::PrivateKey(Identity::Listener(node.name.clone())),
-        ));
-    }
+    files.extend(client_files(&node.name, folders, policy, Some(&own.listener)));
     files.sort_by(|one, other| one.at.cmp(&other.at));
     let mut decided = non_default_lines(&config_text(&without_lists)?, &config_text(&NodeConfig::default())?);
     // A node reads its key once, and would keep a private key that has since moved into the HSM.
@@ -163,6 +123,40 @@ pub fn node_files(
         restart_digest: keccak256(decided),
         settings_digests,
     })
+}
+
+/// Renders the files with which a node serves its clients: the access policy, and the certificates and keys of `listener`.
+pub(crate) fn client_files(
+    node: &NodeName,
+    folders: &Folders,
+    policy: &AccessPolicy,
+    listener: Option<&Listener>,
+) -> Vec<File> {
+    let mut contents = vec![(POLICY_FILE, FileContent::Text(policy.render()))];
+    if let Some(listener) = listener {
+        let text = |certificate| FileContent::Text(bundle(slice::from_ref(certificate)));
+        contents.extend([
+            (client_file::AUTHORITY, text(&listener.authority)),
+            (client_file::CERTIFICATE, text(&listener.certificate)),
+            (
+                client_file::KEY,
+                FileContent::PrivateKey(Identity::Listener(node.clone())),
+            ),
+            (client_file::CHANNEL_CERTIFICATE, text(&listener.channel)),
+            (
+                client_file::CHANNEL_KEY,
+                FileContent::PrivateKey(Identity::Channel(node.clone())),
+            ),
+        ]);
+    }
+    let file = |(name, content)| File {
+        at: FileRef {
+            node: node.clone(),
+            path: folders.configured(name),
+        },
+        content,
+    };
+    contents.into_iter().map(file).collect()
 }
 
 /// Returns a node's existing `config.ini`, whose content is `text`, with a new blacklist. The listed nodeIDs stay, because
@@ -229,12 +223,8 @@ fn complete_config(own: &OwnNode, chain: &PlannedConsortium, enforced: &Blacklis
     config.rpc.listen_port = ports.rpc;
     config.rpc.channel_listen_ip = client;
     config.rpc.channel_listen_port = ports.channel;
-    let listener_files = match own.listener {
-        Some(_) => ListenerFiles::SECOND,
-        None => ListenerFiles::of_node(cryptography),
-    };
-    config.rpc.tls = rpc_tls(&own.endpoint, listener_files);
-    config.rpc.channel_tls = channel_tls(&own.endpoint, listener_files);
+    config.rpc.tls = rpc_tls(&own.endpoint);
+    config.rpc.channel_tls = channel_tls(&own.endpoint);
     config.p2p.listen_ip = address("the p2p address", &own.endpoint.p2p_listen)?;
     config.p2p.listen_port = ports.p2p;
     config.metrics.listen_ip = client;
@@ -245,7 +235,6 @@ fn complete_config(own: &OwnNode, chain: &PlannedConsortium, enforced: &Blacklis
     config.groups.config_path.clone_from(&folders.configuration);
     config.security = NetworkSecurity {
         data_path: folders.configuration.clone(),
-        check_cert_issuer: config.security.check_cert_issuer,
         ..NetworkSecurity::of(cryptography)
     };
     config.chain.id = chain.consortium.chain_id;
@@ -258,14 +247,14 @@ fn complete_config(own: &OwnNode, chain: &PlannedConsortium, enforced: &Blacklis
 }
 
 /// Returns the TLS settings of a node's RPC port, or `None` if the port uses plain HTTP.
-fn rpc_tls(endpoint: &Endpoint, names: ListenerFiles) -> Option<RpcTls> {
+fn rpc_tls(endpoint: &Endpoint) -> Option<RpcTls> {
     let file = |name| endpoint.folders.configured(name);
     match endpoint.rpc_security {
         RpcSecurity::Plain => None,
         RpcSecurity::Tls => Some(RpcTls {
-            certificate: file(names.certificate),
-            key: file(names.key),
-            client_ca: Some(file(names.authority)),
+            certificate: file(client_file::CERTIFICATE),
+            key: file(client_file::KEY),
+            client_ca: Some(file(client_file::AUTHORITY)),
             // Any client that reaches the port may read and submit; administration requires an administrator's certificate.
             client_auth: ClientAuth::Optional,
         }),
@@ -274,14 +263,14 @@ fn rpc_tls(endpoint: &Endpoint, names: ListenerFiles) -> Option<RpcTls> {
 
 /// Returns the TLS settings of a node's channel port. That port always uses TLS, even if the RPC port does not, because
 /// FISCO's SDKs require it.
-fn channel_tls(endpoint: &Endpoint, names: ListenerFiles) -> ChannelTls {
+fn channel_tls(endpoint: &Endpoint) -> ChannelTls {
     let file = |name| Some(endpoint.folders.configured(name));
     ChannelTls {
-        certificate: file(names.certificate),
-        key: file(names.key),
-        client_ca: file(names.authority),
-        secp256k1_certificate: file(ListenerFiles::CHANNEL_CERTIFICATE),
-        secp256k1_key: file(ListenerFiles::CHANNEL_KEY),
+        certificate: file(client_file::CERTIFICATE),
+        key: file(client_file::KEY),
+        client_ca: file(client_file::AUTHORITY),
+        secp256k1_certificate: file(client_file::CHANNEL_CERTIFICATE),
+        secp256k1_key: file(client_file::CHANNEL_KEY),
     }
 }
 

@@ -13,8 +13,7 @@ pub const CONFIG: &str = "config.toml";
 /// The name of the file with the CA certificates that an SDK uses to verify nodes. java-sdk looks for this name in
 /// `certPath`.
 pub const TRUST: &str = "ca.crt";
-/// The name under which java-sdk looks for the client certificate. The file also has the agency's certificate, unless a
-/// root issued the client's. Without that intermediate, java-sdk hangs without a message.
+/// The name under which java-sdk looks for the client certificate.
 pub const CERTIFICATE: &str = "sdk.crt";
 /// The name under which java-sdk looks for the client's private key.
 pub const KEY: &str = "sdk.key";

@@ -259,13 +259,16 @@ async fn blocking<T: Send + 'static>(work: impl FnOnce() -> anyhow::Result<T> + 
         .map_err(|error| error.to_string())
 }
 
-/// Generates the ordered private key, in PEM.
-pub(super) fn new_key(order: &KeyOrder) -> Result<Zeroizing<String>, WriteError> {
+/// Generates a private key for `identity`, in PEM.
+pub(super) fn new_key(
+    identity: &Identity,
+    kind: althing_planner::plan::KeyKind,
+) -> Result<Zeroizing<String>, WriteError> {
     let failed = |why| WriteError::Missing {
-        what: format!("make the key of {}", order.identity),
+        what: format!("make the key of {identity}"),
         why,
     };
-    let key = with_entropy(|entropy| PrivateKey::generate(order.kind, entropy));
+    let key = with_entropy(|entropy| PrivateKey::generate(kind, entropy));
     let key = key.map_err(|error| failed(error.to_string()))?;
     key.map(|key| key.to_pem()).map_err(|error| failed(error.to_string()))
 }

@@ -11,7 +11,7 @@ use althing_planner::health::status::ObjectRef;
 use althing_planner::name::GroupName;
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::{
-    CertificateOrder, GenesisRecord, Identity, Observed, ObservedIdentity, RequestOrder, Step,
+    CertificateOrder, GenesisRecord, Identity, KeyReplacement, Observed, ObservedIdentity, RequestOrder, Step,
 };
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -103,10 +103,15 @@ impl StepExecutor<'_> {
                         .await
                 }
                 None => {
-                    self.create_key_secret(&order.identity, &new_key(order)?, is_immutable(&order.identity))
-                        .await
+                    self.create_key_secret(
+                        &order.identity,
+                        &new_key(&order.identity, order.kind)?,
+                        is_immutable(&order.identity),
+                    )
+                    .await
                 }
             },
+            Step::ReplaceKey(order) => self.replace_key(order).await,
             Step::CreateRequest(order) => self.make_request(signer, order).await,
             Step::IssueCertificate(order) => self.issue(signer, order).await,
             Step::StoreCertificate { subject, certificate } => self.store_certificate(subject, certificate).await,
@@ -156,6 +161,25 @@ impl StepExecutor<'_> {
         }
         // A reference changes with the signer's key, and running nodes must receive that change.
         self.create_key_secret(identity, &text, false).await
+    }
+
+    /// Overwrites a revoked key in its Secret with a new one, unless another key has already taken its place.
+    async fn replace_key(&self, order: &KeyReplacement) -> Result<(), WriteError> {
+        let identity = &order.identity;
+        let name = names::key_secret(identity);
+        let secret = self.writer.secret(self.namespace, &name).await?;
+        let has_old = |secret: &_| secrets::private_key(identity, secret).is_ok_and(|it| it.public() == order.old);
+        let Some(secret) = secret.filter(has_old) else {
+            return Ok(());
+        };
+        let text = new_key(identity, order.old.kind())?;
+        let patch = json!({
+            "metadata": {"uid": secret.metadata.uid, "resourceVersion": secret.metadata.resource_version},
+            "data": {names::key_file(identity): STANDARD.encode(text.as_bytes()), PASSPHRASE: null},
+        });
+        self.writer
+            .merge(self.namespace, &Target::of(Kind::Secret), &name, &patch)
+            .await
     }
 
     /// Creates the Secret with the key file `text`. An existing Secret is never overwritten: the next reconciliation reads
@@ -269,12 +293,10 @@ impl StepExecutor<'_> {
 /// Returns whether the Secret with this identity's private key is created as immutable.
 ///
 /// A key that can be replaced must be mutable: the kubelet never rereads an immutable Secret, so a running pod would
-/// combine the old key with the new certificate. This includes an RPC listener's key, which is regenerated if both it
-/// and its certificate are deleted. The Secret with the key of an agency's applications is mutable too, because the
-/// operator adds their SDK's configuration and certificates to it (ADR 0072). A signer's key is replaced by hand
-/// to lock out the holders of old references.
+/// combine the old key with the new certificate. The Secret with the key of an agency's applications also
+/// receives their SDK's configuration and certificates (ADR 0072).
 const fn is_immutable(identity: &Identity) -> bool {
-    !identity.kind().is_replaceable() && !matches!(identity, Identity::Listener(_) | Identity::Signer(_))
+    !identity.kind().is_replaceable() && !matches!(identity, Identity::Signer(_))
 }
 
 /// Returns the manifest that a step belongs to, or `None` for the file and process steps, which `StepExecutor` does not
@@ -282,6 +304,7 @@ const fn is_immutable(identity: &Identity) -> bool {
 pub fn object_of(step: &Step) -> Option<ObjectRef> {
     match step {
         Step::CreateKey(order) => Some(names::owner_of(&order.identity)),
+        Step::ReplaceKey(order) => Some(names::owner_of(&order.identity)),
         Step::CreateRequest(order) => Some(names::owner_of(&order.identity)),
         Step::IssueCertificate(order) => Some(names::owner_of(&order.subject)),
         Step::StoreCertificate { subject, .. } => Some(names::owner_of(subject)),

@@ -52,6 +52,7 @@ impl BackoffKey {
     pub(super) fn of_step(step: &Step) -> Option<Self> {
         Some(match step {
             Step::CreateKey(order) => Self::CreateKey(order.identity.clone()),
+            Step::ReplaceKey(order) => Self::CreateKey(order.identity.clone()),
             Step::CreateRequest(order) => Self::CreateRequest(order.identity.clone()),
             Step::IssueCertificate(order) => Self::IssueCertificate {
                 subject: order.subject.clone(),

@@ -177,13 +177,13 @@ mod tests {
     fn sdk_folder_follows_the_cluster_ips_of_the_agency() {
         let agency = AgencyName::new("agency-a").unwrap();
         let identity = Identity::Sdk(agency.clone());
-        for (edition, certificates) in [(Cryptography::Standard, 2), (Cryptography::Sm, 1)] {
+        for edition in [Cryptography::Standard, Cryptography::Sm] {
             let mut fixture = Fixture::in_edition(edition);
             assign(&mut fixture, [("node-0", "10.0.0.1"), ("node-5", "10.0.0.5")]);
             let files = BTreeMap::from(fixture.lowering().sdk_files(&agency).unwrap());
             assert!(sdk::peers(&files[sdk::CONFIG]).contains(&"10.0.0.1:20200".to_owned()));
             assert!(!files[sdk::CONFIG].contains("10.0.0.5"), "node-5 is another agency's");
-            assert_eq!(inspect::all(&files[sdk::CERTIFICATE]).unwrap().len(), certificates);
+            assert_eq!(inspect::all(&files[sdk::CERTIFICATE]).unwrap().len(), 1);
             let found = files.iter().map(|(file, text)| (*file, FileDigest::of(text))).collect();
             let outdated = |fixture: &Fixture, found| {
                 Vec::from_iter(outdated_sdk_files(&fixture.lowering(), &identity, found).into_keys())

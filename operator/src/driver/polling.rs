@@ -256,7 +256,7 @@ pub(super) fn node_endpoints(manifests: &NamespaceManifests, objects: &Namespace
         };
         let endpoint = NodeEndpoint {
             agency: agency.clone(),
-            listener: manifests.rpc_identity(node),
+            listener: Identity::Listener(node.clone()),
             address,
         };
         Some((node.clone(), endpoint))

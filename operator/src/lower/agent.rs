@@ -159,13 +159,10 @@ impl AgentContext<'_> {
         let item = |key: &str, path: &str| json!({"key": key, "path": path});
         let own = names::key_secret(&Identity::Agent(self.name.clone()));
         let client = names::key_secret(&Identity::Sdk(self.name.agency().clone()));
-        // Unlike the applications' `ca.crt`, this one lacks the authorities above the chain certificate.
-        let trust = names::certificate_secret(&Identity::Admin(self.name.agency().clone()));
         let mut sources = vec![
             json!({"configMap": {"name": names::agent(self.name)}}),
             json!({"secret": {"name": own, "items": [item(names::KEY_FILE, KEY_FILE)]}}),
-            json!({"secret": {"name": client, "items": ([sdk::KEY, sdk::CERTIFICATE].map(|it| item(it, it)))}}),
-            json!({"secret": {"name": trust, "items": [item(names::TRUST_FILE, sdk::TRUST)]}}),
+            json!({"secret": {"name": client, "items": ([sdk::KEY, sdk::CERTIFICATE, sdk::TRUST].map(|it| item(it, it)))}}),
         ];
         let endpoints = self.agent.endpoints_secret.as_deref().map(UserSecret::endpoints);
         sources.extend(endpoints.map(|secret| json!(user_secrets::projection(&secret))));

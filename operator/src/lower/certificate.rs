@@ -51,12 +51,14 @@ fn secret(builder: &ChildBuilder<'_>, name: String, retention: Retention, data: 
 
 impl LoweringContext<'_> {
     /// Builds the certificate Secrets of the namespace's consortiums and agencies, from the certificates and signing
-    /// requests that were observed.
+    /// requests that were observed. Nodes that could not be planned get those of their ports for clients in the same way.
     pub(super) fn certificates(&self) -> impl Iterator<Item = Child> {
-        let observed = self
-            .identities
-            .iter()
-            .filter(|(identity, _)| !matches!(names::owner_of(identity), ObjectRef::Node(_)));
+        let observed = self.identities.iter().filter(|(identity, _)| match identity {
+            Identity::Listener(node) | Identity::Channel(node) => {
+                self.desired.processes.iter().all(|it| it.node != *node)
+            }
+            other => !matches!(names::owner_of(other), ObjectRef::Node(_)),
+        });
         observed
             .filter(|(_, found)| found.certificate.is_some() || found.request.is_some())
             .filter_map(|(identity, found)| {
@@ -129,49 +131,32 @@ impl LoweringContext<'_> {
         anchors.or_else(|| self.identities.get(identity)?.trusted.clone())
     }
 
-    /// Returns the trust anchors, in PEM, for users of an identity's certificate: the agency's separate client CA if
-    /// one applies, and otherwise the consortium's root certificates. Returns `None` if they are unknown or not needed.
+    /// Returns the trust anchors, in PEM, for users of an identity's certificate: the agency's client authority
+    /// between nodes and clients, and otherwise the consortium's root certificates. Returns `None` if they are unknown or not needed.
     fn anchors(&self, identity: &Identity, certificate: Option<&str>, builder: &ChildBuilder<'_>) -> Option<String> {
-        let authority = match identity {
+        match identity {
             // The channel verifies clients with the anchors of the node's other certificate.
-            Identity::Channel(_) => return None,
-            Identity::ClientAuthority(_) => return certificate.map(|own| bundle(iter::once(leaf(own)))),
-            Identity::ChainCa(_) | Identity::AgencyCa(_) | Identity::Node(_) => None,
-            _ => self
-                .agency(identity)
-                .and_then(|agency| self.manifests.client_authority(agency)),
-        };
-        match authority {
-            Some(authority) => {
+            Identity::Channel(_) => None,
+            Identity::ClientAuthority(_) => certificate.map(|own| bundle(iter::once(leaf(own)))),
+            Identity::Sdk(_) | Identity::Admin(_) | Identity::Listener(_) => {
+                let authority = Identity::ClientAuthority(self.agency(identity)?.clone());
                 let authority = self.identities.get(&authority)?.certificate.as_deref()?;
                 Some(bundle(iter::once(leaf(authority))))
             }
-            None => {
+            _ => {
                 let trusted = self.desired.trust.get(builder.consortium.as_ref()?)?;
-                let paths = trusted.iter().map(String::as_str);
-                // Only applications get the authorities above a chain certificate, which also certify strangers.
-                Some(match identity {
-                    Identity::Sdk(_) => bundle(paths),
-                    _ => bundle(paths.map(leaf)),
-                })
+                Some(bundle(trusted.iter().map(String::as_str)))
             }
         }
     }
 
     /// Returns the intermediate certificate to send with an identity's certificate, which is its agency's. Returns
-    /// `None` if the issuer is a root, which peers already have.
+    /// `None` if the issuer is a root, which the other side already has.
     fn issuer(&self, identity: &Identity) -> Option<&str> {
-        let agency = self.agency(identity)?;
-        let is_under_agency = match identity {
-            Identity::Sdk(_) | Identity::Admin(_) | Identity::Listener(_) | Identity::Channel(_) => {
-                self.manifests.client_authority(agency).is_none()
-            }
-            Identity::Node(_) => true,
-            _ => false,
-        };
-        if !is_under_agency {
+        if !matches!(identity, Identity::Node(_)) {
             return None;
         }
+        let agency = self.agency(identity)?;
         let issuer = self.identities.get(&Identity::AgencyCa(agency.clone()))?;
         Some(leaf(issuer.certificate.as_deref()?))
     }

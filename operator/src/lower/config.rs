@@ -9,9 +9,9 @@ use super::context::LoweringContext;
 use super::node::{NodeContext, Texts};
 use crate::cache::{Item, NamespaceObjects};
 use crate::child::{Child, ChildKind, Retention};
-use crate::names::{self, annotation};
+use crate::names::{self, MountedIdentity, annotation};
 
-/// Builds the ConfigMap with a node's `config.ini`, `nodes.json`, `tokens.json` and `node.nodeid`. For each group it also holds
+/// Builds the ConfigMap with a node's `config.ini`, `nodes.json`, `access.json` and `node.nodeid`. For each group it also holds
 /// `group.N.genesis`, `group.N.ini` and, if they exist, `group.N.checkpoint` and `group.N.recovery`.
 pub(super) fn config_map(node: &NodeContext<'_>) -> Child {
     let mut texts = node.texts.clone();
@@ -51,7 +51,14 @@ pub(super) fn amended_config_map(
     };
     let live: Value = serde_json::from_str(text).ok()?;
     let mut data = live.get("data")?.as_object()?.clone();
-    for (path, text) in texts {
+    let mounted = MountedIdentity::of_node(lowering.manifests, node);
+    let is_in_secret = |path: &str| {
+        mounted
+            .iter()
+            .flat_map(MountedIdentity::public)
+            .any(|(_, file)| file == path)
+    };
+    for (path, text) in texts.iter().filter(|(path, _)| !is_in_secret(path)) {
         data.insert((*path).to_owned(), json!(text));
     }
     let records = [annotation::ACCEPTED, annotation::IMAGE, annotation::VOLUME_SIZE];

@@ -12,13 +12,14 @@
 //!
 //! - Objects are built only for nodes that have a process in the plan. A node that could not be planned keeps its
 //!   existing objects, but its PodDisruptionBudget forbids eviction, because its pod might not come back correctly.
-//!   Its ConfigMap still receives revocations.
+//!   Its ConfigMap still receives revocations, and the certificates for its clients stay up to date.
 //! - A pod template depends on what the node reads at startup, and on the groups in which it is a sealer, which affect
 //!   scheduling. Joining a group as an observer, renewing a certificate or changing a peer leaves the template
 //!   identical.
 //! - Private keys are never read here. Pods mount their Secrets by name.
 
 mod accepted;
+mod access;
 mod agent;
 mod attestations;
 mod backup_pods;
@@ -109,6 +110,7 @@ pub fn lower(lowering: &LoweringContext<'_>, cached: &NamespaceObjects) -> Vec<C
         .certificates()
         .chain(lowering.records())
         .chain(lowering.accepted())
+        .chain(lowering.access_records())
         .chain(lowering.bundles())
         .chain(genesis)
         .chain(groups)

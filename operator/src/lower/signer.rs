@@ -26,8 +26,6 @@ pub(crate) const SIGNER_CONTAINER: &str = althing_signer_types::PROGRAM;
 /// The writable folder of the signer and the vendor's library.
 const SCRATCH_FOLDER: &str = "/tmp";
 const HEALTH: &str = "health";
-/// The variable with the signer's public key. Nothing reads it, but a new key must replace the pods.
-const KEY_VARIABLE: &str = "ALTHING_SIGNER_PUBLIC_KEY";
 
 /// Builds the objects of all signers. A signer that cannot be planned at present keeps its StatefulSet as it is.
 pub(super) fn children(lowering: &LoweringContext<'_>) -> Vec<Child> {
@@ -142,7 +140,7 @@ fn stateful_set(
             "name": SIGNER_CONTAINER,
             "image": signer.image,
             "args": arguments,
-            "env": [{"name": KEY_VARIABLE, "value": signer.key}],
+            "env": [{"name": names::SIGNER_KEY_VARIABLE, "value": signer.key}],
             "ports": [
                 {"name": "signer", "containerPort": PORT, "protocol": "TCP"},
                 {"name": HEALTH, "containerPort": HEALTH_PORT, "protocol": "TCP"},

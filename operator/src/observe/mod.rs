@@ -49,6 +49,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         saved_keys: None,
         files: found.files,
         configs: found.configs,
+        access: access_records(input),
         checkpoints: found.checkpoints,
         data: data(input.objects),
         superseded: superseded(input.objects),
@@ -209,6 +210,16 @@ pub(crate) fn bundles(objects: &NamespaceObjects) -> BTreeMap<AgencyName, String
         ))
     };
     children(objects, ChildKind::ConfigMap).filter_map(record).collect()
+}
+
+/// Returns each agency's record of client keys and revocations, as stored in its ConfigMap.
+fn access_records(input: &ObservationInput<'_>) -> BTreeMap<AgencyName, althing_crds::v1alpha1::AccessRecord> {
+    let record = |agency: &AgencyName| {
+        let object = child(input.objects, ChildKind::ConfigMap, &names::access_record(agency))?;
+        let text = object.pointer("/data")?.get(names::ACCESS_RECORD_FILE)?.as_str()?;
+        Some((agency.clone(), serde_json::from_str(text).ok()?))
+    };
+    input.manifests.agencies.keys().filter_map(record).collect()
 }
 
 /// Returns the groups whose genesis ConfigMap has `annotation` set to `true`.

@@ -89,6 +89,7 @@ const REASONS: [Reason; 74] = [
     Reason::PermissionDiffers,
     Reason::RecoveryMissing,
     Reason::RevocationWaits,
+    Reason::RevocationUnconfirmed,
     Reason::RolloverWaits,
     Reason::NotObserved,
 ];
@@ -170,6 +171,10 @@ fn of(reason: Reason) -> &'static str {
         Reason::RevocationWaits => {
             "have the committee vote the revoked sealer out through spec.agreed.members of the Group, or set spec.revocations.force to \
              disconnect it at once"
+        }
+        Reason::RevocationUnconfirmed => {
+            "wait two minutes for the kubelet to update the named nodes' files; if a node still has not confirmed, read its log, or stop it \
+             with spec.suspend"
         }
         Reason::RolloverWaits => {
             "bring the named nodes back, or have their agencies trust the certificates in the registrar's status.trusted; to continue the \

@@ -57,6 +57,10 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
             "吊销正在等待",
             "请让群组投票移出该共识节点；`spec.revocations.force` 会立即将其断开。",
         ),
+        RevocationUnconfirmed => (
+            "有节点尚未确认吊销",
+            "请等待两分钟，让节点的文件得到更新；如果节点仍未确认，请查看其日志，或用 `spec.suspend` 将其停止。",
+        ),
         RolloverWaits => (
             "链证书的轮换正在等待",
             "请恢复详细信息中指出的节点，或让其机构信任新的链证书。",

@@ -59,7 +59,7 @@ pub(crate) async fn java_in_another_namespace_needs_only_the_secret(case: Case) 
     running.ends_well().await
 }
 
-/// A running pod takes up a new key of its channel, and a revoked key of applications is handed out no more.
+/// A running pod takes up a new key of its channel, and a revoked key of applications is replaced.
 async fn replaces_keys(case: &Case, plugin: &Plugin, copy: &[&str]) -> anyhow::Result<()> {
     let pod = uid(case, "pod/node-0-0").await?;
     let certificate = || text(case, "node-0-channel", "node.crt");
@@ -72,16 +72,17 @@ async fn replaces_keys(case: &Case, plugin: &Plugin, copy: &[&str]) -> anyhow::R
     .await?;
     let log = || case.kubectl(&["logs", "node-0-0"]);
     let before = log().await?.lines().count();
-    let key = inspect::first(&text(case, OWN, sdk::CERTIFICATE).await?)?.public_key;
-    let list = json!({"sequence": 1, "nodeIds": [key.context("no public key")?.to_string()]});
-    case.patch("consortium/trade", &json!({"spec": {"revocations": list}}))
+    let key = async || anyhow::Ok(inspect::first(&text(case, OWN, sdk::CERTIFICATE).await?)?.key_hash);
+    let old = key().await?;
+    case.patch("agency/agency-a", &json!({"spec": {"revokedKeys": [old]}}))
         .await?;
-    let refused = plugin.run(copy).await?;
-    ensure!(
-        refused.code == Some(1) && refused.err.contains(&format!("delete secret {OWN}")),
-        "{}",
-        refused.err
-    );
+    case.eventually("a certificate over a new key of applications", CONVERGENCE, || async {
+        ensure!(key().await? != old);
+        Ok(())
+    })
+    .await?;
+    let renewed = plugin.run(copy).await?;
+    ensure!(renewed.code == Some(0), "{}", renewed.err);
     // With the old key beside the new certificate, every reload from here on would fail.
     case.eventually("a whole reload", CONVERGENCE, || async {
         let log = log().await?;

@@ -143,7 +143,7 @@ impl<'a> Actor<'a> {
 
     /// Returns whether the position obtains the latest block, with Ethereum's method or with FISCO's.
     async fn reads(&self) -> bool {
-        let height = format!("{:#x}", self.scene.height().await);
+        let height = format!("{:#x}", self.scene.common_height().await);
         for (method, params) in [
             ("eth_getBlockByNumber", json!([height, true])),
             ("getBlockByNumber", json!([1, height, true])),

@@ -1,10 +1,8 @@
-//! Client certificates: those that the operator has issued, and those that the registrar can forge.
+//! Client certificates: those that the operator has issued, and those that the holder of a CA key can forge.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use althing_client::tls::{self, ClientCertificate};
-use althing_e2e::Consortium;
 use althing_planner::edge::entropy::with_entropy;
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, inspect, issue};
@@ -12,9 +10,6 @@ use althing_planner::plan::{CertificateOrder, Identity, IssueReason, KeyKind, Ke
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{ClientConfig, RootCertStore};
-
-/// The folder of the consortium's root key and certificate.
-const ROOT: &str = "chain-ca/trade";
 
 /// A private key with its certificate in PEM.
 struct Pair {
@@ -26,27 +21,27 @@ struct Pair {
 pub(super) struct Identities(PathBuf);
 
 impl Identities {
-    pub(super) fn of(consortium: &Consortium) -> Self {
-        Self(consortium.state().join("default/identities"))
+    /// Returns the folder of a namespace, given by its folder in a state directory.
+    pub(super) fn of(namespace: &Path) -> Self {
+        Self(namespace.join("identities"))
     }
 
-    /// Returns an agency's certificate with the role `sdk` or `admin`.
-    pub(super) fn issued(&self, agency: &str, role: &str) -> Arc<ClientConfig> {
-        let authority = self.pair(&format!("agency-ca/{agency}"));
-        self.config(&self.pair(&format!("{role}/{agency}")), &[&authority.certificate])
+    /// Returns the key and certificate of an identity, such as `sdk/bank`, for use by a client.
+    pub(super) fn issued(&self, identity: &str) -> Arc<ClientConfig> {
+        self.config(&self.pair(identity), &[])
     }
 
-    /// Returns imitations of an agency's client certificates, for which no private key but the root's is used.
-    pub(super) fn forged(&self, agency: &str) -> Vec<Arc<ClientConfig>> {
-        let root = self.pair(ROOT);
-        let genuine = self.pair(&format!("agency-ca/{agency}")).certificate;
-        let namesake = imitate(&genuine, &root);
+    /// Returns imitations of an agency's client certificates, for which no private key but that of `signer` is used.
+    pub(super) fn forged(&self, agency: &str, signer: &str) -> Vec<Arc<ClientConfig>> {
+        let signer = self.pair(signer);
+        let genuine = self.pair(&format!("client-authority/{agency}")).certificate;
+        let namesake = imitate(&genuine, &signer);
         let mut forged = vec![];
         for role in ["sdk", "admin"] {
             let original = self.pair(&format!("{role}/{agency}")).certificate;
-            // The agency's genuine certificate is public, so the forger presents it too.
+            // The genuine authority's certificate is public, so the forger presents it too.
             forged.push(self.config(&imitate(&original, &namesake), &[&namesake.certificate, &genuine]));
-            forged.push(self.config(&imitate(&original, &root), &[&genuine]));
+            forged.push(self.config(&imitate(&original, &signer), &[&signer.certificate, &genuine]));
         }
         forged
     }
@@ -60,14 +55,29 @@ impl Identities {
     }
 
     /// Returns the TLS configuration of a client that presents `leaf`, followed by `issuers`.
+    ///
+    /// An attacker has no reason to verify a node, but the test must not mistake its own refusal for the node's. The client
+    /// therefore trusts every client authority that the folder has now. It uses TLS 1.2, in which a node refuses a
+    /// certificate before the handshake ends.
+    #[expect(deprecated, reason = "ring stays the provider of our connections")]
     fn config(&self, leaf: &Pair, issuers: &[&String]) -> Arc<ClientConfig> {
         let der = |pem: &String| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
         let mut roots = RootCertStore::empty();
-        roots.add(der(&self.pair(ROOT).certificate)).unwrap();
+        for authority in std::fs::read_dir(self.0.join("client-authority")).unwrap() {
+            let file = authority.unwrap().path().join("certificate.pem");
+            roots.add(CertificateDer::from_pem_file(file).unwrap()).unwrap();
+        }
         let mut chain = vec![der(&leaf.certificate)];
         chain.extend(issuers.iter().copied().map(der));
         let key = PrivateKeyDer::from_pem_slice(leaf.key.to_pem().as_bytes()).unwrap();
-        Arc::new(tls::config(roots, Some(ClientCertificate { chain, key })).unwrap())
+        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let builder = builder.with_protocol_versions(&[&rustls::version::TLS12]).unwrap();
+        Arc::new(
+            builder
+                .with_root_certificates(roots)
+                .with_client_auth_cert(chain, key)
+                .unwrap(),
+        )
     }
 }
 

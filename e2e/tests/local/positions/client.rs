@@ -37,9 +37,10 @@ pub(super) struct Client<'a> {
 }
 
 impl Client<'_> {
-    /// Calls a method, and returns its result or the node's JSON-RPC error.
+    /// Calls a method, and returns its result, the node's JSON-RPC error, or the TLS alert with which the node has refused
+    /// the certificate.
     ///
-    /// Any other failure panics, so that a malformed certificate or a closed port cannot pass for a refusal.
+    /// Any other failure panics, so that a closed port or a mistake of the test cannot pass for a refusal.
     pub(super) async fn call(&self, method: &str, params: &Value) -> Result<Value, Value> {
         let exchange = tokio::time::timeout(PATIENCE, Box::pin(self.exchange(method, params)));
         let response = exchange.await.unwrap_or_else(|elapsed| Err(elapsed.into()));
@@ -58,7 +59,13 @@ impl Client<'_> {
         };
         let stream = TcpStream::connect(("127.0.0.1", port)).await?;
         stream.set_nodelay(true)?;
-        let stream = tls::connect(stream, Arc::clone(self.certificate), &self.node.name).await?;
+        let stream = match tls::connect(stream, Arc::clone(self.certificate), &self.node.name).await {
+            Ok(stream) => stream,
+            Err(error) => match error.get_ref().and_then(|cause| cause.downcast_ref()) {
+                Some(rustls::Error::AlertReceived(alert)) => return Ok(json!({"error": format!("{alert:?}")})),
+                _ => return Err(error.into()),
+            },
+        };
         let request = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
         match self.transport {
             Transport::Http => {

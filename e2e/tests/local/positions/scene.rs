@@ -39,8 +39,8 @@ pub(super) struct Scene {
     pub(super) attackers: [Position; 3],
     /// The control: agency-a, whose node and contracts are attacked, together with agency-b and agency-c.
     pub(super) majority: Position,
-    /// The certificate of agency-a's administrator.
-    administrator: Arc<ClientConfig>,
+    /// The certificate of each node's administrator.
+    administrators: [Arc<ClientConfig>; 5],
     /// The certificate of a permitted reader, which submits transactions that their signer could not submit itself.
     accomplice: Arc<ClientConfig>,
     /// The hashes of the transactions that every node refused.
@@ -63,8 +63,12 @@ impl Scene {
         setup::vote_out(&consortium, &nodes[4]).await;
         let processes = join_all(nodes.iter_mut().map(setup::start_with_tls)).await;
 
-        let identities = Identities::of(&consortium);
-        let issued = |agency: &str| vec![identities.issued(agency, "sdk"), identities.issued(agency, "admin")];
+        let identities = Identities::of(&consortium.state().join("default"));
+        let issued = |agency: &str| {
+            ["sdk", "admin"]
+                .map(|role| identities.issued(&format!("{role}/{agency}")))
+                .to_vec()
+        };
         let founder = |name, index: usize| Position {
             name,
             certificates: issued(FOUNDERS[index]),
@@ -73,7 +77,7 @@ impl Scene {
         };
         let registrar = Position {
             name: "the registrar",
-            certificates: [issued("registrar"), identities.forged("agency-a")].concat(),
+            certificates: [issued("registrar"), identities.forged("agency-a", "chain-ca/trade")].concat(),
             accounts: vec![registrar],
             nodes: vec![],
         };
@@ -85,28 +89,24 @@ impl Scene {
                 accounts: accounts[..3].to_vec(),
                 nodes: nodes[1..3].to_vec(),
             },
-            administrator: identities.issued("agency-a", "admin"),
-            accomplice: identities.issued("agency-b", "sdk"),
+            administrators: FOUNDERS.map(|agency| identities.issued(&format!("admin/{agency}"))),
+            accomplice: identities.issued("sdk/agency-a"),
             nodes,
             refused: RefCell::default(),
             _processes: processes,
             _consortium: consortium,
         };
         scene.wait_for_sealers().await;
-        scene.check_removal(&identities.issued("agency-e", "admin")).await;
+        scene.check_removal().await;
         scene
     }
 
     /// Checks that four sealers and seats remain, and that agency-e's node runs with the ledger up to its removal.
-    async fn check_removal(&self, certificate: &Arc<ClientConfig>) {
+    async fn check_removal(&self) {
         let governance = self.governance().await;
         assert_eq!(governance.members().len(), 4);
         assert_eq!(governance.seats().len(), 4);
-        let client = Client {
-            node: &self.nodes[4],
-            certificate,
-            transport: Transport::Http,
-        };
+        let client = self.administrator(4);
         let node = id(client.node).parse().unwrap();
         let knows = || async {
             governance_at(&client)
@@ -132,11 +132,33 @@ impl Scene {
 
     /// Returns the client of the target's own administrator, through which effects are observed.
     pub(super) fn witness(&self) -> Client<'_> {
+        self.administrator(0)
+    }
+
+    fn administrator(&self, node: usize) -> Client<'_> {
         Client {
-            node: self.target(),
-            certificate: &self.administrator,
+            node: &self.nodes[node],
+            certificate: &self.administrators[node],
             transport: Transport::Http,
         }
+    }
+
+    /// Returns the target's height, once the other sealers have reached it.
+    pub(super) async fn common_height(&self) -> u64 {
+        let height = self.height().await;
+        let params = json!([format!("{height:#x}"), false]);
+        for node in 1..4 {
+            let has_block = || async {
+                self.administrator(node)
+                    .call("eth_getBlockByNumber", &params)
+                    .await
+                    .is_ok_and(|it| !it.is_null())
+            };
+            until("a sealer to have the latest block", PATIENCE, has_block)
+                .await
+                .unwrap();
+        }
+        height
     }
 
     /// Calls a method as the target's administrator, and panics if that fails.

@@ -11,8 +11,7 @@ pub(super) const FOUNDERS: [&str; 5] = ["agency-a", "agency-b", "agency-c", "age
 
 const MANIFESTS: &str = include_str!("consortium.yaml");
 
-/// The manifests of one founder. Its node admits the certificates of all agencies on the channel, so that the group's
-/// rules are tested there, and not only the TLS handshake.
+/// The manifests of one founder.
 const FOUNDER: &str = r#"apiVersion: althing.dev/v1alpha1
 kind: Agency
 metadata: {name: NAME}
@@ -21,14 +20,14 @@ spec: {consortium: trade}
 apiVersion: althing.dev/v1alpha1
 kind: Node
 metadata: {name: NAME-0}
-spec: {agency: NAME, settings: {network_security.check_cert_issuer: "false"}}
+spec: {agency: NAME}
 "#;
 
 /// The TLS settings that the operator gives an RPC port on Kubernetes.
 const TLS: &str = "[rpc]
-tls_cert=conf/node.crt
-tls_key=conf/node.key
-tls_client_ca=conf/ca.crt
+tls_cert=conf/origin_cert/node.crt
+tls_key=conf/origin_cert/node.key
+tls_client_ca=conf/origin_cert/ca.crt
 tls_client_auth=optional
 ";
 

@@ -16,8 +16,8 @@ pub(crate) enum ClientId {
     Local,
     /// All clients at one IPv4 address, or in one IPv6 /64 network, which typically belongs to one customer.
     Address(IpAddr),
-    /// The key of a client's agency, and the name in the client's certificate.
-    Certificate(AgencyKeyHash, String),
+    /// The key in a client's certificate.
+    Certificate(AgencyKeyHash),
     /// The issuer and the subject of a client's bearer token.
     Subject(Arc<str>, Arc<str>),
 }

@@ -1,4 +1,4 @@
-//! Reloads certificates, access lists, the token policy, peers and groups without a restart, and reopens groups after temporary faults.
+//! Reloads certificates, access lists, the access policy, peers and groups without a restart, and reopens groups after temporary faults.
 //!
 //! The files are polled every second. An invalid change has no effect and is logged once. The peer network and the two
 //! client ports are updated independently, so a fault in one does not hold back the others.
@@ -24,7 +24,6 @@ use std::time::Duration;
 
 use althing_network::NetworkHandle;
 use althing_rpc::ServerHandle;
-use althing_tokens::Authenticator;
 use althing_types::config::NodeConfig;
 use althing_types::store::StoreState;
 use prometheus_client::metrics::gauge::Gauge;
@@ -40,6 +39,7 @@ use self::stores::StoreWatcher;
 use crate::files::NodeFiles;
 use crate::os::one_line::one_line;
 use crate::supervisor::Supervisor;
+use crate::tls::access::Access;
 use crate::tls::rpc::RpcListenerTls;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -52,7 +52,7 @@ pub(crate) struct ReloadContext {
     pub(crate) rpc: Arc<ServerHandle>,
     pub(crate) rpc_tls: Option<Arc<RpcListenerTls>>,
     pub(crate) channel_tls: Option<Arc<RpcListenerTls>>,
-    pub(crate) tokens: Arc<Authenticator>,
+    pub(crate) access: Arc<Access>,
 }
 
 /// Polls the node's files, disk space and external databases, and applies what has changed.
@@ -167,27 +167,24 @@ impl Watcher {
     }
 
     fn reload(&mut self, to: &ReloadContext) -> anyhow::Result<()> {
+        // Clients come first, so that no fault in another file delays a revocation.
+        let listeners = to.rpc_tls.iter().chain(&to.channel_tls);
+        let faults = listeners.flat_map(|tls| tls.reload(&self.files));
+        let mut faults: Vec<_> = faults.map(|fault| one_line(&fault.into())).collect();
+        match self.files.access_policy(&to.supervisor.config) {
+            Ok(policy) => to.access.set_policy(policy, &to.supervisor.runtime),
+            Err(fault) => faults.push(one_line(&fault.into())),
+        }
+        let clients = to.rpc.recheck_clients();
+        to.access.confirm();
         let config = self.files.config()?;
         let static_config = static_config(&config);
         if static_config != self.static_config {
             warn!("config.ini has changed settings that cannot be reloaded: they apply at the next restart");
             self.static_config = static_config;
         }
-        // A listener may present the node's own certificate, which the network has to accept first.
-        let settings = self
-            .files
-            .network_settings(&config, &to.supervisor.key)
-            .map_err(anyhow::Error::new);
-        let network = settings.and_then(|settings| Ok(to.network.reload(settings)?));
-        let listeners = to.rpc_tls.iter().chain(&to.channel_tls);
-        let faults = listeners.flat_map(|tls| tls.reload(&self.files, &config, network.is_ok()));
-        let mut faults: Vec<_> = faults.map(|fault| one_line(&fault.into())).collect();
-        match self.files.token_policy(&config) {
-            Ok(policy) => to.tokens.set_policy(policy, &to.supervisor.runtime),
-            Err(fault) => faults.push(one_line(&fault.into())),
-        }
-        let clients = to.rpc.recheck_clients();
-        let network = network?;
+        let settings = self.files.network_settings(&config, &to.supervisor.key)?;
+        let network = to.network.reload(settings)?;
         let closed: Vec<String> = network.closed.iter().map(althing_types::NodeId::short).collect();
         // Both ports may use the same files.
         faults.dedup();
@@ -208,6 +205,5 @@ fn static_config(config: &NodeConfig) -> NodeConfig {
     static_config.whitelist.clear();
     static_config.agency_keys.clear();
     static_config.p2p.nodes.clear();
-    static_config.security.check_cert_issuer = None;
     static_config
 }

@@ -2,27 +2,26 @@
 
 use std::net::TcpStream;
 
-use super::edition;
 use super::folder::{Folder, refuses};
 use super::running::Running;
 
 #[test]
-fn without_settings_only_a_standard_node_opens_the_channel() {
+fn without_settings_the_channel_stays_closed() {
     let folder = Folder::new();
     let mut running = Running::start(&folder.file("config.ini"), folder.ports);
-    let is_sm = edition().cryptography().sm_crypto();
-    running.until_said(if is_sm {
-        "the channel stays closed"
-    } else {
-        "node started"
-    });
-    assert_eq!(TcpStream::connect(("127.0.0.1", folder.ports.channel)).is_err(), is_sm);
+    running.until_said("the channel stays closed");
+    running.until_said("node started");
+    assert!(TcpStream::connect(("127.0.0.1", folder.ports.channel)).is_err());
 }
 
 #[test]
 fn named_channel_files_must_be_usable() {
     for (lines, words) in [
-        ("channel_cert=conf/none.crt\n", "none.crt"),
+        (
+            "channel_cert=conf/none.crt\nchannel_key=conf/node.key\nchannel_client_ca=conf/ca.crt\n",
+            "none.crt",
+        ),
+        ("channel_cert=conf/node.crt\n", "give all three or none"),
         (
             "channel_secp256k1_cert=conf/channel.crt\n",
             "channel_secp256k1_key go together",

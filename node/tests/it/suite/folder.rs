@@ -7,7 +7,6 @@ use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
-use althing_types::AgencyKeyHash;
 use althing_types::config::IdentityFiles;
 
 use super::edition;
@@ -77,21 +76,12 @@ impl Authority {
         Self(self.0.agency(name))
     }
 
-    /// An agency's certificate once more, over its key and under this authority.
-    pub(crate) fn agency_again(&self, name: &str, agency: &Self) -> Self {
-        Self(self.0.agency_for(name, agency.0.key.clone(), |_| {}))
-    }
-
     /// The certificate of a client with this role (organisational unit).
     pub(crate) fn client(&self, key: &Key, role: &str) -> String {
         self.issue(key, |params| {
             params.unit = Some(role.to_owned());
             params.extended_key_usages = vec![Extended::ClientAuth];
         })
-    }
-
-    pub(crate) fn key_hash(&self) -> AgencyKeyHash {
-        self.0.key.hash()
     }
 
     pub(crate) fn pem(&self) -> &str {

@@ -164,13 +164,11 @@ pub struct RpcTls {
 /// folder of `config.ini`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChannelTls {
-    /// The file with the server's certificate chain, leaf first (`channel_cert`). `None` selects the node's own
-    /// certificate.
+    /// The file with the server's certificate chain, leaf first (`channel_cert`). Without it, the port stays closed.
     pub certificate: Option<String>,
-    /// The file with the server's private key (`channel_key`). `None` selects the node's own key.
+    /// The file with the server's private key (`channel_key`).
     pub key: Option<String>,
-    /// The file with the CAs of client certificates (`channel_client_ca`). `None` selects the consortium's root
-    /// certificates.
+    /// The file with the CAs of client certificates (`channel_client_ca`).
     pub client_ca: Option<String>,
     /// The file with a second server certificate, for clients that support only the curve secp256k1
     /// (`channel_secp256k1_cert`).
@@ -288,24 +286,9 @@ pub struct NetworkSecurity {
     pub certificate: String,
     /// The name of the file with the consortium's trusted root certificates (`ca_cert`).
     pub chain_certificates: String,
-    /// Whether client certificates issued by other agencies are refused. If `None`, the port for FISCO's SDKs refuses
-    /// them and the HTTP port does not (ADR 0073).
-    pub check_cert_issuer: Option<bool>,
 }
 
 impl NetworkSecurity {
-    /// Returns whether the port for FISCO's SDKs refuses client certificates issued by other agencies. As in FISCO, it
-    /// does by default.
-    pub fn checks_issuer_on_channel(&self) -> bool {
-        self.check_cert_issuer.unwrap_or(true)
-    }
-
-    /// Returns whether the HTTP and WebSocket port refuses client certificates issued by other agencies. By default it
-    /// does not, because it usually serves clients without any certificate too.
-    pub fn checks_issuer_on_http(&self) -> bool {
-        self.check_cert_issuer.unwrap_or(false)
-    }
-
     /// Returns whether the key file has the default name for Chinese SM cryptography. Up to version 2.4, FISCO had a
     /// separate program for SM instead of a setting, so only this name shows that such a configuration uses it.
     pub(super) fn names_sm_key(&self) -> bool {
@@ -320,7 +303,6 @@ impl NetworkSecurity {
             key: files.key.to_owned(),
             certificate: files.certificate.to_owned(),
             chain_certificates: files.chain_certificates.to_owned(),
-            check_cert_issuer: None,
         }
     }
 }

@@ -176,15 +176,15 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
     s.optional_text("tls_cert", &mut tls.certificate, "The file with the server certificate of the JSON-RPC port. Setting it turns TLS on.")?;
     s.optional_text("tls_key", &mut tls.key, "The file with the private key for `tls_cert`.")?;
     s.optional_text("tls_client_ca", &mut tls.client_ca, "The file with the CA certificates against which JSON-RPC client certificates \
-        are verified.")?;
+        are verified. The file `access.json` must also list a client's key.")?;
     s.value("tls_client_auth", &mut tls.client_auth, auth.optional(), "Whether JSON-RPC clients must present a certificate. Requires \
         `tls_client_ca`.")?;
     let channel = &mut c.channel_tls;
     s.optional_text("channel_cert", &mut channel.certificate, "The file with the server certificate of the channel port. If unset, the \
-        node uses its own certificate, except in the SM edition, where the port then stays closed.")?;
-    s.optional_text("channel_key", &mut channel.key, "The file with the private key for `channel_cert`. If unset, the node uses its own key.")?;
+        port stays closed.")?;
+    s.optional_text("channel_key", &mut channel.key, "The file with the private key for `channel_cert`.")?;
     s.optional_text("channel_client_ca", &mut channel.client_ca, "The file with the CA certificates against which client certificates on \
-        the channel port are verified. If unset, the chain certificates are used.")?;
+        the channel port are verified. The file `access.json` must also list a client's key.")?;
     s.optional_text("channel_secp256k1_cert", &mut channel.secp256k1_certificate, "The file with a second server certificate for the \
         channel port, with a secp256k1 key. FISCO's Python and Node.js SDKs and Caliper need it.")?;
     s.optional_text("channel_secp256k1_key", &mut channel.secp256k1_key, "The file with the private key for `channel_secp256k1_cert`.")?;
@@ -247,9 +247,7 @@ fn security(s: &mut SectionVisitor<'_>, c: &mut NetworkSecurity) -> Rows {
     s.text("key", &mut c.key, "The node's private key.")?;
     s.text("cert", &mut c.certificate, "The node's certificate, followed by its agency's.")?;
     s.text("ca_cert", &mut c.chain_certificates, "The trusted chain certificates.")?;
-    s.value("check_cert_issuer", &mut c.check_cert_issuer, boolean().optional(), "Refuse client certificates that other agencies issued. \
-        If unset, the channel port refuses them and the JSON-RPC port accepts them.")?;
-    s.ignored(&["ca_path", "en_key", "en_cert"])?;
+    s.ignored(&["ca_path", "check_cert_issuer", "en_key", "en_cert"])?;
     s.fixed("crypto_provider", "ssm")
 }
 

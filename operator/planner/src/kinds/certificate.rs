@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::{Context, Outcome, PlanError};
 use crate::health::status::Reason;
-use crate::pki::{CertificateInfo, Profile, inspect, issuers, renewal};
+use crate::pki::{CertificateInfo, Profile, inspect, renewal};
 use crate::plan::{CertificateOrder, Identity, IssueReason};
 
 /// The time by which a new certificate is backdated, so that machines with a slow clock accept it.
@@ -45,8 +45,6 @@ pub struct Certificate {
     pub pem: String,
     /// The parsed fields of the certificate.
     pub info: CertificateInfo,
-    /// The outside authorities above a chain certificate, in PEM. Only applications may trust them.
-    issuers: String,
 }
 
 impl Certificate {
@@ -58,26 +56,7 @@ impl Certificate {
         let pem = plain
             .filter(|plain| plain.trim() != pem.trim())
             .unwrap_or_else(|| pem.to_owned());
-        Ok(Self {
-            pem,
-            info,
-            issuers: String::new(),
-        })
-    }
-
-    /// Attaches the issuers of this chain certificate that the PEM text `candidates` contains.
-    pub fn with_issuers_from(mut self, candidates: &str) -> Self {
-        self.issuers = issuers::find(&self.pem, &[candidates.as_bytes()]);
-        self
-    }
-
-    /// Returns the certificate followed by its attached issuers, in PEM.
-    pub fn pem_with_issuers(&self) -> String {
-        if self.issuers.is_empty() {
-            self.pem.clone()
-        } else {
-            format!("{}\n{}", self.pem.trim_end(), self.issuers)
-        }
+        Ok(Self { pem, info })
     }
 
     /// Returns whether `identity` has a private key in this namespace that matches this certificate. Only then can it

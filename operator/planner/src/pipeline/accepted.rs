@@ -138,10 +138,7 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
         .nodes
         .get(object.name())
         .is_some_and(|node| node.spec.allow_eviction);
-    let tokens = manifests
-        .agencies
-        .get(object.name())
-        .and_then(|it| it.spec.tokens.clone());
+    let agency = manifests.agencies.get(object.name()).map(|it| it.spec.clone());
     let consortium = manifests.consortiums.get(object.name());
     let recipients = consortium.and_then(|it| Some(it.spec.backup.as_ref()?.recipients.clone()));
     let console = consortium.and_then(|it| it.spec.console.clone());
@@ -156,9 +153,12 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     if let ObjectRef::Node(name) = object {
         manifests.nodes.get_mut(name)?.spec.allow_eviction = allows_eviction;
     }
-    // Nor must the revocation of a token.
-    if let ObjectRef::Agency(name) = object {
-        manifests.agencies.get_mut(name)?.spec.tokens = tokens;
+    // Nor must the revocation of a key or a token.
+    if let (ObjectRef::Agency(name), Some(written)) = (object, agency) {
+        let spec = &mut manifests.agencies.get_mut(name)?.spec;
+        spec.client_keys = written.client_keys;
+        spec.revoked_keys = written.revoked_keys;
+        spec.tokens = written.tokens;
     }
     // Nor must the removal of a person from the shared web console.
     if let ObjectRef::Consortium(name) = object {

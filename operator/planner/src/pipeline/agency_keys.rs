@@ -1,7 +1,7 @@
 //! Determines which CA keys belong to which governance account, for the configuration of nodes (ADR 0100).
 //!
-//! The result does not depend on whether an Agency is ready, so that its clients keep their rights while its
-//! certificate is being replaced.
+//! The result does not depend on whether an Agency is ready, so that its nodes stay known while its certificate is
+//! being replaced.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,17 +26,13 @@ impl Outcomes {
             if agency.spec.external.is_some() {
                 keys.extend(self.proven_key(ctx, name));
             } else {
-                let issuers = [
-                    Some(Identity::AgencyCa(name.clone())),
-                    ctx.manifests.client_authority(name),
-                ];
-                keys.extend(issuers.iter().flatten().filter_map(|it| self.local_key(ctx, name, it)));
+                keys.extend(self.local_key(ctx, name, &Identity::AgencyCa(name.clone())));
             }
         }
         all
     }
 
-    /// Returns the key of one of a local agency's authorities. In the SM edition, its nodes and its clients have one each.
+    /// Returns the key of a local agency's authority `issuer`.
     fn local_key(&self, ctx: &Context<'_>, name: &AgencyName, issuer: &Identity) -> Option<AgencyKey> {
         let certificate = inspect::first(ctx.identity(issuer)?.certificate.as_deref()?).ok()?;
         let Some(&account) = self.accounts.get(name) else {

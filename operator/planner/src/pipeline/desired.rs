@@ -8,7 +8,6 @@ use super::outcomes::Outcomes;
 use super::runtimes::NodeRuntimes;
 use crate::backup::key_backup;
 use crate::kinds::agency::Orders;
-use crate::kinds::certificate::Certificate;
 use crate::kinds::group::PlannedGroup;
 use crate::kinds::{Context, consortium, signer};
 use crate::name::{ConsortiumName, NodeName};
@@ -28,7 +27,8 @@ pub(super) fn writes(ctx: &Context<'_>, outcomes: &Outcomes, desired: &Desired, 
 
 /// Converts `orders` into steps in dependency order: keys, signing requests, certificates, and then attestations.
 fn order_steps(orders: Orders) -> Vec<Step> {
-    let keys = orders.keys.into_iter().map(Step::CreateKey);
+    let replacements = orders.replacements.into_iter().map(Step::ReplaceKey);
+    let keys = replacements.chain(orders.keys.into_iter().map(Step::CreateKey));
     let requests = orders.requests.into_iter().map(Step::CreateRequest);
     let certificates = orders.certificates.into_iter().map(Step::IssueCertificate);
     let attestations = orders.attestations.into_iter().map(Step::Attest);
@@ -77,6 +77,7 @@ impl Outcomes {
             signers: signer::desired(&self.signers),
             console: crate::kinds::console::desired(ctx),
             trust: self.trust(),
+            access: self.access_records(),
             bundles: BTreeMap::new(),
             accepted: accepted::accepted(ctx, self),
         }
@@ -100,12 +101,7 @@ impl Outcomes {
             .iter()
             .filter_map(|(name, chain)| Some((name, chain.as_ref().ok()?)));
         chains
-            .map(|(name, chain)| {
-                (
-                    name.clone(),
-                    chain.trusted.iter().map(Certificate::pem_with_issuers).collect(),
-                )
-            })
+            .map(|(name, chain)| (name.clone(), chain.trusted.iter().map(|it| it.pem.clone()).collect()))
             .collect()
     }
 

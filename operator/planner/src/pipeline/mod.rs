@@ -11,13 +11,15 @@
 //! 6. `exchange::signing` plans the signatures over the public data for other agencies.
 //! 7. `revocations` determines which revoked identities the nodes refuse.
 //! 8. `runtimes` computes the files, groups and peers of each local node, with the CA keys from `agency_keys`.
-//! 9. `desired` assembles the desired state, and the writes that lead to it.
+//! 9. `desired` assembles the desired state, and the writes that lead to it. `access` adds the access policy of
+//!    nodes that could not be planned.
 //! 10. `processes` finds the nodes to start, restart, suspend or stop, and [`decide`] selects those that may be
 //!     disrupted now.
 //! 11. `votes` plans the votes of local agencies.
 //! 12. `health::report` builds the statuses.
 
 pub(crate) mod accepted;
+mod access;
 mod agency_keys;
 mod bridges;
 pub(crate) mod checkpoints;
@@ -83,6 +85,8 @@ pub fn plan(
     let mut desired = outcomes.desired(ctx, &runtimes);
     let held_files = revocations::for_held_nodes(ctx, &revocations, &desired);
     desired.files.extend(held_files);
+    let client_files = outcomes.client_files_of_held_nodes(ctx, &desired);
+    desired.files.extend(client_files);
     let mut steps = desired::writes(ctx, outcomes, &desired, orders);
     let process_plan = ProcessPlan::of(ctx, outcomes, &runtimes, &desired.processes);
     let voters: Vec<Voter> = outcomes.voters(ctx).collect();

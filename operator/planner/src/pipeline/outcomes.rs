@@ -9,11 +9,12 @@ use althing_types::{Address, NodeId};
 use crate::backup::target;
 use crate::governance::tolerance::Owners;
 use crate::health::status::{ObjectRef, Reason};
-use crate::kinds::agency::{self, Orders, PlannedAgency};
+use crate::kinds::agency::{self, Orders, PlannedAccess, PlannedAgency};
 use crate::kinds::bridge::PlannedBridge;
 use crate::kinds::consortium::{self, PlannedConsortium};
 use crate::kinds::group::{self, PlannedGroup};
-use crate::kinds::node::{self, Acceptance, PlannedNode, ValidatedNode};
+use crate::kinds::node::listener::{self, Listener};
+use crate::kinds::node::{self, Acceptance, NodeForm, PlannedNode, ValidatedNode};
 use crate::kinds::{Context, Outcome, PlanError, inherited, signer};
 use crate::name::{AgencyName, BridgeName, ConsortiumName, GroupName, NodeName, SignerName};
 use crate::plan::signer::Signer;
@@ -25,6 +26,10 @@ pub(crate) struct Outcomes {
     pub(crate) chains: BTreeMap<ConsortiumName, Outcome<PlannedConsortium>>,
     pub(crate) agencies: BTreeMap<AgencyName, Outcome<PlannedAgency>>,
     pub(crate) accounts: BTreeMap<AgencyName, Address>,
+    /// Who may use the nodes of each local agency, even of one that is waiting or stalled.
+    pub(crate) access: BTreeMap<AgencyName, PlannedAccess>,
+    /// The certificates for the clients of each local node, even of one that is waiting or stalled.
+    pub(crate) listeners: BTreeMap<NodeName, Outcome<Listener>>,
     pub(crate) validated_nodes: BTreeMap<NodeName, ValidatedNode>,
     pub(crate) node_ids: BTreeMap<NodeName, NodeId>,
     pub(crate) nodes: BTreeMap<NodeName, Outcome<PlannedNode>>,
@@ -50,9 +55,17 @@ impl Outcomes {
             signer::validate(ctx, &SignerName::of_agency(name))?;
             agency::plan(ctx, &agency::validate(name, object)?, &chains, &mut accounts, orders)
         });
+        let mut access = BTreeMap::new();
+        for (name, object) in manifests.agencies.iter().filter(|(_, it)| it.spec.external.is_none()) {
+            // A stalled agency may have lost several keys together, which a backup will bring back.
+            let may_generate = !matches!(agencies.get(name), Some(Err(PlanError::Stalled(_))));
+            let account = accounts.get(name).copied();
+            let planned = agency::clients::plan(ctx, (name, &object.spec), account, may_generate, orders);
+            access.insert(name.clone(), planned);
+        }
         let mut index = NodeIndex::default();
         let nodes = each(&manifests.nodes, |name, object| {
-            index.plan(ctx, name, object, &agencies, orders)
+            index.plan(ctx, name, object, &agencies, &access, orders)
         });
         let known = group::GroupDependencies {
             chains: &chains,
@@ -67,6 +80,8 @@ impl Outcomes {
             chains,
             agencies,
             accounts,
+            access,
+            listeners: index.listeners,
             validated_nodes: index.validated,
             node_ids: index.ids,
             nodes,
@@ -106,6 +121,7 @@ fn each<N: Clone + Ord, O, F>(
 struct NodeIndex {
     validated: BTreeMap<NodeName, ValidatedNode>,
     ids: BTreeMap<NodeName, NodeId>,
+    listeners: BTreeMap<NodeName, Outcome<Listener>>,
 }
 
 impl NodeIndex {
@@ -115,6 +131,7 @@ impl NodeIndex {
         name: &NodeName,
         object: &Node,
         agencies: &BTreeMap<AgencyName, Outcome<PlannedAgency>>,
+        access: &BTreeMap<AgencyName, PlannedAccess>,
         orders: &mut Orders,
     ) -> Outcome<PlannedNode> {
         let (valid, refused) = match node::accept(ctx, node::validate(name, object)?, agencies) {
@@ -123,7 +140,19 @@ impl NodeIndex {
             Acceptance::Rejected(error) => return Err(error),
         };
         self.validated.insert(name.clone(), valid.clone());
-        let id = node::identity(ctx, &valid, orders)?;
+        let id = node::identity(ctx, &valid, orders);
+        // A node that has never run needs no listener before it has its own key.
+        if let (NodeForm::Own(_), Some(access)) = (&valid.form, access.get(&valid.agency))
+            && (id.is_ok() || ctx.observed.processes.contains_key(name))
+        {
+            let not_ready = |_| PlanError::not_ready("spec.agency", "Agency", &valid.agency);
+            let authority = access.authority.as_ref().map_err(not_ready);
+            self.listeners.insert(
+                name.clone(),
+                listener::plan(ctx, name, &valid.agency, authority, orders),
+            );
+        }
+        let id = id?;
         if let Some((other, _)) = self.ids.iter().find(|(_, known)| **known == id) {
             let text = format!("its nodeID is that of Node {other}: two nodes cannot share a key");
             return Err(PlanError::stalled(Reason::KeyMismatch, text));
@@ -132,7 +161,7 @@ impl NodeIndex {
         self.ids.insert(name.clone(), id);
         match refused {
             Some(error) => Err(error),
-            None => node::plan(ctx, &valid, id, agencies, orders),
+            None => node::plan(ctx, &valid, id, agencies, self.listeners.get(name), orders),
         }
     }
 }

@@ -51,9 +51,6 @@ impl EnforcedRevocations {
             }
         }
         for known in self.agencies.values() {
-            if list.accounts.contains(&known.account) || list.key_hashes.contains(&known.key) {
-                list.key_hashes.extend(known.client_authority);
-            }
             if !list.accounts.is_empty() && !list.accounts.contains(&known.account) {
                 list.known_keys.insert(known.key);
             }
@@ -68,8 +65,6 @@ struct KnownAgency {
     account: Address,
     /// The agency's current CA key.
     key: AgencyKeyHash,
-    /// The key of the separate authority that certifies a local agency's clients in the SM edition.
-    client_authority: Option<AgencyKeyHash>,
 }
 
 impl KnownAgency {
@@ -220,12 +215,7 @@ fn known_agencies(
             let last = ctx.status_details(&ObjectRef::Agency(name.clone()))?;
             (last.governance_account?, key_hash(last.certificate.as_deref()?)?)
         };
-        let authority = ctx.manifests.client_authority(name);
-        Some(KnownAgency {
-            account,
-            key,
-            client_authority: authority.and_then(|it| key_hash(ctx.identity(&it)?.certificate.as_deref()?)),
-        })
+        Some(KnownAgency { account, key })
     };
     let declared = ctx.manifests.agencies.iter();
     declared

@@ -184,15 +184,9 @@ impl Outcomes {
         let blacklist = enforced.map(|it| it.blacklist_for(&agency.name)).unwrap_or_default();
         let own = &self.with_sealers_admitted(ctx, own, &groups, &mut notes);
         let keys = agency_keys.get(agency.consortium.as_str()).cloned().unwrap_or_default();
-        let files = node_files(
-            planned,
-            own,
-            (chain, &blacklist),
-            keys,
-            &groups,
-            &peers,
-            agency.tokens.as_ref(),
-        )?;
+        let policy = self.access_policy(agency.name.as_str());
+        let policy = policy.ok_or_else(|| not_ready(format!("Agency {} is not ready", agency.name)))?;
+        let files = node_files(planned, own, (chain, &blacklist), keys, &groups, &peers, policy)?;
         let encryption = ctx.manifests.nodes.get(name).and_then(|it| it.spec.encryption.as_ref());
         let backup = &own.spec.config.backup;
         let process = Process {

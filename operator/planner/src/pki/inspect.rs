@@ -262,6 +262,11 @@ pub fn trust_hash<'p>(pems: impl Iterator<Item = &'p str>) -> B256 {
     sha256(&bytes).into()
 }
 
+/// Returns the hash by which lists name the key with this curve point. It equals the `key_hash` of its certificate.
+pub fn key_hash(point: &NodeId) -> AgencyKeyHash {
+    AgencyKeyHash(sha256(&[&[4], point.as_bytes().as_slice()].concat()))
+}
+
 fn blocks(text: &str) -> Result<Vec<Pem>, InspectError> {
     if text.len() > CERTIFICATE_FILE_BYTES_MAX {
         return Err(InspectError::TooMuch {

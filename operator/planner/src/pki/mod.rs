@@ -19,7 +19,6 @@ pub mod governance_proof;
 pub mod hsm;
 pub mod inspect;
 pub mod issue;
-pub mod issuers;
 pub mod key;
 pub mod profile;
 pub mod renewal;

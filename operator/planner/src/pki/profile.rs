@@ -22,7 +22,7 @@ pub enum Role {
     /// An agency's intermediate certificate authority.
     Agency,
     Node,
-    /// The server certificate of a node's ports for clients, if the agency issues it. Peers do not accept it.
+    /// The server certificate of a node's ports for clients.
     Listener,
     /// A client certificate for an application.
     Sdk,

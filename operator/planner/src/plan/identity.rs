@@ -12,15 +12,14 @@ use serde::{Deserialize, Serialize};
 use crate::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, NodeName, SignerName};
 use crate::pki::profile::Profile;
 
-/// Names a private key within one namespace by its role and its owner. At most one key ever exists per identity.
+/// Names a private key within one namespace by its role and its owner. An identity has one key at a time.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Identity {
     /// A consortium's root CA key, which signs agency certificates. It exists only in the namespace of the organisation
     /// that runs that CA.
     ChainCa(ChainKeyName),
-    /// An agency's main key. It signs the agency's attestations, its nodes' certificates and, in the standard (non-SM)
-    /// cryptographic edition, its client certificates.
+    /// An agency's main key. It signs the agency's attestations, and the certificates that its nodes show to peers.
     AgencyCa(AgencyName),
     /// The key of the account with which an agency votes. It has no certificate.
     Governance(AgencyName),
@@ -30,11 +29,10 @@ pub enum Identity {
     Admin(AgencyName),
     /// A node's main key, whose public key is the nodeID.
     Node(NodeName),
-    /// An agency's separate, self-signed certificate authority for RPC in the SM edition ([`crate::clients`]). It
+    /// An agency's self-signed certificate authority for clients ([`crate::clients`]). It
     /// issues the sdk and admin certificates, and those of the nodes' RPC listeners.
     ClientAuthority(AgencyName),
-    /// The TLS server key of a node's RPC listener, where that cannot use the node's main key: in the SM (Chinese
-    /// cryptography) edition, and in an agency with an HSM.
+    /// The TLS server key of a node's ports for clients.
     Listener(NodeName),
     /// The TLS server key of a node's channel port, for FISCO SDKs that support only secp256k1 (ADR 0072).
     Channel(NodeName),
@@ -60,9 +58,9 @@ pub enum IdentityKind {
     Admin,
     /// A node's main key ([`Identity::Node`]).
     Node,
-    /// The key of an agency's separate certificate authority for RPC ([`Identity::ClientAuthority`]).
+    /// The key of an agency's certificate authority for clients ([`Identity::ClientAuthority`]).
     ClientAuthority,
-    /// The separate TLS key of a node's RPC listener ([`Identity::Listener`]).
+    /// The TLS key of a node's ports for clients ([`Identity::Listener`]).
     Listener,
     /// The secp256k1 TLS key of a node's port for FISCO SDKs ([`Identity::Channel`]).
     Channel,
@@ -105,16 +103,19 @@ impl IdentityKind {
         }
     }
 
-    /// Returns whether a lost key of this kind may be generated again. This holds for keys that are recorded nowhere,
-    /// and whose certificate can be reissued at any time.
+    /// Returns whether a lost key of this kind is generated again. This holds for the keys between an agency's nodes and
+    /// its clients, which no other agency knows.
     pub const fn is_replaceable(self) -> bool {
-        matches!(self, Self::Sdk | Self::Admin | Self::Channel)
+        matches!(
+            self,
+            Self::Sdk | Self::Admin | Self::ClientAuthority | Self::Listener | Self::Channel
+        )
     }
 
-    /// Returns whether a new key of this kind must be backed up before it is used. A listener's key need not be, because
-    /// it is generated again if its certificate is lost too.
+    /// Returns whether a new key of this kind must be backed up before it is used. A signer's key need not be, because
+    /// another one reaches the same keys in the HSM, and replacing it must not wait for a backup.
     pub const fn needs_backup(self) -> bool {
-        !self.is_replaceable() && !matches!(self, Self::Listener)
+        !self.is_replaceable() && !matches!(self, Self::Signer)
     }
 
     /// Returns what keys of this kind are used for.
@@ -346,6 +347,14 @@ pub struct KeyOrder {
     /// If the key belongs in an HSM, how to obtain it there. A reference to it is then stored in place of the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub hsm: Option<HsmKeyOrder>,
+}
+
+/// An instruction to generate a private key in place of a revoked one. Nothing happens unless `old` is the stored key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct KeyReplacement {
+    pub identity: Identity,
+    /// The key to replace. The new key is of the same kind.
+    pub old: PublicKey,
 }
 
 /// The part of a [`KeyOrder`] for a key in an HSM. The reference replaces a stored key or reference only if that has the

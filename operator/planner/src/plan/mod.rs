@@ -32,8 +32,8 @@ use serde::{Serialize, Serializer};
 
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
 pub use identity::{
-    CertificateOrder, HsmKeyOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, PublicKey,
-    RequestOrder,
+    CertificateOrder, HsmKeyOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, KeyReplacement,
+    PublicKey, RequestOrder,
 };
 pub use observed::{
     ClusterIssuer, KeyState, Observed, ObservedIdentity, ObservedProcess, Placement, ProcessState, RestartBlocker,
@@ -119,9 +119,11 @@ pub struct Desired {
     /// The shared web console, if the namespace should have one. Like an agent, it has no entries in the plan's steps.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub console: Option<console::Console>,
-    /// The root CA certificates that each consortium trusts, in PEM and with the issuing one first. In each entry, the
-    /// certificate is followed by its issuers, which only applications may trust.
+    /// The root CA certificates that each consortium trusts, in PEM and with the issuing one first.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
+    /// Each local agency's record of client keys and revocations, to be stored and later observed as [`Observed::access`].
+    #[serde(skip)]
+    pub access: BTreeMap<crate::name::AgencyName, althing_crds::v1alpha1::AccessRecord>,
     /// The newest gossiped bundle of each agency, to be stored and later observed as [`Observed::bundles`].
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bundles: BTreeMap<crate::name::AgencyName, crate::exchange::bundle_gossip::Record>,

@@ -34,8 +34,14 @@ pub struct Signer {
 pub enum ObservedSigner {
     /// No pod runs. The value is the cause, if one is known.
     Stopped(Option<PodProblem>),
-    /// A pod runs at `address`. If any pod is logged in to the token, it is such a pod, and `is_ready` is true.
-    Running { address: IpAddr, is_ready: bool },
+    /// A pod runs at `address`. Pods with the signer's present key come first, and among them those that are logged in
+    /// to the token, for which `is_ready` is true.
+    Running {
+        address: IpAddr,
+        is_ready: bool,
+        /// Whether a pod still runs with an earlier key of the signer, and so accepts the references of that key.
+        has_outdated_pod: bool,
+    },
 }
 
 /// The public part of the reference that is stored in place of a key in an HSM.

@@ -6,7 +6,9 @@ use serde::Serialize;
 
 use crate::exchange::attestation_record::AttestationOrder;
 use crate::name::NodeName;
-use crate::plan::{CertificateOrder, File, FileContent, GenesisRecord, KeyOrder, Process, RequestOrder};
+use crate::plan::{
+    CertificateOrder, File, FileContent, GenesisRecord, KeyOrder, KeyReplacement, Process, RequestOrder,
+};
 
 /// One action of a plan, such as generating a key, writing a file or restarting a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -14,6 +16,8 @@ use crate::plan::{CertificateOrder, File, FileContent, GenesisRecord, KeyOrder, 
 pub enum Step {
     /// Generate and store a private key. An existing key is never overwritten.
     CreateKey(KeyOrder),
+    /// Replace a revoked private key with a new one.
+    ReplaceKey(KeyReplacement),
     /// Create and store a certificate signing request.
     CreateRequest(RequestOrder),
     /// Issue a certificate and store it with the subject's key.
@@ -66,6 +70,7 @@ impl fmt::Display for Step {
                 write!(f, "{verb} key {identity} in the HSM, as {}", hsm.uri)
             }
             Self::CreateKey(order) => write!(f, "make key {}", order.identity),
+            Self::ReplaceKey(order) => write!(f, "replace key {}", order.identity),
             Self::CreateRequest(order) => write!(f, "make certificate request of {}", order.identity),
             Self::IssueCertificate(order) => write!(f, "issue certificate of {} by {}", order.subject, order.issuer),
             Self::StoreCertificate { subject, .. } => write!(f, "keep certificate of {subject}"),

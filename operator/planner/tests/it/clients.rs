@@ -1,16 +1,16 @@
-//! Clients' TLS in both editions: whose certificates, where they lie, and that no key of them is made twice.
+//! Clients' TLS in both editions: whose certificates, where they lie, and how they are renewed.
 
 use althing_planner::health::status::{ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{CertificateInfo, inspect};
-use althing_planner::plan::{FileContent, Identity, KeyState, NamespacePlan, PublicKey, Step};
+use althing_planner::plan::{FileContent, Identity, KeyState, NamespacePlan, PublicKey};
 use althing_types::NodeId;
 use althing_types::config::{RpcTls, parse_node_config};
 use althing_types::genesis::Cryptography;
 use jiff::{SignedDuration, Timestamp};
 
-use crate::support::{MemoryEdge, manifests, namespace_of, node, now};
+use crate::support::{MemoryEdge, manifests, node, now};
 
 const EDITIONS: [Cryptography; 2] = [Cryptography::Standard, Cryptography::Sm];
 
@@ -112,37 +112,20 @@ fn stalled(plan: &NamespacePlan, object: &ObjectRef) -> (Reason, String) {
     (condition.reason, condition.message.clone())
 }
 
-fn makes_key(plan: &NamespacePlan, identity: &Identity) -> bool {
-    let mut steps = plan.steps.iter();
-    steps.any(|step| matches!(step, Step::CreateKey(order) if order.identity == *identity))
-}
-
 fn years(count: i64) -> Timestamp {
     now() + SignedDuration::from_hours(count * 365 * 24)
 }
 
 #[test]
 fn listener_and_client_certificates_share_an_issuer() {
-    for (edition, issuer, shown, files) in [
-        (
-            Cryptography::Standard,
-            Identity::AgencyCa(agency()),
-            Identity::Node(node("node-0")),
-            ["node.crt", "node.key", "ca.crt"],
-        ),
-        (
-            Cryptography::Sm,
-            authority(),
-            listener(),
-            ["origin_cert/node.crt", "origin_cert/node.key", "origin_cert/ca.crt"],
-        ),
-    ] {
+    for edition in EDITIONS {
+        let files = ["origin_cert/node.crt", "origin_cert/node.key", "origin_cert/ca.crt"];
+        let issuer = authority();
+        let shown = listener();
         let fixture = Fixture::running(edition, true);
         assert!(of_agency(&fixture.plan).is(ConditionType::Ready));
         let tls = fixture.tls().unwrap();
         assert_eq!([&*tls.certificate, &*tls.key, tls.client_ca.as_deref().unwrap()], files);
-        let namespace = namespace_of(&fixture.all, "trade");
-        assert_eq!(namespace.rpc_identity(&node("node-0")), shown, "who asks it is told so");
         let [certificate, key, trust] = files.map(|file| fixture.file(file));
         assert_eq!(key, format!("the key of {shown}"));
         assert!(certificate.starts_with(fixture.certificate(&shown).trim()));
@@ -154,10 +137,14 @@ fn listener_and_client_certificates_share_an_issuer() {
                 "{leaf}"
             );
         }
-        // Clients trust a root; their issuer is that root or is certified by it.
+        // Clients trust only their agency's own root.
         let root = inspect::first(&trust).unwrap();
         assert!(root.is_ca && root.issuer_common_name == root.common_name);
-        inspect::verify_issued_by(&fixture.certificate(&issuer), &trust).unwrap();
+        assert_eq!(trust.trim(), fixture.certificate(&issuer).trim());
+        assert_eq!(
+            fixture.certificate_info(&listener()).role,
+            Some(althing_planner::pki::Role::Listener)
+        );
         let names = fixture.certificate_info(&Identity::Node(node("node-0"))).dns_names;
         let served = inspect::first(&certificate).unwrap();
         assert_eq!((served.dns_names, &*served.common_name), (names, "node-0"));
@@ -165,124 +152,13 @@ fn listener_and_client_certificates_share_an_issuer() {
 }
 
 #[test]
-fn second_set_exists_in_the_sm_edition_on_both_edges() {
-    for (edition, in_cluster, expected) in [
-        (Cryptography::Standard, true, vec![]),
-        (Cryptography::Standard, false, vec![]),
-        (Cryptography::Sm, false, vec![authority(), listener()]),
-        (Cryptography::Sm, true, vec![authority(), listener()]),
-    ] {
-        let fixture = Fixture::running(edition, in_cluster);
-        assert_eq!(fixture.tls().is_some(), in_cluster);
-        let is_second = |it: &&Identity| matches!(it, Identity::ClientAuthority(_) | Identity::Listener(_));
-        let found: Vec<_> = fixture
-            .edge
-            .observed
-            .identities
-            .keys()
-            .filter(is_second)
-            .cloned()
-            .collect();
-        let desired: Vec<_> = fixture
-            .plan
-            .desired
-            .identities
-            .iter()
-            .filter(is_second)
-            .cloned()
-            .collect();
-        assert_eq!(
-            (&found, &desired),
-            (&expected, &expected),
-            "{edition}, in a cluster: {in_cluster}"
-        );
-        let files = fixture.plan.desired.files.iter();
-        let second = files.filter(|file| file.at.path.contains("origin_cert")).count();
-        assert_eq!(second, if expected.contains(&listener()) { 3 } else { 0 });
-        let reported = of_agency(&fixture.plan).details.client_authority;
-        assert_eq!(reported.is_some(), !expected.is_empty());
-    }
-}
-
-#[test]
-fn rule_1_agency_stalls_when_client_authority_key_is_lost() {
-    type Keep = fn(&MemoryEdge, &mut MemoryEdge);
-    fn keep(from: &MemoryEdge, to: &mut MemoryEdge, identity: Identity) {
-        let mut found = from.observed.identities[&identity].clone();
-        if identity == authority() {
-            found.key = KeyState::Missing;
-        }
-        to.observed.identities.insert(identity, found);
-    }
-    let traces: [(&str, Keep); 5] = [
-        ("its certificate", |from, to| keep(from, to, authority())),
-        ("the sdk's", |from, to| keep(from, to, Identity::Sdk(agency()))),
-        ("the administrator's", |from, to| {
-            keep(from, to, Identity::Admin(agency()))
-        }),
-        ("a listener's", |from, to| keep(from, to, listener())),
-        ("the status", |from, to| {
-            to.observed.statuses = from.observed.statuses.clone()
-        }),
-    ];
-    let mut full = Fixture::running(Cryptography::Sm, true);
-    let mut fresh = MemoryEdge::default();
-    assert!(
-        makes_key(&fresh.plan(&full.all, "trade", now()), &authority()),
-        "without a trace it is made"
-    );
-    for (name, keep) in traces {
-        let mut edge = MemoryEdge::default();
-        keep(&full.edge, &mut edge);
-        let plan = edge.plan(&full.all, "trade", now());
-        assert!(!makes_key(&plan, &authority()), "{name}: {:#?}", plan.steps);
-    }
-    full.edge.keys.remove(&authority());
-    full.edge.observed.identities.get_mut(&authority()).unwrap().key = KeyState::Missing;
-    let plan = full.plan();
-    assert!(plan.is_at_rest(), "what runs goes on: {:#?}", plan.steps);
-    let (reason, message) = stalled(&plan, &ObjectRef::Agency(agency()));
-    assert_eq!(reason, Reason::KeyMissing);
-    for part in [
-        "client-authority/agency-a",
-        "never made again",
-        "put it back from a backup",
-    ] {
-        assert!(message.contains(part), "{message}");
-    }
-}
-
-#[test]
-fn rule_1_client_authority_key_is_refused_when_replaced() {
-    for (edition, reason, words) in [
-        (Cryptography::Standard, Reason::KeyMismatch, "put the first key back"),
-        (
-            Cryptography::Sm,
-            Reason::KeyUnreadable,
-            "found an SM2 key; accepted: a P-256 key, because TLS for clients uses the standard algorithms",
-        ),
-    ] {
-        let mut fixture = Fixture::running(Cryptography::Sm, true);
-        let other = PublicKey::Identity(edition, NodeId::new([7; 64]));
-        fixture.edge.observed.identities.get_mut(&authority()).unwrap().key = KeyState::Present(other);
-        let plan = fixture.plan();
-        assert!(plan.is_at_rest(), "{:#?}", plan.steps);
-        let (found, message) = stalled(&plan, &ObjectRef::Agency(agency()));
-        assert_eq!(found, reason);
-        assert!(message.contains(words), "{message}");
-    }
-}
-
-#[test]
-fn rule_1_lost_listener_key_stalls_node_and_is_not_remade() {
+fn client_authority_needs_a_standard_key_in_the_sm_edition() {
     let mut fixture = Fixture::running(Cryptography::Sm, true);
-    fixture.edge.observed.identities.get_mut(&listener()).unwrap().key = KeyState::Missing;
-    let plan = fixture.plan();
-    assert!(plan.is_at_rest(), "{:#?}", plan.steps);
-    let (reason, message) = stalled(&plan, &ObjectRef::Node(node("node-0")));
-    assert_eq!(reason, Reason::KeyMissing);
-    assert!(message.contains("listener/node-0"), "{message}");
-    assert!(of_agency(&plan).is(ConditionType::Ready), "the agency has lost nothing");
+    let other = PublicKey::Identity(Cryptography::Sm, NodeId::new([7; 64]));
+    fixture.edge.observed.identities.get_mut(&authority()).unwrap().key = KeyState::Present(other);
+    let (reason, message) = stalled(&fixture.plan(), &ObjectRef::Agency(agency()));
+    assert_eq!(reason, Reason::KeyUnreadable);
+    assert!(message.contains("found an SM2 key; accepted: a P-256 key"), "{message}");
 }
 
 #[test]
@@ -328,11 +204,15 @@ fn lost_channel_key_is_replaced_without_a_restart() {
 fn client_facing_certificates_renew_without_new_key_or_restart() {
     for edition in EDITIONS {
         let mut fixture = Fixture::running(edition, true);
-        let before: Vec<_> = [Identity::Sdk(agency()), Identity::Admin(agency()), channel()]
-            .into_iter()
-            .chain((edition == Cryptography::Sm).then(listener))
-            .map(|identity| (identity.clone(), fixture.certificate_info(&identity)))
-            .collect();
+        let before: Vec<_> = [
+            Identity::Sdk(agency()),
+            Identity::Admin(agency()),
+            channel(),
+            listener(),
+        ]
+        .into_iter()
+        .map(|identity| (identity.clone(), fixture.certificate_info(&identity)))
+        .collect();
         let (steps, _) = fixture
             .edge
             .converge(&fixture.all, "trade", now() + SignedDuration::from_hours(300 * 24));

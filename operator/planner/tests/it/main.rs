@@ -4,6 +4,7 @@
 
 #![allow(clippy::unwrap_used, reason = "functions that tests share fail the test")]
 
+mod access;
 mod accounts;
 mod agency_keys;
 mod backups;

@@ -436,6 +436,8 @@ fn only(object: &ObjectRef, all: StatusDetails) -> StatusDetails {
             governance_account: all.governance_account,
             certificate: all.certificate,
             client_authority: all.client_authority,
+            access: all.access,
+            access_digest: all.access_digest,
             node_sequences: all.node_sequences,
             certificate_not_after: all.certificate_not_after,
             certificate_signing_request: all.certificate_signing_request,

@@ -263,6 +263,14 @@ impl Apply for MemoryEdge {
     fn apply(&mut self, _: &Namespace, step: &Step, _: Timestamp) -> Result<(), MemoryError> {
         match step {
             Step::CreateKey(order) => self.make_key(order)?,
+            Step::ReplaceKey(order) => {
+                assert_eq!(self.keys.remove(&order.identity).map(|it| it.public()), Some(order.old));
+                self.make_key(&althing_planner::plan::KeyOrder {
+                    identity: order.identity.clone(),
+                    kind: order.old.kind(),
+                    hsm: None,
+                })?;
+            }
             Step::CreateRequest(order) => {
                 let key = self.keys.get(&order.identity).ok_or_else(|| failed("no key"))?;
                 let pem = request::make(order, key).map_err(failed)?;

@@ -1,8 +1,8 @@
-//! How an Agency's `spec.tokens` becomes the file `tokens.json` of its nodes.
+//! How an Agency's `spec.tokens` becomes a part of the file `access.json` of its nodes.
 
 use althing_planner::health::status::ConditionType;
 use althing_planner::plan::{ClusterIssuer, FileContent, NamespacePlan};
-use althing_types::tokens::POLICY_FILE;
+use althing_types::access::POLICY_FILE;
 use serde_json::{Value, json};
 
 use crate::support::{changed, now, running_in_cluster};
@@ -31,7 +31,7 @@ fn policy(plan: &NamespacePlan) -> Value {
     let FileContent::Text(text) = &file.unwrap().content else {
         panic!("the policy is a text")
     };
-    serde_json::from_str(text).unwrap()
+    serde_json::from_str::<Value>(text).unwrap()["tokens"].take()
 }
 
 fn complaint(plan: &NamespacePlan) -> &str {

@@ -3,7 +3,7 @@
 use althing_planner::health::status::ConditionType;
 use althing_planner::plan::ClusterIssuer;
 use althing_planner::plan::console::{Config, NAME};
-use althing_types::tokens::{POLICY_FILE, TokenPolicy};
+use althing_types::access::{AccessPolicy, POLICY_FILE};
 use serde_json::{Value, json};
 
 use crate::child::ChildKind;
@@ -59,9 +59,9 @@ fn console_gets_tokens_that_read_only_the_granted_groups_and_no_key() {
     );
 
     let files = fixture.child(ChildKind::ConfigMap, "node-0-config").body;
-    let policy: TokenPolicy = serde_json::from_str(files["data"][POLICY_FILE].as_str().unwrap()).unwrap();
+    let policy: AccessPolicy = serde_json::from_str(files["data"][POLICY_FILE].as_str().unwrap()).unwrap();
     let grant = json!({"claim": "sub", "value": "system:serviceaccount:trade:althing-console", "rights": {"role": "read", "groups": [2]}});
-    assert_eq!(json!(policy.issuers[0].grants), json!([grant]));
+    assert_eq!(json!(policy.tokens.issuers[0].grants), json!([grant]));
     let route = fixture.child(ChildKind::HttpRoute, NAME).body;
     assert_eq!(route["spec"]["hostnames"], json!(["ledger.bank.example"]));
 }

@@ -1,4 +1,4 @@
-//! Only applications trust the authorities above a chain certificate.
+//! Nobody trusts the authorities above a chain certificate, and clients do not trust the chain certificate either.
 
 use althing_planner::name::ConsortiumName;
 use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, inspect, issue};
@@ -44,7 +44,7 @@ fn names(pem: &str) -> Vec<String> {
 }
 
 #[test]
-fn issuers_of_a_chain_certificate_reach_applications_and_members_but_no_node() {
+fn nodes_trust_the_chain_certificates_and_clients_their_agency() {
     let root = authority("root", 1, None);
     let intermediate = authority("intermediate", 2, Some(&root));
     let chain = authority("chain", 3, Some(&intermediate));
@@ -56,11 +56,13 @@ fn issuers_of_a_chain_certificate_reach_applications_and_members_but_no_node() {
     fixture.converge();
 
     let trusted = |secret: &str| names(&text_of(&fixture, secret, "ca.crt"));
-    assert_eq!(trusted("agency-a-sdk"), ["trade", "chain", "intermediate", "root"]);
-    for secret in ["node-0-certificate", "agency-a-admin", "agency-a-ca"] {
+    for secret in ["agency-a-sdk", "agency-a-admin", "node-0-tls"] {
+        assert_eq!(trusted(secret), ["agency-a"], "{secret}");
+    }
+    for secret in ["node-0-certificate", "agency-a-ca"] {
         assert_eq!(trusted(secret), ["trade", "chain"], "{secret}");
     }
     let statuses = fixture.plan.as_ref().unwrap().statuses.iter();
     let published: Vec<_> = statuses.flat_map(|it| &it.details.trusted).collect();
-    assert_eq!(names(published[1]), ["chain", "intermediate", "root"]);
+    assert_eq!(names(published[1]), ["chain"]);
 }

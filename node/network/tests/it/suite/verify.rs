@@ -1,8 +1,7 @@
 //! The one verification function, without a network.
 
 use althing_network::{
-    Blacklist, CertificateDer, Direction, Lists, PeerIdentity, Refusal, RefusalReason, TrustSet, verify_client,
-    verify_peer,
+    CertificateDer, Direction, Lists, PeerIdentity, Refusal, RefusalReason, TrustSet, verify_client, verify_peer,
 };
 use althing_types::{Address, GOVERNANCE_URI};
 use rustls::pki_types::pem::PemObject as _;
@@ -177,56 +176,22 @@ fn a_name_that_would_deceive_a_list_or_a_log_is_refused() {
     }
 }
 
-/// A client's certificate with this organisational unit.
-fn client(agency: &Authority, unit: &str) -> NodeFiles {
-    agency.node_with("ops", |params| {
-        params.unit = Some(unit.to_owned());
-        params.extended_key_usages = vec![Extended::ClientAuth];
-    })
-}
-
 #[test]
-fn client_is_identified_by_unit_and_issuing_agency_key() {
-    let root = chain("trade");
-    let (a, b) = (root.agency("agency-a"), root.agency("agency-a"));
-    let trust = trust(&[&root]);
-    let known = |files: &NodeFiles| verify_client(&ders(files), &trust, &Blacklist::default(), now()).unwrap();
-    let admin = known(&client(&a, "admin"));
-    let sdk = known(&client(&a, "sdk"));
-    let node = known(&a.node("node-0"));
-    assert_eq!(admin.role.as_deref(), Some("admin"));
-    assert_eq!((admin.agency.as_str(), admin.name.as_str()), ("agency-a", "ops"));
-    assert_eq!((sdk.role.as_deref(), node.role), (Some("sdk"), None));
-    assert_eq!(admin.issuer_key, node.issuer_key);
-    // The same name under another key is another agency.
-    assert_ne!(known(&client(&b, "admin")).issuer_key, node.issuer_key);
-}
-
-#[test]
-fn a_client_of_another_chain_or_on_the_blacklist_is_refused() {
-    let root = chain("trade");
-    let other = chain("other");
-    let agency = root.agency("agency-a");
-    let trust = trust(&[&root]);
-    let reason = |files: &NodeFiles, blacklist: &Blacklist| {
-        verify_client(&ders(files), &trust, blacklist, now())
-            .unwrap_err()
-            .reason
+fn client_is_identified_by_its_key_under_a_trusted_root() {
+    let authority = chain("agency-a");
+    let key = super::pki::key();
+    let client = |issuer: &Authority| {
+        let files = issuer.issue("ops", &key, |params| {
+            params.extended_key_usages = vec![Extended::ClientAuth]
+        });
+        verify_client(&ders(&files), &trust(&[&authority]), now())
     };
-    let foreign = client(&other.agency("agency-a"), "admin");
-    assert_eq!(reason(&foreign, &Blacklist::default()), RefusalReason::ForeignChain);
-    let own = client(&agency, "admin");
-    let agencies = Blacklist {
-        key_hashes: [agency.key.hash()].into(),
-        ..Blacklist::default()
-    };
-    let node_ids = Blacklist {
-        node_ids: [own.node_id].into(),
-        ..Blacklist::default()
-    };
-    for blacklist in [agencies, node_ids] {
-        assert_eq!(reason(&own, &blacklist), RefusalReason::Blacklisted, "{blacklist:?}");
-    }
+    let identity = client(&authority).unwrap();
+    assert_eq!((identity.name.as_str(), identity.key), ("ops", key.hash()));
+    assert_eq!(
+        client(&chain("agency-a")).unwrap_err().reason,
+        RefusalReason::ForeignChain
+    );
 }
 
 /// Returns an agency with a new key, whose certificate names `account`.
@@ -236,13 +201,9 @@ fn agency_of(issuer: &Authority, account: Address) -> Authority {
     })
 }
 
-/// Returns whether a node is admitted as a peer, and whether it is admitted as a client.
-fn admitted(files: &NodeFiles, root: &Authority, lists: &Lists) -> (bool, bool) {
-    let roots = trust(&[root]);
-    (
-        verify_peer(&ders(files), &roots, lists, now(), Direction::Inbound).is_ok(),
-        verify_client(&ders(files), &roots, &lists.blacklist, now()).is_ok(),
-    )
+/// Returns whether a node is admitted as a peer.
+fn is_admitted(files: &NodeFiles, root: &Authority, lists: &Lists) -> bool {
+    verify_peer(&ders(files), &trust(&[root]), lists, now(), Direction::Inbound).is_ok()
 }
 
 #[test]
@@ -258,10 +219,10 @@ fn blacklisted_account_is_refused_under_every_key() {
     let named = agency_of(&root, revoked);
     // An agency cannot hide below another account that it has certified itself.
     for issuer in [agency_of(&named, other), agency_of(&unnamed, other), named, unnamed] {
-        assert_eq!(admitted(&issuer.node("node-0"), &root, &lists), (false, false));
+        assert!(!is_admitted(&issuer.node("node-0"), &root, &lists));
     }
     for issuer in [agency_of(&root, other), known] {
-        assert_eq!(admitted(&issuer.node("node-0"), &root, &lists), (true, true));
+        assert!(is_admitted(&issuer.node("node-0"), &root, &lists));
     }
 }
 
@@ -274,10 +235,10 @@ fn waiting_entry_spares_only_the_peer_connections_of_sealers() {
     let mut lists = Lists::default();
     lists.blacklist.accounts.insert(account);
     lists.blacklist.sealers.insert(sealer.node_id);
-    assert_eq!(admitted(&sealer, &root, &lists), (false, false));
+    assert!(!is_admitted(&sealer, &root, &lists));
     lists.blacklist.waiting.insert(format!("{account:#x}"));
-    assert_eq!(admitted(&sealer, &root, &lists), (true, false));
-    assert_eq!(admitted(&agency.node("node-1"), &root, &lists), (false, false));
+    assert!(is_admitted(&sealer, &root, &lists));
+    assert!(!is_admitted(&agency.node("node-1"), &root, &lists));
 }
 
 #[test]
@@ -288,12 +249,12 @@ fn sealer_that_names_no_account_is_spared_only_while_accounts_wait_or_if_it_is_k
     let mut lists = Lists::default();
     lists.blacklist.accounts.insert(account);
     lists.blacklist.sealers.insert(sealer.node_id);
-    assert_eq!(admitted(&sealer, &root, &lists), (false, false));
+    assert!(!is_admitted(&sealer, &root, &lists));
     lists.blacklist.waiting.insert(format!("{account:#x}"));
-    assert_eq!(admitted(&sealer, &root, &lists), (true, false));
+    assert!(is_admitted(&sealer, &root, &lists));
     lists.blacklist.waiting.clear();
     lists.blacklist.known_sealers.insert(sealer.node_id);
-    assert_eq!(admitted(&sealer, &root, &lists), (true, false));
+    assert!(is_admitted(&sealer, &root, &lists));
 }
 
 #[test]
@@ -313,35 +274,32 @@ fn agency_has_one_share_when_its_nodes_have_several_issuers() {
 fn blacklist_follows_the_key_of_an_agency_and_not_its_name() {
     let root = chain("trade");
     let agency = root.agency("agency-a");
-    let blacklist = Blacklist {
-        key_hashes: [agency.key.hash()].into(),
-        ..Blacklist::default()
-    };
-    let admits =
-        |issuer: &Authority| verify_client(&ders(&client(issuer, "sdk")), &trust(&[&root]), &blacklist, now()).is_ok();
+    let mut lists = Lists::default();
+    lists.blacklist.key_hashes.insert(agency.key.hash());
+    let admits = |issuer: &Authority| is_admitted(&issuer.node("node-0"), &root, &lists);
     assert!(admits(&root.agency("agency-a")));
     assert!(!admits(&root.agency_for("renamed", agency.key, |_| {})));
 }
 
 #[test]
-fn root_cannot_make_a_client_of_another_agency() {
+fn root_cannot_make_a_node_of_another_agency() {
     let root = chain("trade");
     let next_root = chain("trade");
     let victim = root.agency("agency-a");
     let key_of = |files: &NodeFiles| {
-        let identity = verify_client(&ders(files), &trust(&[&root, &next_root]), &Blacklist::default(), now());
+        let identity = verify(&ders(files), &trust(&[&root, &next_root]));
         identity.ok().map(|it| it.agency_key)
     };
     let renewed = next_root.agency_for("renamed", victim.key.clone(), |_| {});
     for issuer in [&victim, &renewed, &victim.agency("site-1")] {
-        assert_eq!(key_of(&client(issuer, "sdk")), Some(victim.key.hash()));
+        assert_eq!(key_of(&issuer.node("node-0")), Some(victim.key.hash()));
     }
-    assert_eq!(key_of(&client(&root, "sdk")), Some(root.key.hash()));
+    assert_eq!(key_of(&root.node("node-0")), Some(root.key.hash()));
     let namesake = root.agency("agency-a");
     let deeper = root.agency("other").agency("agency-a");
     let over_public_key = root.agency_with("agency-a", |params| params.spki = Some(victim.key.spki()));
     for forger in [&root, &namesake, &deeper, &over_public_key] {
-        let mut forged = client(forger, "sdk");
+        let mut forged = forger.node("node-0");
         forged.certificate.push_str(&victim.pem);
         assert_ne!(key_of(&forged), Some(victim.key.hash()));
     }

@@ -94,6 +94,7 @@ impl NodeBackend for MemoryNode {
             (*id, status)
         };
         NodeStatus {
+            access_digest: None,
             version: "0.1.0".into(),
             protocol_version: 1,
             node_id: Some(node_id(1)),

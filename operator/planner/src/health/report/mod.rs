@@ -1,6 +1,7 @@
 //! Builds the status of every object from the planning results and the nodes' reports. This file covers Consortium and
 //! Agency objects, and the submodules cover the other kinds.
 
+mod access;
 mod alarms;
 mod backup;
 mod bridge;
@@ -25,6 +26,7 @@ use crate::health::status::{
     abridge_list, conditions, progress_conditions,
 };
 use crate::kinds::agency::PlannedAgency;
+use crate::kinds::agency::revoked::unlisted_tokens_note;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::consortium::{PlannedConsortium, RevocationList};
 use crate::kinds::signer::key_places;
@@ -185,7 +187,7 @@ impl StatusContext<'_> {
                 details.fingerprint = Some(chain.issuing.info.fingerprint.clone());
                 details.revocations = self.signed.revocations.get(name).cloned();
                 details.accepted_revocations = self.revocations.get(name).and_then(|it| it.accepted.clone());
-                details.trusted = chain.trusted.iter().map(Certificate::pem_with_issuers).collect();
+                details.trusted = chain.trusted.iter().map(|it| it.pem.clone()).collect();
                 details.certificate_not_after = end;
             }
             Err(_) => found.push(Self::no_certificate()),
@@ -250,7 +252,9 @@ impl StatusContext<'_> {
 
     fn agency(&self, name: &AgencyName, agency: &Outcome<PlannedAgency>) -> ObjectStatus {
         let object = ObjectRef::Agency(name.clone());
-        let held = agency.as_ref().ok().and_then(|agency| agency.held.clone());
+        let access = self.outcomes.access.get(name);
+        let held = agency.as_ref().ok();
+        let held = held.and_then(|agency| agency.held.clone().or_else(|| access?.fault.clone()));
         let signer = SignerName::of_agency(name);
         let progress = self.with_signer(&signer, held.map_or_else(|| progress(agency), PlanError::progress));
         let mut found = progress_conditions(&progress).to_vec();
@@ -264,14 +268,23 @@ impl StatusContext<'_> {
             details.csr_fingerprint = request::verify(pem).ok().map(|request| request.fingerprint);
             details.certificate_signing_request = Some(pem.clone());
         }
+        let authority = access.and_then(|it| it.authority.as_ref().ok());
+        if let Some(authority) = authority {
+            details.client_authority = Some(authority.pem.clone());
+        }
+        if let Some(access) = access
+            && let Some(policy) = &access.policy
+        {
+            details.access = Some(access.record.clone());
+            details.access_digest = Some(policy.digest());
+        }
+        found.extend(self.revocations_confirmed(name));
         match agency {
             Ok(agency) => {
-                let authority = agency.client_authority.as_ref();
                 let all: Vec<_> = iter::once(&agency.certificate).chain(authority).collect();
                 let (valid, end) = self.certificates(&all);
                 found.push(valid);
                 details.certificate = Some(agency.certificate.pem.clone());
-                details.client_authority = authority.map(|certificate| certificate.pem.clone());
                 details.certificate_not_after = end;
                 if !agency.is_own {
                     details.governance_proof.clone_from(&agency.governance_proof);
@@ -287,7 +300,13 @@ impl StatusContext<'_> {
             details.governance_proof.clone_from(&record.governance_proof);
             details.trust.clone_from(&record.trust);
         }
-        self.status(object, found, details)
+        let mut status = self.status(object, found, details);
+        if let (Some(access), Some(declared)) = (access, self.ctx.manifests.agencies.get(name))
+            && let Some(note) = unlisted_tokens_note(&access.record, &declared.spec)
+        {
+            status.add_note(&note);
+        }
+        status
     }
 }
 

@@ -30,8 +30,7 @@ impl StatusContext<'_> {
         let mut found = progress_conditions(&self.node_progress(name, node)).to_vec();
         match node {
             Ok(PlannedNode { own: Some(own), .. }) => {
-                let listener = own.listener.as_ref().map(|listener| &listener.certificate);
-                let all: Vec<_> = [&own.certificate, &own.channel].into_iter().chain(listener).collect();
+                let all = [&own.certificate, &own.listener.certificate, &own.listener.channel];
                 let (valid, end) = self.certificates(&all);
                 found.push(valid);
                 details.certificate_not_after = end;

@@ -371,7 +371,7 @@ pub struct StatusDetails {
     /// The SHA-256 fingerprint of a Consortium's current chain (root) certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fingerprint: Option<String>,
-    /// All chain (root) certificates that a Consortium trusts, in PEM, each followed by its issuers. This is output
+    /// All chain (root) certificates that a Consortium trusts, in PEM. This is output
     /// only: trust is never read from a status.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub trusted: Vec<String>,
@@ -410,10 +410,16 @@ pub struct StatusDetails {
     /// For an Agency, the governance account's signature over its CA key, in hex.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_proof: Option<String>,
-    /// The certificate of a local Agency's separate CA for RPC clients in PEM, if it has one. Clients use it to verify
+    /// The certificate of a local Agency's CA for clients in PEM. Clients use it to verify
     /// the nodes' RPC listeners.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_authority: Option<String>,
+    /// A local Agency's client keys and revocations.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access: Option<althing_crds::v1alpha1::AccessRecord>,
+    /// The digest of the access policy that a local Agency's nodes should enforce.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub access_digest: Option<althing_types::B256>,
     /// The address at which peers connect to a Node. For an external Node, it is the one last accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<String>,

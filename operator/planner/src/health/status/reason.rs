@@ -77,6 +77,8 @@ pub enum Reason {
     RecoveryMissing,
     /// A revocation is delayed because it covers a sealer that has not yet been removed by vote.
     RevocationWaits,
+    /// A running node has not yet confirmed that it refuses the keys and tokens that its agency has revoked.
+    RevocationUnconfirmed,
     /// The replacement of the root certificate is waiting for nodes to catch up: the new one does not sign yet, or the
     /// old one is still trusted.
     RolloverWaits,
@@ -218,6 +220,7 @@ impl Reason {
             Self::PermissionDiffers => "PermissionDiffers",
             Self::RecoveryMissing => "RecoveryMissing",
             Self::RevocationWaits => "RevocationWaits",
+            Self::RevocationUnconfirmed => "RevocationUnconfirmed",
             Self::RolloverWaits => "RolloverWaits",
             Self::NotObserved => "NotObserved",
             Self::FaultsTolerated => "FaultsTolerated",

@@ -1,108 +1,136 @@
-//! Plans the certificates of an agency's RPC clients. The agency's key issues them, except in the SM edition, where the
-//! agency has a separate client authority ([`crate::clients`]).
+//! Plans who may use a local agency's nodes: the keys and certificates of its clients, and the nodes' access policy.
+//!
+//! Nothing here depends on the Consortium, on the agency's CA certificate or on an HSM. A revocation therefore reaches the
+//! nodes whatever else is waiting (ADR 0122).
 
-use althing_types::NodeId;
+use std::collections::BTreeSet;
 
-use super::ValidatedAgency;
+use althing_crds::v1alpha1::{AccessRecord, AgencySpec};
+use althing_types::access::AccessPolicy;
+use althing_types::{Address, AgencyKeyHash, NodeId};
+
 use super::plan::Orders;
-use crate::health::status::ObjectRef;
-use crate::kinds::certificate::{self, Certificate, DesiredCertificate, Issuer};
-use crate::kinds::key::KeyEvidence;
-use crate::kinds::{Context, Outcome};
-use crate::pki::{Profile, Role};
-use crate::plan::Identity;
+use super::{revoked, tokens};
+use crate::health::status::{ObjectRef, Reason};
+use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
+use crate::kinds::key::{self, KeyEvidence};
+use crate::kinds::{Context, Outcome, PlanError, edition};
+use crate::name::{AgencyName, SignerName};
+use crate::pki::{Profile, Role, inspect};
+use crate::plan::{Identity, KeyReplacement, KeyState};
 
-/// Returns the issuer of the agency's client certificates: the separate CA for RPC clients if its certificate
-/// `authority` is given, and otherwise the agency itself, whose certificate is `own`.
-pub(super) fn issuer<'a>(
-    agency: &ValidatedAgency,
-    own: &'a Certificate,
-    authority: Option<&'a Certificate>,
-) -> Issuer<'a> {
-    let name = agency.name.clone();
-    match authority {
-        Some(certificate) => Issuer {
-            identity: Identity::ClientAuthority(name),
-            certificate,
-        },
-        None => Issuer {
-            identity: Identity::AgencyCa(name),
-            certificate: own,
-        },
-    }
+/// The result of planning the access to one local agency's nodes.
+#[derive(Clone, Debug, PartialEq)]
+pub struct PlannedAccess {
+    /// The certificate of the agency's client authority ([`crate::clients`]), or the reason why there is none.
+    pub authority: Outcome<Certificate>,
+    /// The credentials that the agency's nodes accept. `None` until the agency has a governance account.
+    pub policy: Option<AccessPolicy>,
+    /// The record of keys and revocations, on which the next plan builds.
+    pub record: AccessRecord,
+    /// The first problem, which is reported on the Agency.
+    pub fault: Option<PlanError>,
 }
 
-/// Collects evidence that the key of the agency's separate CA for RPC clients has existed, so that a lost key is not
-/// replaced. The evidence is its certificate in the Agency's status, and any certificate that it has issued.
-pub(super) fn evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> KeyEvidence<NodeId> {
-    let recorded = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
-    let recorded = recorded.and_then(|details| Certificate::read(details.client_authority.as_deref()?).ok());
-    let own = [Identity::Sdk, Identity::Admin].map(|kind| kind(agency.name.clone()));
-    let nodes = ctx.manifests.nodes.iter();
-    let nodes = nodes.filter(|(_, node)| node.spec.agency == agency.name.as_str());
-    let listeners = nodes.map(|(name, _)| Identity::Listener(name.clone()));
-    let mut certified = own.into_iter().chain(listeners).filter(|identity| {
-        let found = ctx.identity(identity);
-        found.is_some_and(|found| found.certificate.is_some())
+/// Plans the client keys and certificates of a local agency, and the replacement of its revoked keys.
+///
+/// `account` is the agency's governance account. Missing keys are generated only if `may_generate` is set.
+pub fn plan(
+    ctx: &Context<'_>,
+    (name, spec): (&AgencyName, &AgencySpec),
+    account: Option<Address>,
+    may_generate: bool,
+    orders: &mut Orders,
+) -> PlannedAccess {
+    let status = ctx.status_details(&ObjectRef::Agency(name.clone()));
+    let before = ctx.observed.access.get(name).or_else(|| status?.access.as_ref());
+    let [authority, sdk, admin] =
+        [Identity::ClientAuthority, Identity::Sdk, Identity::Admin].map(|kind| kind(name.clone()));
+    let mut identities = vec![authority.clone(), sdk.clone(), admin.clone()];
+    if spec.hsm.is_some() {
+        identities.push(Identity::Signer(SignerName::of_agency(name)));
+    }
+    let stored = |identity: &Identity| ctx.identity(identity)?.key.public().copied();
+    let hash = |identity: &Identity| Some(inspect::key_hash(&stored(identity)?.point()?).to_string());
+    let found = identities.iter().map(|identity| (identity.to_string(), hash(identity)));
+    let record = revoked::next_record(&before.cloned().unwrap_or_default(), spec, found.collect(), ctx.now);
+
+    let is_revoked = |identity: &Identity| hash(identity).is_some_and(|hash| record.revoked_keys.contains(&hash));
+    for identity in identities.iter().filter(|it| is_revoked(it)) {
+        orders.replacements.extend(stored(identity).map(|old| KeyReplacement {
+            identity: identity.clone(),
+            old,
+        }));
+    }
+    let mut certify = |subject: &Identity, role: Role, issuer: Option<&Outcome<Certificate>>| {
+        if is_revoked(subject) {
+            return Err(being_replaced(subject));
+        }
+        if !may_generate && ctx.identity(subject).is_none_or(|it| it.key == KeyState::Missing) {
+            let text = format!("the key of {subject} is not generated while Agency {name} is stalled");
+            return Err(PlanError::pending(Reason::DependencyNotReady, text));
+        }
+        let edition = edition::of_consortium(ctx, &spec.consortium);
+        let public_key = key::identity(ctx, subject, edition, &KeyEvidence::default(), &mut orders.keys)?;
+        let desired = DesiredCertificate {
+            subject: subject.clone(),
+            public_key,
+            issuer: authority.clone(),
+            issuer_certificate: issuer.map(Result::as_ref).transpose().map_err(Clone::clone)?,
+            profile: Profile {
+                role,
+                organization: spec.consortium.clone(),
+                governance_account: None,
+            },
+            common_name: match issuer {
+                None => name.to_string(),
+                Some(_) => format!("{name}-{}", role.as_str()),
+            },
+            dns_names: vec![],
+            validity: role.validity(),
+            request: None,
+        };
+        certificate::ensure(ctx, &desired, &mut orders.certificates)
+    };
+    let root = certify(&authority, Role::ClientAuthority, None);
+    let leaves =
+        [(&sdk, Role::Sdk), (&admin, Role::Admin)].map(|(subject, role)| certify(subject, role, Some(&root)).err());
+
+    let token_key: Option<NodeId> = if is_revoked(&admin) {
+        None
+    } else {
+        stored(&admin).and_then(|key| key.node_id())
+    };
+    let account = account.or_else(|| status?.governance_account);
+    let (tokens, token_fault) = account
+        .map(|account| tokens::policy(ctx, name, (account, token_key), &record.revoked_tokens))
+        .unzip();
+    let listed = spec.client_keys.clone().unwrap_or_default();
+    let policy = tokens.map(|tokens| AccessPolicy {
+        administrators: accepted(&record, &admin, &listed.administrators),
+        applications: accepted(&record, &sdk, &listed.applications),
+        tokens,
     });
-    KeyEvidence {
-        found: certified
-            .next()
-            .map(|it| format!("{it} has a certificate that this key signed")),
-        recorded: recorded.and_then(|certificate| certificate.info.public_key),
+    let faults = root.clone().err().into_iter().chain(leaves.into_iter().flatten());
+    PlannedAccess {
+        fault: faults
+            .chain(revoked::fault(&record, spec))
+            .chain(token_fault.flatten())
+            .next(),
+        authority: root,
+        policy,
+        record,
     }
 }
 
-/// Returns the self-signed certificate of the agency's separate CA for RPC clients, and plans a new one when needed. A
-/// renewal keeps the key, so clients that trust the previous certificate also accept certificates issued under the new
-/// one.
-pub(super) fn authority_certificate(
-    ctx: &Context<'_>,
-    agency: &ValidatedAgency,
-    key: &NodeId,
-    orders: &mut Orders,
-) -> Outcome<Certificate> {
-    let identity = Identity::ClientAuthority(agency.name.clone());
-    let desired = DesiredCertificate {
-        subject: identity.clone(),
-        public_key: *key,
-        issuer: identity,
-        issuer_certificate: None,
-        profile: profile(agency, Role::ClientAuthority),
-        common_name: agency.name.to_string(),
-        dns_names: vec![],
-        validity: Role::ClientAuthority.validity(),
-        request: None,
-    };
-    certificate::ensure(ctx, &desired, &mut orders.certificates)
+/// Returns the reason why something waits for the successor of the key of `identity`.
+pub(crate) fn being_replaced(identity: &Identity) -> PlanError {
+    PlanError::pending(Reason::Progressing, format!("the key of {identity} is being replaced"))
 }
 
-/// Returns the client certificate for the agency's applications or administrators, and plans a new one when needed.
-pub(super) fn leaf(
-    ctx: &Context<'_>,
-    agency: &ValidatedAgency,
-    issuer: &Issuer<'_>,
-    (subject, role, public_key): (Identity, Role, NodeId),
-    orders: &mut Orders,
-) -> Outcome<Certificate> {
-    let desired = DesiredCertificate {
-        subject,
-        public_key,
-        issuer: issuer.identity.clone(),
-        issuer_certificate: Some(issuer.certificate),
-        profile: profile(agency, role),
-        common_name: format!("{}-{}", agency.name, role.as_str()),
-        dns_names: vec![],
-        validity: role.validity(),
-        request: None,
-    };
-    certificate::ensure(ctx, &desired, &mut orders.certificates)
-}
-
-fn profile(agency: &ValidatedAgency, role: Role) -> Profile {
-    Profile {
-        role,
-        organization: agency.consortium.to_string(),
-        governance_account: None,
-    }
+/// Returns the hashes of the key of `generated` and of the `listed` keys, without those that are revoked.
+fn accepted(record: &AccessRecord, generated: &Identity, listed: &[String]) -> BTreeSet<AgencyKeyHash> {
+    let all = record.keys.get(&generated.to_string()).into_iter().chain(listed);
+    let current = all.filter(|hash| !record.revoked_keys.contains(hash));
+    current.filter_map(|hash| hash.parse().ok()).collect()
 }

@@ -1,11 +1,13 @@
 //! The rules for Agency objects. An agency is a member organisation of a consortium. This module validates its
 //! manifest, and plans its keys, certificates and governance account.
 
-mod clients;
+pub mod clients;
 mod external;
 pub mod plan;
+pub(crate) mod revoked;
 pub mod tokens;
 pub mod validate;
 
+pub use clients::PlannedAccess;
 pub use plan::{Orders, PlannedAgency, plan};
 pub use validate::{AgencyForm, ValidatedAgency, validate};

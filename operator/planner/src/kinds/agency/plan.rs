@@ -1,17 +1,16 @@
 //! Plans an agency's keys and certificates.
 //!
-//! A local agency first gets its keys, then its certificate from the registrar, and then the client certificates for
-//! its applications and administrators. If the registrar is in another namespace, the agency publishes a signing
+//! A local agency first gets its keys, and then its certificate from the registrar.
+//! If the registrar is in another namespace, the agency publishes a signing
 //! request in its status and waits for `spec.certificate`.
 
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Attestation, SignedGenesis, SignedRequests};
-use althing_types::tokens::TokenPolicy;
 use althing_types::{Address, NodeId};
 
 use super::external::{ExternalForm, external, in_force};
-use super::{AgencyForm, ValidatedAgency, clients, tokens};
+use super::{AgencyForm, ValidatedAgency};
 use crate::exchange::attestation_record::AttestationOrder;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
@@ -20,11 +19,12 @@ use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::{AgencyName, ConsortiumName};
 use crate::pki::{Profile, Request, Role, inspect, request};
-use crate::plan::{CertificateOrder, Identity, KeyOrder, RequestOrder, Step};
+use crate::plan::{CertificateOrder, Identity, KeyOrder, KeyReplacement, RequestOrder, Step};
 
 /// The keys, signing requests, certificates and attestations that the plan asks the operator's I/O layer to create.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Orders {
+    pub replacements: Vec<KeyReplacement>,
     pub keys: Vec<KeyOrder>,
     pub requests: Vec<RequestOrder>,
     pub certificates: Vec<CertificateOrder>,
@@ -43,11 +43,6 @@ pub struct PlannedAgency {
     pub governance_account: Address,
     /// Whether the agency is local, which means that its private keys are in this namespace.
     pub is_own: bool,
-    /// The certificate of the separate authority for RPC clients. Only local agencies of the SM (Chinese cryptography)
-    /// edition have one ([`crate::clients`]).
-    pub client_authority: Option<Certificate>,
-    /// The bearer tokens that a local agency's nodes accept. `None` for an external agency.
-    pub tokens: Option<TokenPolicy>,
     /// The governance account's signature over an external agency's key, as the agency states it. `None` for a local
     /// agency.
     pub governance_proof: Option<String>,
@@ -57,8 +52,8 @@ pub struct PlannedAgency {
     pub genesis: Vec<SignedGenesis>,
     /// The roles and committee seats that an external agency has requested, all verified. Empty for a local agency.
     pub requests: Vec<SignedRequests>,
-    /// A problem that is reported on the Agency but does not block its nodes. For example, a client certificate is
-    /// pending, or the manifest was refused and the last accepted data applies.
+    /// A problem that is reported on the Agency but does not block its nodes. For example, the manifest
+    /// was refused and the last accepted data applies.
     pub held: Option<PlanError>,
 }
 
@@ -79,9 +74,6 @@ pub fn plan(
             let keys = own_keys(ctx, agency, orders)?;
             accounts.insert(agency.name.clone(), keys.governance_account);
             let chain = chain_of(agency, chains)?;
-            // The client authority is self-signed, so it is ordered without waiting for the agency's certificate.
-            let authority = keys.clients.as_ref();
-            let authority = authority.map(|key| clients::authority_certificate(ctx, agency, key, orders));
             let (certificate, keyless) = match own_certificate(ctx, agency, chain, &keys, answer.as_ref(), orders) {
                 Ok(certificate) => (certificate, None),
                 // A wrong or new key stops the agency from signing, but its nodes are still managed (ADR 0092).
@@ -93,35 +85,17 @@ pub fn plan(
             let waits = answer
                 .as_ref()
                 .and_then(|answer| awaits_trust(ctx, chain, &certificate, answer));
-            let client_authority = authority.transpose()?;
-            let issuer = clients::issuer(agency, &certificate, client_authority.as_ref());
-            let leaves = [
-                (Identity::Sdk(agency.name.clone()), Role::Sdk, keys.sdk.clone()),
-                (Identity::Admin(agency.name.clone()), Role::Admin, keys.admin.clone()),
-            ];
-            let held = leaves.map(|(subject, role, key)| {
-                let leaf = key.and_then(|key| clients::leaf(ctx, agency, &issuer, (subject, role, key), orders));
-                leaf.err()
-            });
-            let (tokens, token_fault) = tokens::policy(ctx, &agency.name, keys.governance_account, keys.admin.ok());
             Ok(PlannedAgency {
                 name: agency.name.clone(),
                 consortium: agency.consortium.clone(),
                 certificate,
                 governance_account: keys.governance_account,
                 is_own: true,
-                client_authority,
-                tokens: Some(tokens),
                 governance_proof: None,
                 attestation: None,
                 genesis: vec![],
                 requests: vec![],
-                held: keyless
-                    .into_iter()
-                    .chain(held.into_iter().flatten())
-                    .next()
-                    .or(waits)
-                    .or(token_fault),
+                held: keyless.or(waits),
             })
         }
         AgencyForm::External {
@@ -167,12 +141,6 @@ fn chain_of<'a>(
 
 struct OwnKeys {
     agency: Outcome<NodeId>,
-    /// The public key of the agency's separate certificate authority for clients (SM edition only).
-    clients: Option<NodeId>,
-    /// The public key of the client certificate for applications, or why it is unavailable. Nodes wait neither for this
-    /// key nor for `admin`.
-    sdk: Outcome<NodeId>,
-    admin: Outcome<NodeId>,
     governance_account: Address,
 }
 
@@ -201,7 +169,9 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
         ctx.identity(&identity)
             .is_some_and(|found| found.key.public().is_some())
     };
-    let has_others = is_there(Identity::Sdk(name())) && is_there(Identity::Admin(name()));
+    let has_others = [Identity::ClientAuthority, Identity::Sdk, Identity::Admin]
+        .into_iter()
+        .all(|kind| is_there(kind(name())));
     if let (Err(error @ PlanError::Stalled(_)), false) = (&ca, has_others) {
         // Several keys were lost together. Do not regenerate the replaceable ones, so that a restored backup still
         // matches.
@@ -212,18 +182,11 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
         recorded,
     };
     let governance = key::account(ctx, &Identity::Governance(name()), edition(), &seated, &mut orders.keys);
-    let authority = ctx.manifests.client_authority(&agency.name);
-    let authority = authority.map(|authority| identity(authority, clients::evidence(ctx, agency), orders));
-    let sdk = identity(Identity::Sdk(name()), KeyEvidence::default(), orders);
-    let admin = identity(Identity::Admin(name()), KeyEvidence::default(), orders);
     // If several keys have problems, report that of the agency's main key.
     let first = |error| ca.clone().err().unwrap_or(error);
     Ok(OwnKeys {
-        clients: authority.transpose().map_err(first)?,
         governance_account: governance.map_err(first)?,
         agency: ca,
-        sdk,
-        admin,
     })
 }
 

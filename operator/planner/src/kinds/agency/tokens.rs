@@ -4,7 +4,7 @@
 //! delay a revocation.
 
 use althing_crds::v1alpha1::{AgencyTokens, ServiceAccountGrant, TokenIssuer, TokenRole};
-use althing_types::tokens::{Grant, Issuer, Rights, Role, TokenPolicy};
+use althing_types::tokens::{Grant, Issuer, Revocation, Rights, Role, TokenPolicy};
 use althing_types::{Address, NodeId};
 
 use crate::health::status::Reason;
@@ -23,12 +23,12 @@ pub fn audience(namespace: &Namespace, agency: &AgencyName) -> String {
 }
 
 /// Returns the token policy of a local agency, and the first fault in its `spec.tokens`. `key` signs the agency's own
-/// tokens, and `account` is its governance account.
+/// tokens, `account` is its governance account, and `revoked` has the revocations that are in force.
 pub(super) fn policy(
     ctx: &Context<'_>,
     agency: &AgencyName,
-    account: Address,
-    key: Option<NodeId>,
+    (account, key): (Address, Option<NodeId>),
+    revoked: &[String],
 ) -> (TokenPolicy, Option<PlanError>) {
     let none = AgencyTokens::default();
     let spec = ctx
@@ -38,11 +38,11 @@ pub(super) fn policy(
         .and_then(|it| it.spec.tokens.as_ref());
     let spec = spec.unwrap_or(&none);
     let mut translator = Translator { ctx, fault: None };
-    let revoked = spec.revoked.iter().filter_map(|entry| {
+    for entry in &spec.revoked {
         let invalid = |error| PlanError::stalled(Reason::InvalidSpec, format!("spec.tokens.revoked: {error}"));
-        translator.check(entry.parse().map_err(invalid))
-    });
-    let revoked = revoked.collect();
+        translator.check(entry.parse::<Revocation>().map_err(invalid));
+    }
+    let revoked = revoked.iter().filter_map(|entry| entry.parse().ok()).collect();
     let mut issuers: Vec<Issuer> = spec.issuers.iter().filter_map(|it| translator.issuer(it)).collect();
     if serde_json::json!([spec.issuers, spec.service_accounts])
         .to_string()

@@ -140,9 +140,6 @@ fn own_certificates(
 fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
     let agencies = ctx.manifests.agencies.iter();
     let agencies = agencies.filter(|(_, agency)| agency.spec.consortium == consortium.name.as_str());
-    // Only the applications' copy has the certificates' issuers.
-    let mut applications = agencies.clone().map(|(name, _)| Identity::Sdk(name.clone()));
-    let issuers = applications.find_map(|holder| ctx.identity(&holder)?.trusted.as_deref());
     let holders = agencies.map(|(name, _)| Identity::AgencyCa(name.clone()));
     let mut holders = holders.chain([
         chain_ca(consortium, 1),
@@ -152,7 +149,6 @@ fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certif
     let all = althing_key_files::certificates(text.unwrap_or_default().as_bytes()).unwrap_or_default();
     let all = all.iter().take(inspect::CERTIFICATES_MAX);
     all.filter_map(|der| Certificate::read(&althing_key_files::certificate_pem(der)).ok())
-        .map(|certificate| certificate.with_issuers_from(issuers.unwrap_or_default()))
         .collect()
 }
 
@@ -344,7 +340,7 @@ fn provided(
         let issuing = status.and_then(|it| Certificate::read(it.certificate.as_deref()?).ok());
         let mut published = issuing.into_iter().chain(handed_out(ctx, consortium));
         key_backup::check_key(ctx, identity, key, published.any(|it| it.info.key() == Some(*key)))?;
-        Ok(certificate.with_issuers_from(pem))
+        Ok(certificate)
     } else {
         Err(PlanError::stalled(
             Reason::CertificateInvalid,

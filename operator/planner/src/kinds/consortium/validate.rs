@@ -177,7 +177,7 @@ fn trusted_certificate(index: usize, pem: &str, edition: Cryptography) -> Outcom
         Certificate::read(pem).map_err(|error| PlanError::field(&field, error, "a chain certificate in PEM"))?;
     edition::check_certificate(&field, &certificate.info, edition)?;
     if certificate.info.is_ca {
-        Ok(certificate.with_issuers_from(pem))
+        Ok(certificate)
     } else {
         Err(PlanError::field(
             &field,

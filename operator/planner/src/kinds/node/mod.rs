@@ -3,6 +3,7 @@
 
 mod config;
 pub mod external;
+pub mod listener;
 pub mod plan;
 mod settings;
 pub mod store;
@@ -10,6 +11,6 @@ pub mod validate;
 
 pub use config::{group_config, is_archive};
 pub use external::{Acceptance, accept};
-pub use plan::{Listener, OwnNode, PlannedNode, identity, plan};
+pub use plan::{OwnNode, PlannedNode, identity, plan};
 pub use settings::is_setting;
 pub use validate::{NodeForm, OwnNodeSpec, ValidatedNode, external_id, validate};

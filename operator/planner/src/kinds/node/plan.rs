@@ -6,6 +6,7 @@ use std::iter;
 use althing_crds::v1alpha1::NodeStoreStatus;
 use althing_types::NodeId;
 
+use super::listener::Listener;
 use super::{NodeForm, OwnNodeSpec, ValidatedNode, store};
 use crate::backup::{key_backup, target};
 use crate::health::status::{ObjectRef, Reason};
@@ -34,11 +35,8 @@ pub struct OwnNode {
     pub certificate: Certificate,
     /// The certificate of the agency that issued the node's certificate.
     pub agency_certificate: Certificate,
-    /// The separate certificates for the RPC port, which only the SM (Chinese cryptography) edition needs
-    /// ([`crate::clients`]).
-    pub listener: Option<Listener>,
-    /// The TLS certificate for FISCO SDKs that support only secp256k1.
-    pub channel: Certificate,
+    /// The certificates that the node shows to clients.
+    pub listener: Listener,
     /// Whether the node's main key is in an HSM.
     pub is_key_in_hsm: bool,
     pub endpoint: Endpoint,
@@ -48,16 +46,6 @@ pub struct OwnNode {
     pub store: Option<NodeStoreStatus>,
     /// The user's Secrets whose files the node gets.
     pub secrets: Vec<UserSecret>,
-}
-
-/// The TLS certificates of a node's RPC port that does not use the certificate that peers see
-/// ([`crate::clients`]).
-#[derive(Clone, Debug, PartialEq)]
-pub struct Listener {
-    pub certificate: Certificate,
-    /// The certificate of the separate authority that issues the listener's certificate and those of the agency's
-    /// clients, or `None` if the agency's own key does.
-    pub authority: Option<Certificate>,
 }
 
 /// Returns a node's nodeID, and plans the generation of the key of a new local node. Fails with a `PlanError` while the
@@ -122,7 +110,7 @@ pub(super) fn agency_of<'a>(
 }
 
 /// Plans a node whose nodeID is known, and adds its missing keys and certificates to `orders`. An external node must
-/// have passed `accept` before.
+/// have passed `accept` before. `listener` is the result for the client ports of a local node.
 ///
 /// # Errors
 ///
@@ -133,6 +121,7 @@ pub fn plan(
     node: &ValidatedNode,
     node_id: NodeId,
     agencies: &BTreeMap<AgencyName, Outcome<PlannedAgency>>,
+    listener: Option<&Outcome<Listener>>,
     orders: &mut Orders,
 ) -> Outcome<PlannedNode> {
     let agency = agency_of(node, agencies)?;
@@ -147,41 +136,20 @@ pub fn plan(
         NodeForm::Unreadable(error) => return Err(error.clone()),
         NodeForm::Own(spec) => spec.as_ref(),
     };
-    if !agency.is_own {
+    let Some(listener) = listener else {
         let text = format!(
             "spec.agency: Agency {} is external; its nodes need spec.external",
             node.agency
         );
         return Err(PlanError::stalled(Reason::InvalidSpec, text));
-    }
-    let endpoint = ctx
-        .placement
-        .get(&node.name)
-        .cloned()
-        .ok_or_else(|| PlanError::pending(Reason::DependencyNotReady, "the node has no listen address yet"))?;
+    };
+    let endpoint = endpoint(ctx, &node.name)?.clone();
     let by_agency = Issuer {
         identity: Identity::AgencyCa(node.agency.clone()),
         certificate: &agency.certificate,
     };
     let subject = Identity::Node(node.name.clone());
-    let certificate = leaf(ctx, agency, &endpoint, (subject, node_id), &by_agency, orders);
-    let by_authority = agency.client_authority.as_ref().map(|certificate| Issuer {
-        identity: Identity::ClientAuthority(node.agency.clone()),
-        certificate,
-    });
-    let mut for_clients = |subject: Identity, issuer: &Issuer<'_>| {
-        let edition = edition::of_agency(ctx, node.agency.as_str());
-        let key = key::identity(ctx, &subject, edition, &KeyEvidence::default(), &mut orders.keys)?;
-        leaf(ctx, agency, &endpoint, (subject, key), issuer, orders)
-    };
-    let issuer = by_authority.as_ref().unwrap_or(&by_agency);
-    let listener = ctx.manifests.listener(&node.name).map(|subject| {
-        for_clients(subject, issuer).map(|certificate| Listener {
-            certificate,
-            authority: agency.client_authority.clone(),
-        })
-    });
-    let channel = for_clients(Identity::Channel(node.name.clone()), issuer);
+    let certificate = leaf(ctx, (subject, node_id), &node.name, &by_agency, orders);
     // The image is checked after the certificates are ordered, so that they are renewed even if it is no longer
     // allowed.
     let mut spec = spec.clone();
@@ -204,7 +172,7 @@ pub fn plan(
         let found = "vault.auth.kubernetes, which needs a pod";
         return Err(PlanError::field("spec.encryption", found, "vault.auth.tokenSecretName"));
     }
-    let listener = listener.transpose()?;
+    let listener = listener.clone()?;
     let store = store::plan(ctx, &node.name, &spec.storage)?;
     for secret in &secrets {
         key_backup::check_secret(ctx, &node.name, secret)?;
@@ -213,7 +181,6 @@ pub fn plan(
         certificate,
         agency_certificate: agency.certificate.clone(),
         listener,
-        channel: channel?,
         is_key_in_hsm: ctx
             .identity(&Identity::Node(node.name.clone()))
             .is_some_and(|it| it.reference.is_some()),
@@ -254,23 +221,27 @@ fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> 
     Ok(secrets)
 }
 
+fn endpoint<'a>(ctx: &Context<'a>, node: &NodeName) -> Outcome<&'a Endpoint> {
+    let missing = || PlanError::pending(Reason::DependencyNotReady, "the node has no listen address yet");
+    ctx.placement.get(node).ok_or_else(missing)
+}
+
 /// Returns one of a node's TLS certificates, valid for all its DNS names, and plans a new one when needed.
-fn leaf(
+pub(super) fn leaf(
     ctx: &Context<'_>,
-    agency: &PlannedAgency,
-    endpoint: &Endpoint,
     (subject, public_key): (Identity, NodeId),
+    node: &NodeName,
     issuer: &Issuer<'_>,
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
-    let name = subject.owner().to_owned();
-    let others = endpoint.dns_names.iter().filter(|other| **other != name);
+    let name = node.to_string();
+    let others = endpoint(ctx, node)?.dns_names.iter().filter(|other| **other != name);
     let dns_names = iter::once(&name).chain(others).cloned().collect();
-    // Under the agency's key, the role of a node would let a reader of the listener's Secret connect to peers.
-    let role = match (&subject, &issuer.identity) {
-        (Identity::Listener(_), Identity::AgencyCa(_)) => Role::Listener,
-        _ => Role::Node,
+    let role = match subject {
+        Identity::Node(_) => Role::Node,
+        _ => Role::Listener,
     };
+    let consortium = ctx.manifests.consortium_of(&ObjectRef::Node(node.clone()));
     let desired = DesiredCertificate {
         subject,
         public_key,
@@ -278,7 +249,7 @@ fn leaf(
         issuer_certificate: Some(issuer.certificate),
         profile: Profile {
             role,
-            organization: agency.consortium.to_string(),
+            organization: consortium.map(String::from).unwrap_or_default(),
             governance_account: None,
         },
         common_name: name,

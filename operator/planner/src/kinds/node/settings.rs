@@ -16,7 +16,6 @@ const FIELD: &str = "spec.settings";
 static KEYS: LazyLock<Vec<Setting>> = LazyLock::new(|| {
     let is_limit = |it: &Setting| match it.section {
         "rpc" | "p2p" => it.key.starts_with("max_") || it.key == "cors_origin.N",
-        "network_security" => it.key == "check_cert_issuer",
         section => section == "flow_control",
     };
     node_settings().into_iter().filter(is_limit).collect()
@@ -96,10 +95,8 @@ mod tests {
         expected.p2p.max_nodes = 300;
         expected.rpc.cors_origins = vec!["https://shop.example".to_owned()];
         expected.flow.requests_per_second = Some(50);
-        expected.security.check_cert_issuer = Some(true);
         let found = config(&[
             ("flow_control.limit_req", "50"),
-            ("network_security.check_cert_issuer", "true"),
             ("rpc.max_connections", "4096"),
             ("rpc.cors_origin.0", "https://shop.example"),
             ("p2p.max_nodes_limit", "300"),

@@ -45,6 +45,8 @@ impl From<&AgencyStatus> for StatusDetails {
             node_sequences: status.node_sequences.clone(),
             keys: status.keys.clone(),
             client_authority: status.client_authority.clone(),
+            access: status.access.clone(),
+            access_digest: parsed(status.access_digest.as_ref()),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
             certificate_signing_request: status.certificate_signing_request.clone(),
             csr_fingerprint: status.csr_fingerprint.clone(),

@@ -13,7 +13,6 @@ use crate::governance::Change;
 use crate::health::status::{Condition, ConditionStatus, ObjectRef, ObjectStatus, StatusDetails, abridge};
 use crate::name::AgencyName;
 use crate::pki::inspect;
-use crate::pki::issuers::PATH_BYTES_MAX;
 
 /// The maximum size of a PEM field that the status schemas accept, in bytes.
 const PEM_BYTES_MAX: usize = 8192;
@@ -53,7 +52,7 @@ impl From<&StatusDetails> for ConsortiumStatus {
             trusted: details
                 .trusted
                 .iter()
-                .filter(|text| text.len() <= PATH_BYTES_MAX)
+                .filter(|text| text.len() <= PEM_BYTES_MAX)
                 .cloned()
                 .collect(),
             certificate_not_after: not_after(details),
@@ -71,6 +70,8 @@ impl From<&StatusDetails> for AgencyStatus {
             node_sequences: details.node_sequences.clone(),
             keys: details.keys.clone(),
             client_authority: pem(details.client_authority.as_ref()),
+            access: details.access.clone(),
+            access_digest: details.access_digest.map(|digest| digest.to_string()),
             governance_account: details.governance_account.map(|account| account.to_string()),
             certificate_not_after: not_after(details),
             trust: details.trust.clone(),

@@ -44,13 +44,11 @@ impl ListenerTls for OneClient {
             return Err(ClientRefusal::Certificate("revoked".into()));
         }
         Ok(Client {
-            role: Some("sdk".into()),
-            agency: "agency-a".into(),
             name: "sdk".into(),
-            agency_key: AgencyKeyHash::default(),
-            accounts: vec![],
-            own_agency: true,
+            key: AgencyKeyHash::default(),
             public_key: None,
+            account: Default::default(),
+            is_administrator: false,
         })
     }
 }

@@ -3,8 +3,6 @@
 //!
 //! Each program reads the credentials from its own platform. This module validates and writes them.
 
-mod revoked;
-
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder};
 use std::io::ErrorKind;
