@@ -361,9 +361,9 @@ spec:
                         value.
                       properties:
                         claim:
-                          description: >-
-                            The name of the claim, such as `groups` or `sub`. Dots lead into nested claims,
-                            as in `realm_access.roles`.
+                          description: |-
+                            The name of the claim, such as `groups` or `sub`. Dots lead into nested claims, as in `realm_access.roles`,
+                            and may also be part of a name.
                           maxLength: 128
                           minLength: 1
                           type: string

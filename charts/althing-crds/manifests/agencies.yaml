@@ -403,9 +403,9 @@ spec:
                       description: A provider of JSON Web Tokens.
                       properties:
                         audience:
-                          description: >-
-                            The value that a token must have in its claim `aud`. Use one that the provider
-                            gives out for no other service.
+                          description: |-
+                            The value that a token must have in its claim `aud`. Use one that the provider gives out for no other service.
+                            For the access tokens of Amazon Cognito, which have no `aud`, it is the id of the app client.
                           maxLength: 255
                           minLength: 1
                           type: string
@@ -425,9 +425,9 @@ spec:
                             description: A rule that gives a role to the tokens in which a claim has a certain value.
                             properties:
                               claim:
-                                description: >-
-                                  The name of the claim, such as `sub`, `groups` or `scope`. Dots lead into
-                                  nested claims, as in `realm_access.roles`.
+                                description: |-
+                                  The name of the claim, such as `sub`, `groups` or `scope`. Dots lead into nested claims, as in `realm_access.roles`,
+                                  and may also be part of a name.
                                 maxLength: 128
                                 minLength: 1
                                 type: string

@@ -65,7 +65,8 @@ pub struct ConsoleProvider {
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ConsoleGrant {
-    /// The name of the claim, such as `groups` or `sub`. Dots lead into nested claims, as in `realm_access.roles`.
+    /// The name of the claim, such as `groups` or `sub`. Dots lead into nested claims, as in `realm_access.roles`,
+    /// and may also be part of a name.
     #[schemars(length(min = 1, max = 128))]
     pub claim: String,
     /// The string that the claim must equal, or contain as an item of a list.

@@ -36,6 +36,7 @@ pub struct TokenIssuer {
     #[schemars(length(min = 1, max = 300))]
     pub url: String,
     /// The value that a token must have in its claim `aud`. Use one that the provider gives out for no other service.
+    /// For the access tokens of Amazon Cognito, which have no `aud`, it is the id of the app client.
     #[schemars(length(min = 1, max = 255))]
     pub audience: String,
     /// The certificate authorities of the provider's server, in PEM. Defaults to the public ones.
@@ -56,7 +57,8 @@ pub struct TokenIssuer {
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ClaimGrant {
-    /// The name of the claim, such as `sub`, `groups` or `scope`. Dots lead into nested claims, as in `realm_access.roles`.
+    /// The name of the claim, such as `sub`, `groups` or `scope`. Dots lead into nested claims, as in `realm_access.roles`,
+    /// and may also be part of a name.
     #[schemars(length(min = 1, max = 128))]
     pub claim: String,
     /// The string that the claim must equal, or contain as an item of a list.

@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use p256::ecdsa::signature::Signer;
 use p256::ecdsa::{Signature, SigningKey};
 use p256::pkcs8::DecodePrivateKey;
+use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 /// The audience of every token that an agency issues.
@@ -21,8 +22,8 @@ pub(crate) fn issuer_of(agency: &str) -> String {
     format!("agency/{agency}")
 }
 
-/// The content of a token that an agency issues for its own nodes.
-#[derive(Clone, Debug)]
+/// The content of a token that an agency issues for its own nodes. It is no secret, because it lacks the signature.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AgencyToken {
     /// The name of the issuing agency.
     pub agency: String,

@@ -26,7 +26,7 @@ impl Authenticator {
     ///
     /// # Errors
     ///
-    /// Fails if the token gives no rights, or has another nonce or authorised party.
+    /// Fails if the token gives no rights, is an access token, or has another nonce or authorised party.
     pub async fn identify(
         &self,
         id_token: &str,
@@ -36,10 +36,15 @@ impl Authenticator {
     ) -> Result<Person, Refusal> {
         let bearer = self.authenticate(id_token, now).await?;
         let claims: Value = decode_part(id_token.split('.').nth(1))?;
-        let is_for_other_client = claims.get("azp").is_some_and(|party| party != client_id);
-        if claims["nonce"] != nonce || is_for_other_client {
+        let checks = [
+            // Only an access token can have been accepted without this claim.
+            ("aud", claims.get("aud").is_some()),
+            ("azp", claims.get("azp").is_none_or(|party| party == client_id)),
+            ("nonce", claims["nonce"] == nonce),
+        ];
+        if let Some((claim, _)) = checks.into_iter().find(|(_, is_right)| !is_right) {
             return Err(Refusal {
-                reason: Reason::Claim(if is_for_other_client { "azp" } else { "nonce" }),
+                reason: Reason::Claim(claim),
                 subject: Some(bearer.subject.to_string()),
             });
         }

@@ -52,6 +52,10 @@ pub enum Reason {
     Expired,
     #[error("the token is not valid yet; compare the clocks of its issuer and the node")]
     NotYetValid,
+    #[error(
+        "the token is bound to a key (claim cnf), and this node cannot check a proof of that key; request a plain bearer token, without DPoP or certificate binding"
+    )]
+    BoundToKey,
     #[error("the token is revoked; request a new one")]
     Revoked,
     /// No grant matches. If the token has none of the claims that the grants name, `absent` is one of them.
@@ -79,6 +83,7 @@ impl Reason {
             Self::Claim(_) => "claim",
             Self::Expired => "expired",
             Self::NotYetValid => "not_yet_valid",
+            Self::BoundToKey => "bound_to_key",
             Self::Revoked => "revoked",
             Self::NoGrant { .. } => "no_grant",
             Self::Changed => "changed",

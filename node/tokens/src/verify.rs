@@ -26,6 +26,8 @@ pub(crate) const TOKEN_BYTES_MAX: usize = 16 << 10;
 const CLOCK_SKEW: SignedDuration = SignedDuration::from_secs(60);
 /// The claims that are lists of words separated by spaces (RFC 8693, 4.2).
 const SCOPE_CLAIMS: [&str; 2] = ["scope", "scp"];
+/// The claims that can hold a user's login name, the most suitable first.
+const USER_NAME_CLAIMS: [&str; 5] = ["preferred_username", "username", "cognito:username", "upn", "email"];
 
 type Claims = Map<String, Value>;
 
@@ -36,6 +38,11 @@ pub struct Bearer {
     pub issuer: Arc<str>,
     /// The name that the issuer has for the holder (claim `sub`).
     pub subject: Arc<str>,
+    /// The token's id (claim `jti`), if it has one that can be revoked.
+    pub id: Option<Box<str>>,
+    /// The user name or email address that the token gives for the holder. It only helps people to find the subject, because
+    /// users can often change it.
+    pub user_name: Option<Box<str>>,
     /// The time at which the token expires.
     pub expires: Timestamp,
     /// The governance account of the agency that trusts the issuer. The holder never gets more than that agency has.
@@ -91,18 +98,12 @@ impl<'a> Unverified<'a> {
             kid: Option<String>,
             crit: Option<IgnoredAny>,
         }
-        #[derive(Deserialize)]
-        struct Addressing {
-            iss: Option<String>,
-            #[serde(default)]
-            aud: Value,
-        }
         if token.len() > TOKEN_BYTES_MAX {
             return Err(Reason::TooLong(TOKEN_BYTES_MAX));
         }
         let mut parts = token.split('.');
         let header: Header = decode_part(parts.next())?;
-        let claims: Addressing = decode_part(parts.next())?;
+        let claims: Claims = decode_part(parts.next())?;
         let algorithm = header.alg.parse::<Algorithm>().ok();
         let algorithm = algorithm.filter(|it| it.family() != AlgorithmFamily::Hmac);
         let algorithm = algorithm.ok_or(Reason::Algorithm)?;
@@ -110,13 +111,14 @@ impl<'a> Unverified<'a> {
         if header.crit.is_some() {
             return Err(Reason::Malformed);
         }
-        let issuer = claims.iss.ok_or(Reason::Claim("iss"))?;
+        let issuer = claims.get("iss").and_then(Value::as_str);
+        let issuer = issuer.ok_or(Reason::Claim("iss"))?.to_owned();
         let (source, audience, grants) = if issuer == agency_token::issuer_of(&policy.agency) {
             (Source::Agency, agency_token::AUDIENCE, [].as_slice())
         } else {
             // An issuer may be listed several times, with different audiences.
             let listed = policy.issuers.iter().enumerate().filter(|(_, it)| it.url == issuer);
-            let best = listed.min_by_key(|(_, it)| !has_item(&claims.aud, &it.audience));
+            let best = listed.min_by_key(|(_, it)| !is_for(&claims, &it.audience));
             let (index, listed) = best.ok_or_else(|| Reason::Issuer(shortened(&issuer, 120)))?;
             (
                 Source::Listed(index),
@@ -139,8 +141,10 @@ impl<'a> Unverified<'a> {
     /// Checks the signature with the issuer's `keys`, and then the claims.
     pub(crate) fn verify(&self, keys: &KeySet, now: Timestamp) -> Result<Bearer, Refusal> {
         let claims = self.signed_claims(keys)?;
-        let subject = claims.get("sub").and_then(Value::as_str).filter(|it| is_name(it));
-        let subject = subject.ok_or(Reason::Claim("sub"))?;
+        if !is_for(&claims, self.audience) {
+            return Err(Reason::Audience(self.audience.to_owned()).into());
+        }
+        let subject = name_in(&claims, "sub").ok_or(Reason::Claim("sub"))?;
         self.bearer(&claims, subject, now).map_err(|reason| Refusal {
             reason,
             subject: Some(subject.to_owned()),
@@ -152,8 +156,9 @@ impl<'a> Unverified<'a> {
         let key = keys.select(self.key_id.as_deref(), self.algorithm)?;
         let mut validation = Validation::new(self.algorithm);
         validation.set_issuer(&[&self.issuer]);
-        validation.set_audience(&[self.audience]);
-        validation.set_required_spec_claims(&["iss", "aud"]);
+        validation.set_required_spec_claims(&["iss"]);
+        // The library knows only the claim `aud`, so `verify` checks the audience.
+        validation.validate_aud = false;
         // The library would read the system's clock, so `bearer` checks the times.
         validation.validate_exp = false;
         validation.validate_nbf = false;
@@ -161,9 +166,6 @@ impl<'a> Unverified<'a> {
         decoded.map(|it| it.claims).map_err(|error| match error.kind() {
             ErrorKind::InvalidSignature => Reason::Signature,
             ErrorKind::InvalidAlgorithm => Reason::Algorithm,
-            ErrorKind::InvalidAudience | ErrorKind::MissingRequiredClaim(_) => {
-                Reason::Audience(self.audience.to_owned())
-            }
             _ => Reason::Malformed,
         })
     }
@@ -176,15 +178,22 @@ impl<'a> Unverified<'a> {
         if time(claims, "nbf")?.is_some_and(|start| start.duration_since(now) > CLOCK_SKEW) {
             return Err(Reason::NotYetValid);
         }
-        let id = claims.get("jti").and_then(Value::as_str);
+        // Such a token is meant to be useless without a proof of its key (RFC 7800), and the node checks no proofs.
+        if claims.contains_key("cnf") {
+            return Err(Reason::BoundToKey);
+        }
+        let id = name_in(claims, "jti");
         let names = id.map(|id| Revocation::Id(id.to_owned())).into_iter();
         let mut names = names.chain([Revocation::Subject(subject.to_owned())]);
         if names.any(|name| self.policy.revoked.contains(&name)) {
             return Err(Reason::Revoked);
         }
+        let user_name = USER_NAME_CLAIMS.iter().find_map(|claim| name_in(claims, claim));
         Ok(Bearer {
             issuer: self.issuer.as_str().into(),
             subject: subject.into(),
+            id: id.map(Into::into),
+            user_name: user_name.map(Into::into),
             expires,
             account: self.policy.account,
             rights: self.rights(claims)?,
@@ -205,7 +214,7 @@ impl<'a> Unverified<'a> {
         let lacks_all = self
             .grants
             .iter()
-            .all(|grant| claim_of(grant, claims).is_none_or(Value::is_null));
+            .all(|grant| claim_at(&grant.claim, claims).is_none_or(Value::is_null));
         let absent = if lacks_all {
             self.grants.first().map(|grant| grant.claim.clone())
         } else {
@@ -218,8 +227,7 @@ impl<'a> Unverified<'a> {
 /// Returns the entry that revokes `token`, or `None` if it is malformed or has no id. The token is not verified.
 pub fn revocation_of(token: &str) -> Option<Revocation> {
     let claims: Claims = decode_part(token.split('.').nth(1)).ok()?;
-    let id = claims.get("jti")?.as_str().filter(|id| is_name(id))?;
-    Some(Revocation::Id(id.to_owned()))
+    Some(Revocation::Id(name_in(&claims, "jti")?.to_owned()))
 }
 
 pub(crate) fn decode_part<T: DeserializeOwned>(part: Option<&str>) -> Result<T, Reason> {
@@ -235,18 +243,32 @@ fn time(claims: &Claims, name: &'static str) -> Result<Option<Timestamp>, Reason
     claim.map(|value| parse(value).ok_or(Reason::Claim(name))).transpose()
 }
 
-/// Returns the value of the claim that `grant` names.
-fn claim_of<'a>(grant: &Grant, claims: &'a Claims) -> Option<&'a Value> {
-    let nested = || {
-        let mut names = grant.claim.split('.');
-        let outermost = claims.get(names.next()?)?;
-        names.try_fold(outermost, |object, name| object.get(name))
-    };
-    claims.get(&grant.claim).or_else(nested)
+/// Returns the value of a claim, if it is a text that is fit for a log line.
+fn name_in<'a>(claims: &'a Claims, claim: &str) -> Option<&'a str> {
+    claims.get(claim)?.as_str().filter(|text| is_name(text))
+}
+
+/// Returns whether a token is meant for `audience`.
+///
+/// The access tokens of Amazon Cognito have no `aud`, and name their application in `client_id`. Other providers also set
+/// `client_id`, in tokens for any service, so it counts only together with Cognito's own claim `token_use`.
+fn is_for(claims: &Claims, audience: &str) -> bool {
+    let has = |claim: &str, value: &str| claims.get(claim).is_some_and(|found| found == value);
+    match claims.get("aud") {
+        Some(audiences) => has_item(audiences, audience),
+        None => has("token_use", "access") && has("client_id", audience),
+    }
+}
+
+/// Returns the value of the claim at `path`. Each dot either belongs to a name or leads into a nested object, as in
+/// `resource_access.ledger.example.com.roles`. If several readings fit, the one with the longest outer name wins.
+fn claim_at<'a>(path: &str, claims: &'a Claims) -> Option<&'a Value> {
+    let below = |(dot, _): (usize, &str)| claim_at(&path[dot + 1..], claims.get(&path[..dot])?.as_object()?);
+    claims.get(path).or_else(|| path.rmatch_indices('.').find_map(below))
 }
 
 fn matches(grant: &Grant, claims: &Claims) -> bool {
-    match claim_of(grant, claims) {
+    match claim_at(&grant.claim, claims) {
         Some(Value::String(words)) if SCOPE_CLAIMS.contains(&grant.claim.as_str()) => {
             words.split(' ').any(|word| word == grant.value)
         }

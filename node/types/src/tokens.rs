@@ -42,7 +42,7 @@ pub struct TokenPolicy {
 pub struct Issuer {
     /// The value of the claim `iss` in its tokens. Unless `keys` is set, the node fetches the keys from below this URL.
     pub url: String,
-    /// The value that the claim `aud` must contain.
+    /// The value that the claim `aud` must contain, or the `client_id` of an access token from Amazon Cognito.
     pub audience: String,
     /// The issuer's public keys, as the text of a JSON Web Key Set (RFC 7517).
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -58,7 +58,7 @@ pub struct Issuer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Grant {
-    /// The name of the claim. Dots lead into nested objects, unless the token has a claim with the whole name.
+    /// The name of the claim. A dot either belongs to a name, or leads into a nested object.
     pub claim: String,
     /// The string that the claim must equal, or contain as an item.
     pub value: String,

@@ -61,6 +61,8 @@ async fn each_fault_of_a_token_has_its_reason() {
         (claims(json!({"aud": "mail"})), audience.clone()),
         (claims(json!({"aud": []})), audience.clone()),
         (claims(json!({"aud": null})), audience),
+        (claims(json!({"cnf": {"jkt": "thumbprint"}})), Reason::BoundToKey),
+        (claims(json!({"cnf": {"x5t#S256": "thumbprint"}})), Reason::BoundToKey),
         (claims(json!({"sub": null})), Reason::Claim("sub")),
         (claims(json!({"sub": "ann\nroot"})), Reason::Claim("sub")),
         (claims(json!({"exp": null})), Reason::Claim("exp")),
@@ -96,6 +98,62 @@ async fn token_gets_the_rights_of_all_grants_that_match() {
         let bearer = node.authenticate(&token(1, &json!({}), &claims), NOW).await.unwrap();
         assert_eq!(groups().map(|group| bearer.role_in(group)), roles, "{claims}");
     }
+}
+
+#[tokio::test]
+async fn client_id_replaces_the_audience_only_in_an_access_token_of_cognito() {
+    let mut policy = policy(&json!({}));
+    // Each of a user pool's applications needs its own entry.
+    let mut first = policy.issuers[0].clone();
+    first.audience = "shop".to_owned();
+    first.grants.clear();
+    policy.issuers.insert(0, first);
+    let node = authenticator(policy);
+    let cognito = json!({"aud": null, "token_use": "access", "client_id": "ledger", "nonce": "n"});
+    let valid = token(1, &json!({}), &cognito);
+    assert_eq!(refusal(&node, &valid).await, None);
+    let sign_in = node.identify(&valid, "ledger", "n", NOW).await;
+    assert_eq!(sign_in.unwrap_err().reason, Reason::Claim("aud"));
+
+    for claims in [
+        json!({"aud": null, "token_use": "access", "client_id": "mail"}),
+        json!({"aud": null, "token_use": "id", "client_id": "ledger"}),
+        json!({"aud": null, "client_id": "ledger"}),
+        json!({"aud": "mail", "token_use": "access", "client_id": "ledger"}),
+        json!({"aud": [], "token_use": "access", "client_id": "ledger"}),
+    ] {
+        let reason = refusal(&node, &token(1, &json!({}), &claims)).await;
+        assert!(matches!(reason, Some(Reason::Audience(_))), "{claims}: {reason:?}");
+    }
+}
+
+#[tokio::test]
+async fn dots_may_be_part_of_a_name_at_any_depth() {
+    let grant = json!({"claim": "access.ledger.example.roles", "value": "trader", "rights": {"role": "read"}});
+    let node = authenticator(policy(&json!({"grants": [grant]})));
+    for (claims, is_accepted) in [
+        (json!({"access.ledger.example.roles": "trader"}), true),
+        (json!({"access": {"ledger.example": {"roles": ["trader"]}}}), true),
+        (json!({"access.ledger": {"example.roles": "trader"}}), true),
+        (
+            json!({"access.ledger": {}, "access": {"ledger": {"example": {"roles": "trader"}}}}),
+            true,
+        ),
+        (json!({"access": {"ledger.example.org": {"roles": "trader"}}}), false),
+        (json!({"access": {"ledger.example": "trader"}}), false),
+    ] {
+        let reason = refusal(&node, &token(1, &json!({}), &claims)).await;
+        assert_eq!(reason.is_none(), is_accepted, "{claims}: {reason:?}");
+    }
+}
+
+#[tokio::test]
+async fn holder_is_known_by_the_id_of_the_token_and_by_user_name() {
+    let node = authenticator(policy(&json!({})));
+    let claims = json!({"jti": "7", "preferred_username": "forged\nline", "email": "ann@bank.example"});
+    let bearer = node.authenticate(&token(1, &json!({}), &claims), NOW).await.unwrap();
+    assert_eq!(bearer.id.as_deref(), Some("7"));
+    assert_eq!(bearer.user_name.as_deref(), Some("ann@bank.example"));
 }
 
 #[tokio::test]
