@@ -6,10 +6,12 @@
 //! # Modules
 //!
 //! - `server` authenticates callers and answers their requests.
+//! - `audit` logs signatures and refusals.
 //! - `token` keeps the login to the token alive, and `login` makes one.
 //! - `objects` finds and generates keys in a session.
 //! - `health` answers the probes of Kubernetes.
 
+mod audit;
 mod health;
 mod login;
 mod objects;
@@ -22,7 +24,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_signer_types::{KEY_FILE, PIN_FILE, SECRET_FOLDER, SignerKey, TokenUri};
-use anyhow::Context;
+use anyhow::{Context, anyhow};
 use clap::Parser;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
@@ -55,7 +57,7 @@ fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
     let level = std::env::var("ALTHING_LOG").unwrap_or_else(|_| "info".to_owned());
     tracing_subscriber::fmt()
-        .with_env_filter(EnvFilter::new(format!("althing_signer={level}")))
+        .with_env_filter(EnvFilter::new(format!("althing_signer={level},{}=info", audit::TARGET)))
         .with_writer(std::io::stderr)
         .with_ansi(std::io::stderr().is_terminal())
         .init();
@@ -77,7 +79,7 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
         scratch: arguments.scratch,
         key: key.clone(),
     }));
-    let server = server::Server::new(&pem, key, Arc::clone(&token))?;
+    let server = Arc::new(server::Server::new(&pem, key, Arc::clone(&token))?);
     let callers = bind(arguments.listen).await?;
     let probes = match arguments.health {
         Some(address) => Some(bind(address).await?),
@@ -87,13 +89,18 @@ async fn run(arguments: Arguments) -> anyhow::Result<()> {
     let mut interrupt = signal(SignalKind::interrupt())?;
     tracing::info!("listening at {}", callers.local_addr()?);
     // The signer has nothing to save, and callers repeat an interrupted request.
-    tokio::select! {
-        never = Arc::new(server).serve(callers) => match never {},
+    let result = tokio::select! {
+        never = Arc::clone(&server).serve(callers) => match never {},
+        never = server.strangers.report_regularly() => match never {},
+        never = server.failures.report_regularly() => match never {},
         never = health::watch(Arc::clone(&token), probes) => match never {},
-        () = token.hang.notified() => anyhow::bail!("a call into the vendor's library hangs; the signer ends so that it can be restarted"),
+        () = token.hang.notified() => Err(anyhow!("a call into the vendor's library hangs; the signer ends so that it can be restarted")),
         _ = terminate.recv() => Ok(()),
         _ = interrupt.recv() => Ok(()),
-    }
+    };
+    server.strangers.report();
+    server.failures.report();
+    result
 }
 
 async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {

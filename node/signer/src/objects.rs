@@ -1,5 +1,7 @@
 //! Finds and generates key pairs in a session with the token.
 
+use std::sync::Arc;
+
 use alloy_primitives::{B256, B512, hex};
 use althing_signer_types::protocol::Failure;
 use althing_signer_types::{Curve, KeyUri};
@@ -10,10 +12,12 @@ use cryptoki::session::Session;
 use crate::login::failed;
 
 /// A key pair in the token.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct KeyPair {
     /// The private key's handle, which is valid in all sessions of one login.
     pub private: ObjectHandle,
+    /// The private key's label in the token, which may be empty.
+    pub label: Arc<str>,
     /// The public key, as X followed by Y.
     pub public_key: B512,
     /// The pair's ID, if that has the length of those that the signer gives.
@@ -74,10 +78,16 @@ pub(crate) fn find(session: &Session, uri: &KeyUri, curve: Curve) -> Result<Opti
             ));
         }
     };
+    let found = session.get_attributes(private, &[AttributeType::Label]);
+    let label: Arc<str> = match found.map_err(|error| failed(&error))?.as_slice() {
+        [Attribute::Label(label)] => String::from_utf8_lossy(label).into(),
+        _ => "".into(),
+    };
     // The standard wraps the uncompressed point in an OCTET STRING, and some vendors do not.
     match point[..] {
         [4, 65, 4, ref coordinates @ ..] | [4, ref coordinates @ ..] if coordinates.len() == 64 => Ok(Some(KeyPair {
             private,
+            label,
             public_key: B512::from_slice(coordinates),
             id,
         })),

@@ -3,12 +3,13 @@
 use std::collections::{HashMap, VecDeque};
 use std::convert::Infallible;
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use alloy_primitives::B256;
 use althing_signer_types::protocol::{self, Failure, LINE_BYTES_MAX, Open, Reply};
-use althing_signer_types::{SignerKey, public_key_info};
+use althing_signer_types::{KeyUri, SignerKey, public_key_info};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use rustls::crypto::ring;
@@ -25,8 +26,8 @@ use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
-use tracing::debug;
 
+use crate::audit::{self, Refusal, RefusalLog};
 use crate::token::Token;
 
 /// The maximum number of connections that have not presented a credential yet. A new one displaces the oldest.
@@ -49,6 +50,10 @@ pub(crate) struct Server {
     token: Arc<Token>,
     /// The limits of each key for which a valid credential was presented, by URI.
     limits: Mutex<HashMap<String, Arc<KeyLimits>>>,
+    /// The refusals of callers without a valid credential.
+    pub strangers: RefusalLog,
+    /// The failed requests of callers with a valid credential. They have their own quota, which strangers cannot use up.
+    pub failures: RefusalLog,
 }
 
 struct KeyLimits {
@@ -76,58 +81,102 @@ impl Server {
             key,
             token,
             limits: Mutex::default(),
+            strangers: RefusalLog::new("caller_refused"),
+            failures: RefusalLog::new("request_refused"),
         })
     }
 
     /// Serves the callers that connect to `listener`.
     pub(crate) async fn serve(self: Arc<Self>, mut listener: TcpListener) -> Infallible {
-        let mut anonymous = VecDeque::<AbortHandle>::new();
+        let mut anonymous = VecDeque::<(SocketAddr, AbortHandle)>::new();
         loop {
             // This variant of `accept` pauses and tries again after an error.
             let (tcp, peer) = axum::serve::Listener::accept(&mut listener).await;
-            anonymous.retain(|task| !task.is_finished());
-            if anonymous.len() >= ANONYMOUS_MAX {
-                anonymous.pop_front().inspect(AbortHandle::abort);
+            // A listener on all IPv6 addresses sees an IPv4 caller as ::ffff:a.b.c.d.
+            let peer = SocketAddr::new(peer.ip().to_canonical(), peer.port());
+            anonymous.retain(|(_, task)| !task.is_finished());
+            if anonymous.len() >= ANONYMOUS_MAX
+                && let Some((oldest, task)) = anonymous.pop_front()
+            {
+                task.abort();
+                self.log_stranger(oldest, None, "too many connections have presented no credential yet");
             }
-            let server = Arc::clone(&self);
-            let task = tokio::spawn(async move {
-                match within(CALLER_TIMEOUT, server.authenticate(tcp)).await {
-                    Ok((stream, open)) => drop(tokio::spawn(server.serve_key(stream, open))),
-                    Err(error) => debug!(%peer, "a caller is not admitted: {error}"),
-                }
-            });
-            anonymous.push_back(task.abort_handle());
+            let task = tokio::spawn(Arc::clone(&self).admit(tcp, peer));
+            anonymous.push_back((peer, task.abort_handle()));
         }
     }
 
-    async fn authenticate(&self, tcp: TcpStream) -> io::Result<(Stream, Open)> {
+    /// Authenticates a new caller, and starts the task that serves it.
+    async fn admit(self: Arc<Self>, tcp: TcpStream, peer: SocketAddr) {
+        match within(CALLER_TIMEOUT, self.read_first_message(tcp)).await {
+            Ok((stream, open)) if self.key.accepts(&open.credential, &open.uri, open.new_id.is_some()) => {
+                tokio::spawn(self.serve_key(stream, peer, open));
+            }
+            Ok((mut stream, open)) => {
+                let why = "the signer does not accept this caller for this key";
+                self.log_stranger(peer, Some(&open.uri), why);
+                let _ = reply(&mut stream, Err(Failure::Refused(why.to_owned()))).await;
+            }
+            // The caller has left without asking for anything, as a check of the port does.
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => {}
+            Err(error) => self.log_stranger(peer, None, &format!("no credential was presented: {error}")),
+        }
+    }
+
+    async fn read_first_message(&self, tcp: TcpStream) -> io::Result<(Stream, Open)> {
         tcp.set_nodelay(true)?;
         let mut stream = BufReader::new(self.acceptor.accept(tcp).await?);
-        let open: Open = read(&mut stream).await?;
-        if !self.key.accepts(&open.credential, &open.uri, open.new_id.is_some()) {
-            let refusal = Failure::Refused("the signer does not accept this caller for this key".to_owned());
-            reply(&mut stream, Err(refusal)).await?;
-        }
+        let open = read(&mut stream).await?;
         Ok((stream, open))
     }
 
+    fn log_stranger(&self, peer: SocketAddr, uri: Option<&KeyUri>, why: &str) {
+        self.strangers.write(&Refusal {
+            peer,
+            uri,
+            digest: None,
+            why,
+        });
+    }
+
     /// Answers an authenticated caller until it leaves, stays silent for too long, or a request fails.
-    async fn serve_key(self: Arc<Self>, mut stream: Stream, open: Open) -> io::Result<()> {
+    async fn serve_key(self: Arc<Self>, mut stream: Stream, peer: SocketAddr, open: Open) -> io::Result<()> {
+        let log_failure = |digest: Option<B256>, why: &str| {
+            self.failures.write(&Refusal {
+                peer,
+                uri: Some(&open.uri),
+                digest,
+                why,
+            });
+        };
         let limits = self.limits_of(&open);
         let Ok(_connection) = limits.connections.try_acquire() else {
-            let failure = Failure::Unavailable("the signer has too many connections for this key".to_owned());
-            return reply(&mut stream, Err(failure)).await;
+            let why = "the signer has too many connections for this key";
+            log_failure(None, why);
+            return reply(&mut stream, Err(Failure::Unavailable(why.to_owned()))).await;
         };
         let mut digest: Option<B256> = None;
         loop {
             let call = limits.calls.acquire().await;
             let answer = match digest {
                 None => self.token.public_key(open.clone()).await,
-                Some(digest) => self.token.sign(&open, digest).await,
+                Some(digest) => self.token.sign(&open, digest).await.map(|(key, signature)| {
+                    audit::signature(peer, &key, &digest);
+                    signature
+                }),
             };
             drop(call);
+            if let Err(failure) = &answer {
+                log_failure(digest, &failure.to_string());
+            }
             reply(&mut stream, answer).await?;
-            digest = Some(within(IDLE_TIMEOUT, read(&mut stream)).await?);
+            let next = within(IDLE_TIMEOUT, read(&mut stream)).await;
+            if let Err(error) = &next
+                && error.kind() == io::ErrorKind::InvalidData
+            {
+                log_failure(None, &error.to_string());
+            }
+            digest = Some(next?);
         }
     }
 
@@ -147,10 +196,15 @@ async fn within<T>(limit: Duration, work: impl Future<Output = io::Result<T>>) -
     timeout(limit, work).await?
 }
 
+/// Reads one message. Fails with `UnexpectedEof` if the caller has closed the connection, and with `InvalidData` if the message
+/// is malformed.
 async fn read<T: DeserializeOwned>(stream: &mut Stream) -> io::Result<T> {
     let mut line = Vec::new();
-    stream.take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await?;
-    Ok(serde_json::from_slice(&line)?)
+    if stream.take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await? == 0 {
+        return Err(io::ErrorKind::UnexpectedEof.into());
+    }
+    // The parser's own error could quote a credential, and it would end up in the log.
+    serde_json::from_slice(&line).map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "the message is malformed"))
 }
 
 /// Sends `answer`. Fails afterwards if it is a failure, which ends the connection.

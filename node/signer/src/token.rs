@@ -81,8 +81,8 @@ impl Token {
         self.call(find).await
     }
 
-    /// Signs `digest` with the key that `open` names, and returns `r` followed by `s`. It never generates a key.
-    pub(crate) async fn sign(self: &Arc<Self>, open: &Open, digest: B256) -> Result<B512, Failure> {
+    /// Signs `digest` with the key that `open` names, and returns that key and `r` followed by `s`. It never generates a key.
+    pub(crate) async fn sign(self: &Arc<Self>, open: &Open, digest: B256) -> Result<(KeyPair, B512), Failure> {
         let open = Open {
             new_id: None,
             ..open.clone()
@@ -91,9 +91,11 @@ impl Token {
             login.in_session(|session| {
                 let key = token.key_pair(state, login, session, &open)?;
                 let signature = session.sign(&Mechanism::Ecdsa, key.private, digest.as_slice());
-                B512::try_from(signature.map_err(|error| failed(&error))?.as_slice()).map_err(|_| {
-                    Failure::Unavailable("the HSM has returned a signature of the wrong length".to_owned())
-                })
+                let signature =
+                    B512::try_from(signature.map_err(|error| failed(&error))?.as_slice()).map_err(|_| {
+                        Failure::Unavailable("the HSM has returned a signature of the wrong length".to_owned())
+                    })?;
+                Ok((key, signature))
             })
         };
         self.call(sign).await
@@ -102,7 +104,7 @@ impl Token {
     fn key_pair(&self, state: &State, login: &Login, session: &Session, open: &Open) -> Result<KeyPair, Failure> {
         let Open { uri, curve, .. } = open;
         if let (None, Some(known)) = (open.new_id, state.keys.lock().get(&uri.to_string())) {
-            return Ok(*known);
+            return Ok(known.clone());
         }
         if !uri.may_be_in(&login.attributes) {
             return Err(Failure::Refused(format!(
@@ -112,7 +114,7 @@ impl Token {
         }
         let _generation = open.new_id.map(|_| self.generation.lock());
         let mut found = objects::find(session, uri, *curve)?;
-        if let (None, Some(id)) = (found, open.new_id) {
+        if let (None, Some(id)) = (&found, open.new_id) {
             objects::generate(session, uri, *curve, id)?;
             info!("generated the key {uri}");
             found = objects::find(session, uri, *curve)?;
@@ -128,7 +130,7 @@ impl Token {
         if open.new_id.is_some_and(|id| key.id != Some(id)) {
             return Err(Failure::Refused(EARLIER_KEY.to_owned()));
         }
-        state.keys.lock().insert(uri.to_string(), key);
+        state.keys.lock().insert(uri.to_string(), key.clone());
         Ok(key)
     }
 

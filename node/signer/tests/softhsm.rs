@@ -6,6 +6,7 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use alloy_primitives::B256;
@@ -24,6 +25,8 @@ struct Signer {
     folder: TempDir,
     process: Option<Child>,
     address: String,
+    /// The thread that collects the lines of the log until the process ends.
+    log: Option<JoinHandle<Vec<String>>>,
 }
 
 /// Returns the file of the P-256 key that has `byte` in every position.
@@ -39,6 +42,7 @@ impl Signer {
             folder: tempfile::tempdir().unwrap(),
             process: None,
             address: String::new(),
+            log: None,
         };
         fs::write(signer.folder.path().join(KEY_FILE), key_file(1)).unwrap();
         fs::create_dir(signer.folder.path().join(SECRET_FOLDER)).unwrap();
@@ -76,7 +80,14 @@ impl Signer {
         let mut log = BufReader::new(process.stderr.take().unwrap()).lines();
         let first = log.next().unwrap().unwrap();
         self.address = first.split_once("listening at ").expect(&first).1.to_owned();
-        std::thread::spawn(move || log.count());
+        self.log = Some(std::thread::spawn(move || log.map_while(Result::ok).collect()));
+    }
+
+    /// Ends the process as Kubernetes does, and returns its log.
+    fn terminate(&mut self) -> Vec<String> {
+        let kill = format!("kill -TERM {}", self.process.as_ref().unwrap().id());
+        assert!(Command::new("sh").args(["-c", &kill]).status().unwrap().success());
+        self.log.take().unwrap().join().unwrap()
     }
 
     fn find(&self, label: &str, curve: Curve, may_generate: bool) -> Result<RemoteKey, SignError> {
@@ -194,6 +205,68 @@ fn a_caller_can_use_only_its_own_key_and_only_the_real_signer() {
     let silent: Vec<_> = (0..300).map(|_| TcpStream::connect(&signer.address).unwrap()).collect();
     eventually(|| probe(&RemoteKey::new(node.clone())));
     drop(silent);
+}
+
+/// Returns the lines of `log` that contain all of `words`.
+fn lines_with<'a>(log: &'a [String], words: &[&str]) -> Vec<&'a String> {
+    let has_all = |line: &&String| words.iter().all(|word| line.contains(word));
+    log.iter().filter(has_all).collect()
+}
+
+#[test]
+fn every_signature_is_logged_under_any_uri_unless_a_node_makes_it() {
+    let mut signer = Signer::start(SoftHsm::PIN);
+    let digest = B256::repeat_byte(9);
+    let labels = ["trade.agency-ca.node", "trade.chain-ca.trade", "imported"];
+    for label in labels.into_iter().chain(["trade.node.bank-0"]) {
+        let key = signer.find(label, Curve::P256, true).unwrap();
+        key.try_sign(digest.as_slice()).unwrap();
+    }
+
+    // An intruder with the signer's own key names the governance key by its ID, in a URI that looks like a node's.
+    let label = "trade.governance.bank";
+    signer.find(label, Curve::Secp256k1, true).unwrap();
+    let own = SignerKey::read(key_file(1).as_bytes()).unwrap();
+    let id = own.new_id(&KeyUri::of_label(label), "owner");
+    let id: String = id.iter().map(|byte| format!("%{byte:02x}")).collect();
+    let uri = KeyUri::try_from(format!("pkcs11:type=trade.node.bank-0;id={id}")).unwrap();
+    let disguised = RemoteKey::find(&signer.address, &own, &uri, Curve::Secp256k1, None).unwrap();
+    for _ in 0..50 {
+        disguised.try_sign(digest.as_slice()).unwrap();
+    }
+
+    let log = signer.terminate();
+    let signatures =
+        |words: &[&str]| lines_with(&log, &[&[r#"audit="signature" peer=127.0.0.1:"#], words].concat()).len();
+    assert_eq!(labels.map(|label| signatures(&[label])), [1; 3], "{log:#?}");
+    assert_eq!(signatures(&[label, &digest.to_string()]), 50, "{log:#?}");
+    assert_eq!(signatures(&[]), 53, "{log:#?}");
+}
+
+#[test]
+fn refusals_of_a_stranger_are_logged_or_counted_and_hide_no_others() {
+    let mut signer = Signer::start(SoftHsm::PIN);
+    let node = signer.find("node", Curve::P256, true).unwrap().reference().clone();
+    let borrowed = RemoteKey::new(KeyReference {
+        pkcs11_uri: KeyUri::of_label("authority"),
+        ..node.clone()
+    });
+    for _ in 0..30 {
+        assert_fails(probe(&borrowed), "does not accept this caller");
+    }
+    assert_fails(signer.find("missing", Curve::P256, false), "no such key");
+
+    let log = signer.terminate();
+    for (words, count) in [
+        ([r#"audit="caller_refused" peer=127.0.0.1:"#, "object=authority"], 20),
+        (["limit_reached", "client=127.0.0.1"], 1),
+        (["lines_dropped", "client=127.0.0.1 count=10"], 1),
+        ([r#"audit="request_refused""#, "object=missing"], 1),
+    ] {
+        assert_eq!(lines_with(&log, &words).len(), count, "{words:?} in {log:#?}");
+    }
+    let credential = serde_json::json!(node.credential);
+    assert!(lines_with(&log, &[credential.as_str().unwrap()]).is_empty());
 }
 
 #[test]

@@ -18,7 +18,7 @@
 //!   databases) have the file names and status of those features.
 //! - The client interface: `call`, `query`, `events`, `status`, `halt`, `rpc_code`, `access` and `tokens` (whose certificates and tokens
 //!   a node accepts).
-//! - Traffic: `lane` (the two connections between peers) and `bucket` (rate limiting).
+//! - Traffic: `lane` (the two connections between peers), `bucket` (rate limiting) and `log_quota` (limits on log lines).
 //! - `text` makes untrusted text safe to show in errors, logs and terminals.
 //!
 //! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is
@@ -46,6 +46,7 @@ pub mod ini_file;
 pub mod json_size;
 pub mod key_backup;
 mod lane;
+pub mod log_quota;
 pub mod permissions;
 pub mod proof;
 pub mod query;

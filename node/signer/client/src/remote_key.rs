@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, B512};
 use althing_crypto::{SignError, SigningKey, StandardSuite};
-use althing_signer_types::protocol::{Failure, Open};
+use althing_signer_types::protocol::{Failure, Open, PROBE};
 use althing_signer_types::{Curve, KeyReference, KeyUri, SignerKey};
 use parking_lot::Mutex;
 use ring::digest::{SHA256, digest};
@@ -21,8 +21,6 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPTS_MAX: usize = 8;
 /// The number of connections that are kept for later calls.
 const IDLE_MAX: usize = 8;
-/// The message that is signed to test a key. It has the length of a digest, and is the hash of nothing that anybody knows.
-const PROBE: &[u8; 32] = b"althing/signer/test-of-a-key/v1.";
 
 /// Tests that a key can sign.
 ///

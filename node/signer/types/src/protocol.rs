@@ -12,6 +12,7 @@
 //! ```
 
 use alloy_primitives::{B256, B512};
+use ring::digest::SHA256;
 use serde::{Deserialize, Serialize};
 
 use crate::{Credential, Curve, KeyUri};
@@ -20,6 +21,8 @@ use crate::{Credential, Curve, KeyUri};
 pub const NAME: &[u8] = b"althing-signer/1";
 /// The maximum length of a line, in bytes.
 pub const LINE_BYTES_MAX: u64 = 4096;
+/// The message that is signed to test a key. It has the length of a digest, and is the hash of nothing that anybody knows.
+pub const PROBE: &[u8; 32] = b"althing/signer/test-of-a-key/v1.";
 
 /// The first message of a connection, which selects a key and proves the right to use it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,6 +50,11 @@ pub enum Failure {
     /// The request is wrong, for example because the token has no such key.
     #[error("{0}")]
     Refused(String),
+}
+
+/// Returns whether a signature of `digest` only tests a key. A secp256k1 key signs [`PROBE`] itself, and a P-256 key its hash.
+pub fn is_probe(digest: &B256) -> bool {
+    digest.0 == *PROBE || digest.as_slice() == ring::digest::digest(&SHA256, PROBE).as_ref()
 }
 
 /// Encodes a message as a line.

@@ -103,7 +103,8 @@ fn public_key<'a>(ctx: &Context<'a>, identity: &Identity) -> Option<&'a PublicKe
     ctx.identity(identity)?.key.public()
 }
 
-/// Returns the URI that the key of `identity` has if it was generated in an HSM.
+/// Returns the URI that the key of `identity` has if it was generated in an HSM. The signer recognises a node's key by
+/// the second part of this label, and logs the signatures of all other keys.
 fn generated_uri(consortium: &ConsortiumName, identity: &Identity) -> KeyUri {
     KeyUri::of_label(&format!(
         "{consortium}.{}.{}",
