@@ -282,7 +282,7 @@ fn rpc_tls(
 }
 
 fn serve_config(
-    NodeConfig { rpc, flow, .. }: &NodeConfig,
+    NodeConfig { rpc, flow, log, .. }: &NodeConfig,
     tls: Option<Arc<RpcListenerTls>>,
     channel_tls: Option<Arc<RpcListenerTls>>,
     access: &Access,
@@ -297,6 +297,7 @@ fn serve_config(
         connections,
         subscriptions_per_connection: rpc.max_subscriptions,
         requests_per_second: flow.requests_per_second,
+        access_lines_per_minute: log.access_lines_per_minute,
         ..RpcLimits::default()
     };
     let listen = SocketAddr::new(rpc.listen_ip, rpc.listen_port);

@@ -628,6 +628,15 @@ spec:
                 description: Logging settings of the node.
                 nullable: true
                 properties:
+                  accessLinesPerMinute:
+                    description: |-
+                      Enables the access log, which records who reads and sends what. The node logs up to this many calls and this many
+                      transactions per client and minute, and counts the rest. By default, there is no access log.
+                    format: int32
+                    maximum: 1000000.0
+                    minimum: 1.0
+                    nullable: true
+                    type: integer
                   level:
                     default: Info
                     description: The minimum severity of logged messages. Defaults to `Info`.

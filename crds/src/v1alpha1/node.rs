@@ -317,6 +317,11 @@ pub struct NodeLog {
     #[schemars(range(min = 1, max = 4096))]
     #[schemars(extend("default" = 200))]
     pub max_file_size_mb: Option<i32>,
+    /// Enables the access log, which records who reads and sends what. The node logs up to this many calls and this many
+    /// transactions per client and minute, and counts the rest. By default, there is no access log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1_000_000))]
+    pub access_lines_per_minute: Option<i32>,
 }
 
 /// The minimum severity of logged messages. Defaults to `Info`.

@@ -324,6 +324,7 @@ values:
     external.nodeId: {wrong: *stranger, others: "$ledgernode/node-0/status/nodeId"}
     image: {wrong: "localhost/althing/node:0.1.O", others: "localhost/althing/operator:0.1.0"}
     suspend: {usual: false}
+    log.accessLinesPerMinute: {usual: 600, small: 1, large: 1000000}
     log.level: {usual: Debug}
     log.maxFileSizeMb: {usual: 100, small: 1, large: 4096}
     metrics.port: {usual: 9546, small: 1, large: 65535, others: 8545}

@@ -1,11 +1,12 @@
 //! The RPC methods that only administrators may call; [`client`](crate::client) defines who they are. The
 //! administrative methods that start and stop groups are in [`fisco`](crate::fisco).
 
+use althing_tokens::AgencyToken;
 use althing_types::Bytes;
 
-use crate::fisco;
 use crate::session::{Answer, Call};
 use crate::work::Work;
+use crate::{audit, fisco};
 
 /// The names and handlers of Althing's own administrative methods.
 pub(crate) static METHODS: &[(&str, Work)] = &[
@@ -13,6 +14,7 @@ pub(crate) static METHODS: &[(&str, Work)] = &[
     ("althing_exchangeBundles", Work::Read(exchange_bundles)),
     ("althing_exportState", Work::Compute(export_state)),
     ("althing_loadSnapshot", Work::Read(load_snapshot)),
+    ("althing_recordToken", Work::Now(record_token)),
 ];
 
 /// `althing_status`: returns the node's [status](althing_types::status::NodeStatus). It takes no parameters.
@@ -43,4 +45,13 @@ fn load_snapshot(call: &Call<'_>) -> Answer {
     let count = call.arguments.required::<u32>(1, "count")?;
     let chunk = call.arguments.optional(2, "chunk")?;
     call.answer(&fisco::group(call)?.load_snapshot(count.into(), chunk)?)
+}
+
+/// Handles `althing_recordToken`: writes to the audit log that the caller is creating a token, and returns the token's id. The
+/// parameter is the token's content, without its signature.
+fn record_token(call: &Call<'_>) -> Answer {
+    let token: AgencyToken = call.arguments.required(0, "token")?;
+    let administrator = call.session.access.subject().unwrap_or_default();
+    audit::created_token(&administrator, call.session.peer, &token);
+    call.answer(&token.id())
 }

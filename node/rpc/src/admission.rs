@@ -59,7 +59,7 @@ impl Session {
     fn audit_refusal(&self, refusal: &RpcError) {
         if let Some(subject) = self.access.subject() {
             let cause = refusal.message.split(';').next().unwrap_or_default();
-            audit::refused_access(&subject, self.peer, cause);
+            audit::refused_access(&subject, self.access.token_id(), self.peer, cause);
         }
     }
 

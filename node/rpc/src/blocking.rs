@@ -63,15 +63,22 @@ pub(crate) async fn write<T: Send + 'static>(
 
 /// Submits transactions to the pool, and returns the result for each in order. Signatures are verified on a blocking
 /// thread, within the limit on concurrent submissions. Fails if the client's token may not send, or the deadline passes.
+/// `method` names the call in the access log.
 pub(crate) async fn submit_to_pool(
     session: &Arc<Session>,
+    method: &'static str,
     group: Arc<dyn GroupBackend>,
     transactions: Vec<Bytes>,
     deadline: Instant,
 ) -> Result<Vec<Result<B256, SubmitError>>, RpcError> {
     session.authorize_sending(group.info().group)?;
     let submitted = run(session, &session.context.submissions, move |session, _| {
-        Ok(group.submit(session.client_number(), transactions))
+        let results = group.submit(session.client_number(), transactions);
+        // This thread runs to its end even if the client disconnects or the deadline passes, unlike the caller.
+        for result in &results {
+            session.log_submission(method, group.info().group, result);
+        }
+        Ok(results)
     });
     let done = tokio::time::timeout_at(deadline, submitted).await;
     done.unwrap_or_else(|_| Err(session.timed_out()))

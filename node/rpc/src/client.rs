@@ -17,6 +17,7 @@ use althing_tokens::Bearer;
 use althing_types::config::ADMIN_TOKEN_FILE;
 use althing_types::permissions::Grantees;
 use althing_types::rpc_code::UNAUTHORIZED;
+use althing_types::text::with_ellipsis;
 use althing_types::tokens::Role;
 use althing_types::{Address, AgencyKeyHash, GroupId, NodeId};
 use http::uri::Authority;
@@ -25,6 +26,7 @@ use parking_lot::{Mutex, RwLock};
 use rustls::ServerConfig;
 use rustls::pki_types::CertificateDer;
 
+use crate::audit;
 use crate::backend::{GroupBackend, GroupUnavailable};
 use crate::error::RpcError;
 use crate::limits::flow_control::FlowControl;
@@ -151,10 +153,19 @@ impl Access {
             Self::AdminToken => Some("admin token".to_owned()),
             Self::Authenticated(client) => {
                 let client = client.read();
-                Some(format!("certificate {} with the key {}", client.name, client.key))
+                let name = with_ellipsis(&client.name, NAME_CHARS_MAX);
+                Some(format!("certificate {name} (key {})", client.key))
             }
-            Self::Bearer(bearer) => Some(format!("{} of {}", bearer.subject, bearer.issuer)),
+            Self::Bearer(bearer) => Some(audit::subject_of(bearer)),
             Self::Loopback | Self::WebPage | Self::Plain | Self::Anonymous => None,
+        }
+    }
+
+    /// Returns the id of the client's bearer token, if it has presented a token with an id.
+    pub(crate) fn token_id(&self) -> Option<&str> {
+        match self {
+            Self::Bearer(bearer) => bearer.id.as_deref(),
+            _ => None,
         }
     }
 
@@ -229,6 +240,9 @@ impl Access {
         ))
     }
 }
+
+/// The length at which the audit log cuts off a name from a certificate, in characters. It is the limit of RFC 5280.
+const NAME_CHARS_MAX: usize = 64;
 
 /// Returns whether a `Host` header names `localhost` or a loopback address.
 fn is_local(host: &HeaderValue) -> bool {

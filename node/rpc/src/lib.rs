@@ -17,7 +17,7 @@
 //! - Transports: `http` serves HTTP and WebSocket connections, and connects the jsonrpsee library to the dispatcher.
 //!   `channel` is FISCO's protocol, and `amop` routes its messages between applications.
 //! - Access control: `client`, `http::bearer` and `token` authenticate a client by a certificate, a bearer token and the
-//!   admin token. `admission` authorises each call, and `audit` logs administrative calls and refused credentials.
+//!   admin token. `admission` authorises each call, and `audit` writes the audit log.
 //! - Dispatch: `methods` is the table of methods, and `work` defines the kinds of handlers. `dispatch` and `batch` run
 //!   them, with `blocking` for expensive ones. `session` is a handler's context.
 //! - Handlers: `eth`, `fisco` and `administration`. `types` parses their parameters, and `response_writer` and `error`

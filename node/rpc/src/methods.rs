@@ -34,14 +34,21 @@ enum Scope {
 }
 
 impl Method {
-    /// Checks that the client may call this method now, and charges the applicable rate limits. See [`Session::admit`].
+    /// Checks that the client may call this method now, charges the applicable rate limits, and logs the call. See
+    /// [`Session::admit`].
     pub(crate) fn admit(&self, session: &Session, params: Params<'_>) -> Result<(), RpcError> {
-        match self.scope {
-            Scope::Node => session.admit(None),
-            Scope::Path => session.admit(session.group_id().ok()),
-            Scope::FirstParameter => session.admit(fisco::named_group(params)),
-            Scope::Administration => session.admit_administration(self.name, fisco::named_group(params)),
+        let group = match self.scope {
+            Scope::Node => None,
+            Scope::Path => session.group_id().ok(),
+            Scope::FirstParameter => fisco::named_group(params),
+            Scope::Administration => return session.admit_administration(self.name, fisco::named_group(params)),
+        };
+        session.admit(group)?;
+        // A submission is logged later, with the pool's decision.
+        if !self.name.contains("sendRawTransaction") {
+            session.log_call(self.name, group, params);
         }
+        Ok(())
     }
 }
 

@@ -11,6 +11,7 @@ use althing_types::{B256, GroupId};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
+use crate::audit::quotas::AccessQuotas;
 use crate::backend::{Cancel, GroupBackend, GroupUnavailable, NodeBackend};
 use crate::client::Access;
 use crate::error::RpcError;
@@ -44,6 +45,8 @@ pub(crate) struct ListenerContext {
     pub(crate) token: AdminToken,
     /// Checks the bearer tokens of applications and people.
     pub(crate) tokens: Arc<Authenticator>,
+    /// The quotas of the access log, or `None` if that log is disabled.
+    pub(crate) access_quotas: Option<Arc<AccessQuotas>>,
     pub(crate) filters: FilterStore,
     /// The requests that are waiting for the receipts of pending transactions.
     pub(crate) receipt_waits: ReceiptWaits,

@@ -23,7 +23,7 @@ const SUBJECT_LINES_MAX: usize = 20;
 const PERIOD: Duration = Duration::from_secs(60);
 
 /// A `tracing` layer that rate-limits each warning and error statement, each info statement with a `peer` field, and the
-/// refusals in the audit log. Debug output and the audit log's administrative calls are not limited.
+/// refusals and uses of tokens in the audit log. Debug output and the rest of the audit log are not limited here.
 #[derive(Debug, Default)]
 pub(crate) struct LogLimit {
     /// The start of each statement's period, and its number of lines since then.
@@ -58,13 +58,13 @@ impl<S: Subscriber> Layer<S> for LogLimit {
     fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let statement = event.metadata();
         let is_limited = match statement.target() {
-            audit::CALLS => false,
-            audit::REFUSALS => true,
+            audit::COMPLETE => false,
+            audit::LIMITED => true,
             _ if *statement.level() == Level::INFO => statement.fields().field("peer").is_some(),
             _ => *statement.level() <= Level::WARN,
         };
         let now = Instant::now();
-        if !is_limited || (statement.target() == audit::REFUSALS && self.subject_has_room(event, now)) {
+        if !is_limited || (statement.target() == audit::LIMITED && self.subject_has_room(event, now)) {
             return true;
         }
         let mut statements = self.statements.lock();
@@ -109,9 +109,9 @@ mod tests {
                 tracing::warn!("refused");
                 tracing::info!(peer, "connected");
                 tracing::info!("committed");
-                tracing::info!(target: audit::CALLS, peer, "administered");
+                tracing::info!(target: audit::COMPLETE, peer, "administered");
                 let subject = (peer == 499).then_some("insider");
-                tracing::info!(target: audit::REFUSALS, subject, "forged");
+                tracing::info!(target: audit::LIMITED, subject, "forged");
             }
             tracing::warn!("halted");
         });

@@ -72,7 +72,7 @@ pub fn install(config: &LogConfig, base: &Path) -> Result<(), TelemetryError> {
     };
     // The audit log is written at every level.
     let filter = if config.enable {
-        EnvFilter::new(format!("{level},{}=info,{}=info", audit::CALLS, audit::REFUSALS))
+        EnvFilter::new(format!("{level},{}=info,{}=info", audit::COMPLETE, audit::LIMITED))
     } else {
         EnvFilter::new("off")
     };

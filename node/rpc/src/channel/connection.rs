@@ -133,6 +133,9 @@ impl Connection {
     /// Replaces the connection's topics, for both block notifications and AMOP. It is also called with an empty set
     /// when the connection closes.
     fn set_topics(&mut self, topics: Topics) {
+        for topic in topics.difference(&self.topics) {
+            self.link.session.log_topic("channel_subscribe", topic);
+        }
         self.blocks.follow(&topics);
         self.topics = topics;
         self.subscribe();

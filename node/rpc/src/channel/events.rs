@@ -148,6 +148,8 @@ impl Filters {
         let full = "this client has used up its share of the node's subscriptions; cancel one first";
         let permits = permits.ok_or_else(|| (code::INVALID_REQUEST, full.to_owned()))?;
         session.context.metrics.channel_filters.inc();
+        let params = split_topic(body).and_then(|(_, content)| std::str::from_utf8(content).ok());
+        session.log_call("channel_registerFilter", Some(asked.group), params);
         Ok(Filter {
             link: Arc::clone(&self.link),
             asked: Arc::new(asked),

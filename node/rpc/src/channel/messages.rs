@@ -6,7 +6,7 @@ use bytes::Bytes;
 use serde::Deserialize;
 use serde_json::json;
 
-use super::frame::{Frame, Header, Seq, kind};
+use super::frame::{Frame, Header, Seq, kind, split_topic};
 use super::link::Link;
 use super::topics::Topics;
 use crate::amop::{Application, FromApplication, ToApplication, code};
@@ -50,9 +50,14 @@ impl Messages {
             body,
         }: Frame,
     ) {
-        let is_stranger = || self.link.session.authorize_node().is_err();
+        if matches!(kind, kind::AMOP_REQUEST | kind::AMOP_MULTICAST) {
+            if self.link.session.authorize_node().is_err() {
+                return self.link.push(refusal(seq));
+            }
+            let (topic, _) = split_topic(&body).unwrap_or_default();
+            self.link.session.log_topic("channel_publish", topic);
+        }
         let message = match kind {
-            kind::AMOP_REQUEST | kind::AMOP_MULTICAST if is_stranger() => return self.link.push(refusal(seq)),
             kind::AMOP_REQUEST => Some(FromApplication::Request { seq, body }),
             kind::AMOP_MULTICAST => Some(FromApplication::Multicast { seq, body }),
             kind::AMOP_ANSWER => Some(FromApplication::Answer { seq, result, body }),

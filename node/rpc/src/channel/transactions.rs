@@ -241,7 +241,7 @@ impl Receipts {
         let session = &self.link.session;
         let group = session.group_of(self.commits.id).map_err(fisco::unavailable)?;
         let deadline = Instant::now() + session.limits().request_timeout;
-        let results = submit_to_pool(session, Arc::clone(&group), raw, deadline).await?;
+        let results = submit_to_pool(session, "sendRawTransaction", Arc::clone(&group), raw, deadline).await?;
         Ok((group, results))
     }
 

@@ -58,7 +58,14 @@ async fn pool_answers(
         Err(error) => return vec![Err(error); count],
     };
     let arrived = Instant::now();
-    let results = match submit_to_pool(session, Arc::clone(&group), transactions, deadline).await {
+    let submitted = submit_to_pool(
+        session,
+        "eth_sendRawTransaction",
+        Arc::clone(&group),
+        transactions,
+        deadline,
+    );
+    let results = match submitted.await {
         Ok(results) => results,
         Err(error) => return vec![Err(error); count],
     };

@@ -78,7 +78,8 @@ pub(super) fn send_raw<'a>(session: &'a Arc<Session>, params: Params<'a>, deadli
             let raw: Bytes = call.arguments.required(1, "rlp")?;
             (group(&call)?, raw)
         };
-        match submit_to_pool(session, group, vec![raw], deadline).await?.pop() {
+        let submitted = submit_to_pool(session, "sendRawTransaction", group, vec![raw], deadline);
+        match submitted.await?.pop() {
             Some(Ok(hash)) => hash_answer(&hash),
             Some(Err(why)) => Err(error::refused(&why)),
             None => Err(RpcError::new(

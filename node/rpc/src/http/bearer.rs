@@ -44,7 +44,10 @@ impl Connection {
             let _ = turn.await;
         }
         match tokens.authenticate(&token, Timestamp::now()).await {
-            Ok(bearer) => Ok(Some(ValidToken { token, bearer })),
+            Ok(bearer) => {
+                audit::used_token(&bearer, self.peer);
+                Ok(Some(ValidToken { token, bearer }))
+            }
             Err(refused) => {
                 self.context.metrics.token_refused(refused.reason.label());
                 audit::refused_token(refused.subject.as_deref(), Some(self.peer), refused.reason.label());

@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower_http::cors::{AllowHeaders, AllowOrigin, Any, CorsLayer};
 
+use crate::audit::quotas::AccessQuotas;
 use crate::backend::NodeBackend;
 use crate::channel::{ChannelConfig, ChannelListener};
 use crate::client::{Access, ListenerTls, LiveClients};
@@ -133,6 +134,7 @@ pub async fn serve(
     let metrics = Metrics::register(registry);
     let context = Arc::new(ListenerContext {
         node,
+        access_quotas: limits.access_lines_per_minute.map(AccessQuotas::new).map(Arc::new),
         filters: FilterStore::new(&limits),
         proof_trees: crate::fisco::proof_trees::ProofTrees::default(),
         nonce_queries: NonceQueries::new(limits.follow_up),
@@ -157,6 +159,9 @@ pub async fn serve(
     let pool = PermitPool::new(limit as usize);
     let connections = Arc::clone(pool.all());
     let tasks = TaskTracker::new();
+    if let Some(quotas) = &context.access_quotas {
+        tasks.spawn(Arc::clone(quotas).report_until(shutdown.clone()));
+    }
     let clients = Arc::new(LiveClients::default());
     let acceptor = Acceptor {
         methods: subscriptions()?.into(),

@@ -100,6 +100,9 @@ pub struct Limits {
     pub override_values: usize,
     /// The maximum calls per second for all clients together, except administrators. No limit by default.
     pub requests_per_second: Option<u32>,
+    /// The maximum number of calls, and separately of transactions, that the access log records for one client in a minute.
+    /// Further ones are served and counted. By default, there is no access log.
+    pub access_lines_per_minute: Option<u32>,
 }
 
 impl Default for Limits {
@@ -139,6 +142,7 @@ impl Default for Limits {
             proof_slots: 1024,
             override_values: 10_000,
             requests_per_second: None,
+            access_lines_per_minute: None,
         }
     }
 }

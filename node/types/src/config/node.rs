@@ -381,6 +381,9 @@ pub struct LogConfig {
     pub max_file_mb: u32,
     /// The number of old log files to keep (`max_log_files`, which FISCO does not have).
     pub max_files: u32,
+    /// The maximum number of calls, and separately of transactions, that the access log records for one client in a minute.
+    /// `None` disables the access log.
+    pub access_lines_per_minute: Option<u32>,
 }
 
 impl Default for LogConfig {
@@ -393,6 +396,7 @@ impl Default for LogConfig {
             console: false,
             max_file_mb: 200,
             max_files: 10,
+            access_lines_per_minute: None,
         }
     }
 }

@@ -260,6 +260,8 @@ fn log(s: &mut SectionVisitor<'_>, c: &mut LogConfig) -> Rows {
     s.value("enable_console_output", &mut c.console, boolean(), "Write to the standard error instead of files.")?;
     s.value("max_log_file_size", &mut c.max_file_mb, number(1..=4096), "The maximum size of one log file, in MiB.")?;
     s.value("max_log_files", &mut c.max_files, number(1..=1000), "How many old log files are kept.")?;
+    s.value("access_lines_per_minute", &mut c.access_lines_per_minute, number(1..=1_000_000).optional(), "Log who reads and sends what, \
+        up to this many calls and this many transactions per client and minute. If unset, the node writes no access log.")?;
     s.ignored(&["enable_statistic", "stat_flush_interval", "flush", "log_flush_threshold"])
 }
 

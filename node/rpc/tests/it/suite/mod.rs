@@ -1,6 +1,7 @@
 //! Listener tests common to all editions. The differences are confined to [`transactions`].
 
 mod administration;
+mod audit;
 pub(crate) mod chain;
 mod channel;
 mod ethereum;

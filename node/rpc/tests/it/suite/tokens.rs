@@ -23,7 +23,7 @@ use super::server::{TestServer, config, node, soon, start_with};
 use super::websocket::Socket;
 
 const ACCOUNT: Address = Address::repeat_byte(1);
-const HOUR: SignedDuration = SignedDuration::from_hours(1);
+pub(super) const HOUR: SignedDuration = SignedDuration::from_hours(1);
 
 fn key() -> SigningKey {
     SigningKey::from_slice(&[7; 32]).unwrap()
@@ -41,7 +41,7 @@ fn policy() -> TokenPolicy {
 }
 
 /// Returns a token for group 1.
-fn token(subject: &str, role: Role, lifetime: SignedDuration) -> String {
+pub(super) fn token(subject: &str, role: Role, lifetime: SignedDuration) -> String {
     let content = AgencyToken {
         agency: "bank".to_owned(),
         subject: subject.to_owned(),
@@ -56,7 +56,7 @@ fn token(subject: &str, role: Role, lifetime: SignedDuration) -> String {
 }
 
 /// Starts a node whose groups 1 and 2 only its own agency may read.
-async fn start(limits: Limits) -> (TestServer, Arc<Authenticator>) {
+pub(super) async fn start(limits: Limits) -> (TestServer, Arc<Authenticator>) {
     let (first, node) = node();
     for group in node.groups.values() {
         *group.readers.write().unwrap() = Grantees::parse(Permission::Read, &format!("agency/{ACCOUNT}")).unwrap();
@@ -72,12 +72,12 @@ fn request(url: &str, method: &str, params: &Value) -> reqwest::RequestBuilder {
     reqwest::Client::new().post(url).body(body.to_string())
 }
 
-async fn ask(server: &TestServer, token: &str, method: &str, params: Value) -> Value {
+pub(super) async fn ask(server: &TestServer, token: &str, method: &str, params: Value) -> Value {
     let sent = request(&server.url("/"), method, &params).bearer_auth(token).send();
     sent.await.unwrap().json().await.unwrap()
 }
 
-async fn open(server: &TestServer, token: &str) -> Socket {
+pub(super) async fn open(server: &TestServer, token: &str) -> Socket {
     let address = server.handle.local_addr;
     let mut request = format!("ws://{address}/group/1").into_client_request().unwrap();
     request

@@ -35,6 +35,7 @@ pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
     if let Some(log) = &spec.log {
         set(&mut config.log.level, log.level.map(log_level));
         set(&mut config.log.max_file_mb, log.max_file_size_mb);
+        config.log.access_lines_per_minute = log.access_lines_per_minute.and_then(|lines| lines.try_into().ok());
     }
     Ok(config)
 }
@@ -180,6 +181,7 @@ mod tests {
         let settings = althing_types::config::node_settings();
         for (object, field, key) in [
             ("log", "maxFileSizeMb", ("log", "max_log_file_size")),
+            ("log", "accessLinesPerMinute", ("log", "access_lines_per_minute")),
             ("p2p", "port", ("p2p", "listen_port")),
             ("rpc", "port", ("rpc", "jsonrpc_listen_port")),
             ("channel", "port", ("rpc", "channel_listen_port")),

@@ -1,5 +1,6 @@
 //! The channel port, with a client that writes frames by hand.
 
+mod access_log;
 mod admission;
 mod events;
 mod hostile;
