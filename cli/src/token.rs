@@ -1,12 +1,14 @@
 //! The command `token`, which issues and revokes an agency's own bearer tokens (docs/guides/tokens.md).
 //!
-//! Issuing a token only signs it, and stores nothing. Revoking one edits the Agency's manifest, so that the revocation
-//! reaches all nodes, survives their restarts, and is not undone by GitOps.
+//! Issuing a token signs it, and has the agency's nodes log its content. The token itself is stored nowhere.
+//! Revoking one edits the Agency's manifest, so that the revocation reaches all nodes, survives their restarts, and is not
+//! undone by GitOps.
 
 use std::collections::BTreeSet;
 use std::io::Read;
 use std::time::Duration;
 
+use althing_client::jsonrpc;
 use althing_crds::v1alpha1::{AccessRecord, AgencyTokens};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::AgencyName;
@@ -19,13 +21,15 @@ use clap::{Args, Subcommand, ValueEnum};
 use jiff::{SignedDuration, Timestamp};
 use serde_json::json;
 
-use crate::backend::Backend;
+use crate::backend::{Access, Backend};
 use crate::founding::Common;
 use crate::revocation::{AgencyManifest, confirm, confirmed_by, own_agency, written_lines};
 use crate::terminal::output::{self, Format};
 
 /// The maximum number of bytes that `token revoke` reads from standard input. No node accepts a longer token.
 const INPUT_BYTES_MAX: u64 = 32 << 10;
+/// The beginning of the claim `sub` in the token of a Kubernetes ServiceAccount.
+const SERVICE_ACCOUNT: &str = "system:serviceaccount:";
 
 // A doc comment here would replace the description of the command in its help.
 #[derive(Debug, Subcommand)]
@@ -73,7 +77,7 @@ enum RoleArg {
 #[derive(Debug, Args)]
 pub struct RevokeArgs {
     /// The token itself, or - to read it from standard input; id/ID, as token create has printed it; or subject/NAME for all
-    /// tokens of a subject
+    /// tokens with that claim sub. If the agency trusts a provider, write 'subject/NAME of ISSUER', as in the audit log
     #[arg(value_name = "TOKENS")]
     tokens: String,
     /// The agency whose nodes accept the token [default: the only one here]
@@ -90,24 +94,60 @@ fn subject(text: &str) -> Result<String, String> {
 ///
 /// # Errors
 ///
-/// Fails if the agency or a group is unknown, the lifetime is out of range, or the agency's key cannot be read.
+/// Fails if the agency or a group is unknown, the lifetime is out of range, the agency's key cannot be read, or none of
+/// the agency's nodes records the token.
 pub async fn create(backend: &dyn Backend, args: &CreateArgs, format: Format) -> anyhow::Result<bool> {
     let manifests = backend.applied().await?;
     let content = content(&manifests, args, Timestamp::now(), getrandom::u64()?)?;
     let agency = &content.agency;
     let token = content.sign(&backend.key(Identity::Admin(AgencyName::new(agency)?)).await?.to_pem())?;
+    let recorded_by = record(backend, &content).await?;
     let id = Revocation::Id(content.id());
     if format == Format::Json {
-        let report =
-            json!({"token": token, "id": id, "agency": agency, "expires": content.expires, "rights": content.rights});
+        let report = json!({
+            "token": token,
+            "id": id,
+            "agency": agency,
+            "expires": content.expires,
+            "rights": content.rights,
+            "recordedBy": recorded_by,
+        });
         return output::json(&report).map(|()| true);
     }
     output::line_to_stderr(&format!(
         "The nodes of {agency} accept this token until {}, for groups that everybody may read, or whose `read` permission names \
-         agency/{agency}. The token is not stored anywhere. To revoke it, use the command token revoke {id}",
-        content.expires.strftime("%Y-%m-%d %H:%M UTC")
+         agency/{agency}. The token is not stored anywhere, but its creation is in the audit log of {}. To revoke it, use the \
+         command token revoke {id}",
+        content.expires.strftime("%Y-%m-%d %H:%M UTC"),
+        recorded_by.join(", ")
     ));
     output::text(&format!("{token}\n")).map(|()| true)
+}
+
+/// Has each running node of the token's agency write the token's content to its audit log, and returns the names of the nodes
+/// that have done so. Fails if there is none.
+async fn record(backend: &dyn Backend, content: &AgencyToken) -> anyhow::Result<Vec<String>> {
+    let request = jsonrpc::request("althing_recordToken", [content]);
+    let mut nodes = backend.inventory()?.running;
+    nodes.retain(|node| node.agency.as_str() == content.agency);
+    let calls = nodes
+        .iter()
+        .map(|node| backend.post(&node.name, "/", &request, Access::Admin));
+    let responses = futures::future::join_all(calls).await;
+    let mut recorded_by = vec![];
+    let mut cause = anyhow::Error::msg("none of them runs");
+    for (node, response) in nodes.iter().zip(responses) {
+        match response.and_then(|response| Ok(jsonrpc::result::<String>(&response)?)) {
+            Ok(_) => recorded_by.push(node.name.to_string()),
+            Err(error) => cause = error.context(format!("Node {}", node.name)),
+        }
+    }
+    ensure!(
+        !recorded_by.is_empty(),
+        "no token was created, because no node of {} has written it to its audit log ({cause:#}); try again when one of them answers",
+        content.agency
+    );
+    Ok(recorded_by)
 }
 
 /// Checks the arguments of `token create` against the manifests, and returns the token to sign.
@@ -217,12 +257,47 @@ fn revocation_in(text: &str, spec: &AgencyTokens) -> anyhow::Result<(Revocation,
             Some(format!("This revokes only a token of another issuer: {shape}."))
         }
         Revocation::Id(_) => None,
-        Revocation::Subject(subject) => spec.service_accounts.iter().find(|it| it.name == *subject).map(|account| {
-            let (namespace, name) = (&account.namespace, &account.name);
-            format!("The ServiceAccount {name} is NOT affected. For that, revoke subject/system:serviceaccount:{namespace}:{name}")
-        }),
+        Revocation::Subject(subject) => doubt_about(subject, in_audit_log.map(|(_, issuer)| issuer), spec)?,
     };
     Ok((revocation, doubt))
+}
+
+/// Returns a note on the tokens that revoking `subject` may miss. `issuer` is the issuer that the user has named, if any.
+///
+/// # Errors
+///
+/// Fails if `subject` may be a user's name at a provider. Most providers put an id into the claim `sub`, so the entry would
+/// revoke nobody, and this program cannot ask the provider.
+fn doubt_about(subject: &str, issuer: Option<&str>, spec: &AgencyTokens) -> anyhow::Result<Option<String>> {
+    let account = spec.service_accounts.iter().find(|it| it.name == subject);
+    let about_account = account.map(|account| {
+        let namespace = &account.namespace;
+        format!("The ServiceAccount {subject} is NOT affected. For that, revoke subject/{SERVICE_ACCOUNT}{namespace}:{subject}")
+    });
+    let is_own = issuer.is_some_and(|issuer| issuer.starts_with("agency/"));
+    let mut grants = spec.issuers.iter().flat_map(|issuer| &issuer.grants);
+    let is_granted = grants.any(|grant| grant.claim == "sub" && grant.value == subject);
+    let is_certain = is_own || is_granted || subject.starts_with(SERVICE_ACCOUNT);
+    let Some(provider) = spec.issuers.first().filter(|_| !is_certain) else {
+        return Ok(about_account);
+    };
+    let about_account = about_account.map(|note| format!(" {note}")).unwrap_or_default();
+    ensure!(
+        issuer.is_some() || is_uuid(subject),
+        "nothing was revoked, because subject/{subject} matches only the claim sub, in which {url} may have an id instead of that name. \
+         Find the user's id at the provider, or search a node's log for {subject}: the lines token_used have the user_name beside the \
+         subject. Then revoke 'subject/ID of {url}'. For the tokens from token create, revoke 'subject/{subject} of agency/AGENCY'.{about_account}",
+        url = provider.url
+    );
+    Ok(Some(format!(
+        "This revokes only the tokens whose claim sub is exactly {subject}. Althing cannot ask the provider whether it has such a \
+         subject, so compare it with the lines token_used in a node's log.{about_account}"
+    )))
+}
+
+/// Returns whether `text` has the form of a UUID, as the subjects of Keycloak and Amazon Cognito do.
+fn is_uuid(text: &str) -> bool {
+    text.split('-').map(str::len).eq([8, 4, 4, 4, 12]) && text.chars().all(|it| it == '-' || it.is_ascii_hexdigit())
 }
 
 /// Returns the list of revoked tokens with `new` in it, and without the agency's own tokens that expired before yesterday.
@@ -261,6 +336,7 @@ mod tests {
     use clap::Parser;
 
     use super::*;
+    use crate::testing::backend::FakeBackend;
 
     const NOW: Timestamp = Timestamp::constant(1_798_761_600, 0);
 
@@ -329,6 +405,51 @@ mod tests {
         for text in ["id/2027-02-01-c9a94d88d0fe4bc", "eyJ9.secret", "secret"] {
             assert!(!entry(text, &none).unwrap_err().to_string().contains("secret"));
         }
+    }
+
+    #[test]
+    fn name_of_a_user_is_not_taken_for_the_subject_at_a_provider() {
+        let grants = json!([{"claim": "sub", "value": "indexer", "role": "Read"}]);
+        let provider = json!({"url": "https://login.example", "audience": "ledger", "grants": grants});
+        let spec: AgencyTokens = serde_json::from_value(json!({"issuers": [provider]})).unwrap();
+        for name in ["subject/alice", "subject/alice@bank.example"] {
+            let refusal = revocation_in(name, &spec).unwrap_err().to_string();
+            assert!(refusal.contains("nothing was revoked") && refusal.contains("token_used"));
+            assert!(refusal.contains("'subject/ID of https://login.example'"), "{refusal}");
+        }
+        let uuid = "subject/0b7e4d52-6f1c-4a39-9c55-2d8e7a41f3b6";
+        for (text, entry, has_note) in [
+            (uuid, uuid, true),
+            ("subject/00u1a of https://login.example", "subject/00u1a", true),
+            ("subject/alice of agency/bank", "subject/alice", false),
+            ("subject/indexer", "subject/indexer", false),
+        ] {
+            let (found, note) = revocation_in(text, &spec).unwrap();
+            assert_eq!((found.to_string().as_str(), note.is_some()), (entry, has_note));
+        }
+        assert_eq!(
+            revocation_in("subject/alice", &AgencyTokens::default()).unwrap().1,
+            None
+        );
+    }
+
+    #[tokio::test]
+    async fn token_needs_a_record_at_one_node_of_its_own_agency() {
+        let mut content = created("explorer").unwrap();
+        let backend = FakeBackend {
+            respond: Box::new(|node, _| match node.as_str() {
+                "node-1" => Ok(json!({"jsonrpc": "2.0", "id": 1, "result": "id"})),
+                _ => bail!("connection refused"),
+            }),
+            ..FakeBackend::default()
+        };
+        let refusal = record(&backend, &content).await.unwrap_err();
+        assert!(format!("{refusal:#}").contains("none of them runs"));
+
+        content.agency = "agency-a".to_owned();
+        assert_eq!(record(&backend, &content).await.unwrap(), ["node-1"]);
+        let refusal = record(&FakeBackend::default(), &content).await.unwrap_err();
+        assert!(format!("{refusal:#}").contains("Node node-1: connection refused"));
     }
 
     #[test]

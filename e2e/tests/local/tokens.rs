@@ -46,6 +46,33 @@ async fn token_reads_a_closed_group_until_it_is_revoked() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn log_shows_the_creation_of_a_token_and_what_it_read() {
+    let _room = room::enter().await;
+    let folder = tempfile::tempdir().unwrap();
+    let manifests = Manifests::uniform(1, 1).render();
+    let logging = "spec: {agency: agency-a, log: {level: Error, accessLinesPerMinute: 600}}";
+    let manifests = manifests.replace("spec: {agency: agency-a}", logging);
+    std::fs::write(folder.path().join("all.yaml"), manifests).unwrap();
+    let consortium = Consortium::start_folder(folder.path()).await.unwrap();
+    let mut create = consortium.althing().unwrap();
+    let created = run(create.args(["token", "create", "explorer", "-o", "json"]), PATIENCE).await;
+    let created: Value = serde_json::from_str(&created.unwrap()).unwrap();
+    let token = created["token"].as_str().unwrap();
+    let id = created["id"].as_str().unwrap().strip_prefix("id/").unwrap();
+
+    let node = consortium.member(0).unwrap();
+    let call = json!({"jsonrpc": "2.0", "id": 1, "method": "eth_getBlockByNumber", "params": ["0x0", false]});
+    let request = reqwest::Client::new().post(node.rpc(1).unwrap().url());
+    request.bearer_auth(token).json(&call).send().await.unwrap();
+    let log = node.log();
+    for word in ["token_created", "token_used", "[0x0,false]"] {
+        let has_line = log.lines().any(|line| line.contains(word) && line.contains(id));
+        assert!(has_line, "{word} in {log}");
+    }
+    assert!(!log.contains(token), "the token is in the log");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn cast_ethers_and_web3py_use_a_closed_group_with_a_token_in_the_url() {
     let _room = room::enter().await;
     let manifests = Manifests {
