@@ -5,8 +5,8 @@ use std::sync::Arc;
 use alloy_consensus::{SignableTransaction, TxEnvelope, TxLegacy};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Address, B256, Bytes, Signature, TxKind, U256, hex, keccak256};
-use althing_crypto::{AccountKey, AccountSignature, Signer, SmSuite, Suite};
-use althing_types::{FiscoRequest, FiscoSignature};
+use althing_crypto::{AccountKey, AccountSignature, Signer, SmSuite, StandardSuite, Suite};
+use althing_types::{FiscoRequest, FiscoSignature, HashFn};
 use anyhow::Context;
 use base64::Engine as _;
 use secp256k1::ecdsa::RecoverableSignature;
@@ -29,7 +29,11 @@ enum Key {
     /// Signs Ethereum's legacy format.
     Standard { secret: SecretKey, chain_id: u64 },
     /// Signs FISCO's format, with crates of the project that FISCO's own SDK is the oracle of.
-    Sm { key: Arc<dyn AccountKey>, chain: SmChain },
+    Fisco {
+        key: Arc<dyn AccountKey>,
+        hash: HashFn,
+        chain: SmChain,
+    },
 }
 
 /// The chain parameters needed to sign a transaction of the SM edition.
@@ -88,7 +92,11 @@ impl Account {
         let key = SmSuite.account_key_of(&secret)?;
         Ok(Self {
             address: key.address(),
-            key: Key::Sm { key, chain },
+            key: Key::Fisco {
+                key,
+                hash: SmSuite.hash_fn(),
+                chain,
+            },
         })
     }
 
@@ -96,10 +104,23 @@ impl Account {
     #[must_use]
     pub fn at(&self, height: u64) -> Self {
         let mut account = self.clone();
-        if let Key::Sm { chain, .. } = &mut account.key {
+        if let Key::Fisco { chain, .. } = &mut account.key {
             chain.height = height;
         }
         account
+    }
+
+    /// Returns the same account, signing in FISCO's format at this height. A seat needs that to vote through FISCO's contracts.
+    pub fn in_fisco_format(&self, height: u64) -> anyhow::Result<Self> {
+        let Key::Standard { secret, chain_id } = &self.key else {
+            return Ok(self.at(height));
+        };
+        let key = Key::Fisco {
+            key: StandardSuite.account_key_of(&secret.to_secret_bytes())?,
+            hash: StandardSuite.hash_fn(),
+            chain: SmChain::new(*chain_id, height)?,
+        };
+        Ok(Self { key, ..*self })
     }
 
     /// Whether what it signs is numbered; else each transaction needs a number that the account has not used lately.
@@ -127,7 +148,7 @@ impl Account {
                 };
                 ethereum(secret, transaction)
             }
-            Key::Sm { key, chain } => {
+            Key::Fisco { key, hash, chain } => {
                 let request = FiscoRequest {
                     random_id: U256::from(nonce),
                     gas: U256::from(gas_limit),
@@ -138,7 +159,7 @@ impl Account {
                     group_id: chain.group.into(),
                     ..FiscoRequest::default()
                 };
-                fisco(&**key, request)
+                fisco(&**key, *hash, request)
             }
         }
     }
@@ -172,8 +193,7 @@ fn ethereum(secret: &SecretKey, transaction: TxLegacy) -> (String, B256) {
     (hex::encode_prefixed(envelope.encoded_2718()), *envelope.tx_hash())
 }
 
-fn fisco(key: &dyn AccountKey, request: FiscoRequest) -> (String, B256) {
-    let hash = SmSuite.hash_fn();
+fn fisco(key: &dyn AccountKey, hash: HashFn, request: FiscoRequest) -> (String, B256) {
     let AccountSignature { r, s, signer } = key.sign(&request.signing_hash(hash));
     let signature = match signer {
         Signer::OddY(odd) => FiscoSignature::recoverable(r, s, odd),

@@ -2,6 +2,7 @@
 //!
 //! Both programs run the checks in this module. Each backend adds checks of its own files, processes or pods.
 
+mod accounts;
 mod backup;
 pub(crate) mod bridge;
 mod causes;
@@ -67,6 +68,7 @@ pub(crate) async fn examine(
     findings.extend(bridge::examine(status));
     findings.extend(group::without_spare(status));
     findings.extend(tolerance::examine(status));
+    findings.extend(accounts::examine(backend, status).await);
     let of_platform = backend.examine(observation, status, &findings).await?;
     findings.extend(of_platform);
     for_platform(&mut findings, status);

@@ -48,6 +48,9 @@ pub enum Symptom {
     /// Single agencies have powers that the group could avoid, and that its manifest does not accept.
     #[error("{}", describe_powers(alone))]
     PowerConcentrated { alone: Vec<AgencyPowers> },
+    /// A governance account has delegated to code, or is a contract. `owner` is its agency, or else its address.
+    #[error("the governance account of {owner} has code")]
+    GovernanceAccountHasCode { owner: String },
     #[error("makes no blocks, although transactions have waited for half a minute")]
     ConsensusStalled,
     #[error("serves no client until its snapshot is loaded")]

@@ -99,6 +99,7 @@ mod tests {
         }
         genesis.committee.threshold = 50;
         let chain = ChainView {
+            hash: B256::ZERO,
             now: BlockTime { height: 7, unix_ms: 0 },
             governance: Governance::new(&genesis, B256::ZERO),
         };

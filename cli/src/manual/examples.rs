@@ -36,6 +36,7 @@ const MACHINE: &[&str] = &[
     "approvals",
     "vote 0xd7238db5a6f5 --as agency-b",
     "vote 0xd7238db5a6f5 --as agency-b --withdraw",
+    "vote --withdraw-all --as agency-b",
     "recover group-1 --sealers node-0,node-1 --as agency-a >group.1.recovery",
     "recover group-1 --restored --sealers node-0,node-1,node-2,node-3 --as agency-a >group.1.recovery",
     "console",

@@ -88,9 +88,8 @@ impl RecoverArgs {
     }
 }
 
-/// A local node that still has the group's ledger: its name, the governance state that it reports, and the hash of its
-/// newest block.
-type Survivor = (NodeName, ChainView, B256);
+/// A local node that still has the group's ledger: its name, and the governance state and newest block that it reports.
+type Survivor = (NodeName, ChainView);
 
 /// Returns the running member of a group that has the most blocks, or `None` if there is none.
 ///
@@ -110,17 +109,15 @@ async fn newest_survivor(
         let answer = backend
             .post(&name, &format!("/group/{id}"), &rpc::state_request(), Access::Public)
             .await;
-        match answer.and_then(|it| Ok((rpc::parse_state(&it)?, rpc::parse_hash(&it)?))) {
-            Ok((state, hash)) => survivors.push((name, state, hash)),
+        match answer.and_then(|it| Ok(rpc::parse_state(&it)?)) {
+            Ok(state) => survivors.push((name, state)),
             Err(error) => silent.push((name, GroupId::try_from(*id)?, error)),
         }
     }
-    let newest = survivors
-        .into_iter()
-        .min_by_key(|(_, state, _)| Reverse(state.now.height));
+    let newest = survivors.into_iter().min_by_key(|(_, state)| Reverse(state.now.height));
     // A node refuses the request until its ledger has the block that admitted it, but it still reports its height.
     if !silent.is_empty()
-        && let Some((_, state, _)) = newest.as_ref()
+        && let Some((_, state)) = newest.as_ref()
     {
         let status = NamespaceStatus::of(&backend.observe().await?);
         silent.retain(|(name, id, _)| {
@@ -223,7 +220,7 @@ async fn prepare(
         merge(&options.documents, context.genesis.genesis.cryptography)?
     };
     context.check(&document)?;
-    let (_, view, _) = &context.survivor;
+    let (_, view) = &context.survivor;
     let governance = &view.governance;
     for line in sealers::describe(&status, governance, &document) {
         output::note(line);
@@ -331,7 +328,7 @@ impl RecoveryContext {
     /// Fetches the newest quorum-recovery document that the group's chain has recorded. The document is in the first
     /// transaction of its block.
     async fn recorded(&self, backend: &dyn Backend) -> anyhow::Result<Recovery> {
-        let (node, view, _) = &self.survivor;
+        let (node, view) = &self.survivor;
         let newest = view.governance.recoveries().last().with_context(|| {
             format!(
                 "the {} blocks of group {} on Node {node} record no recovery; ask an agency whose nodes have more",
@@ -360,7 +357,8 @@ impl RecoveryContext {
             .collect::<anyhow::Result<_>>()?;
         let sealers = SealerSet::new(named.clone());
         ensure!(sealers.len() == named.len(), "--sealers names a node twice");
-        let (_, view, block) = &self.survivor;
+        let (_, view) = &self.survivor;
+        let block = &view.hash;
         Ok(Recovery {
             genesis: self.genesis.hash,
             group: self.genesis.genesis.group_id,
@@ -393,7 +391,8 @@ impl RecoveryContext {
     /// Validates a quorum-recovery document against the newest block of this namespace's nodes. Whether enough
     /// committee members have signed is not checked.
     fn check(&self, document: &Recovery) -> anyhow::Result<()> {
-        let (node, view, block) = &self.survivor;
+        let (node, view) = &self.survivor;
+        let block = &view.hash;
         let all_seats: BTreeSet<Address> = view.governance.seats().keys().copied().collect();
         let newest = (view.now.height, *block);
         let checked = view.governance.check_recovery(document, newest, &all_seats);

@@ -226,7 +226,8 @@ impl ReadAt for LocalFile {
 ///
 /// # Errors
 ///
-/// Fails if the file is not the snapshot that the genesis names, the node refuses a chunk, or the group makes no blocks.
+/// Fails if the file is not the snapshot that the genesis names, has an entry that the group refuses, the node refuses a
+/// chunk, or the group makes no blocks.
 pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> anyhow::Result<bool> {
     let member = Member::find(backend, &args.selection).await?;
     let name = &member.name;
@@ -238,6 +239,8 @@ pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> any
     let shown = || args.file.display().to_string();
     let reader =
         Reader::open(LocalFile(File::open(&args.file).with_context(shown)?), snapshot.hash).with_context(shown)?;
+    // A group that refuses a later chunk would stay half loaded.
+    reader.check(&member.genesis).with_context(shown)?;
     let count = reader.count();
     let mut progress = Progress::new();
     let mut reported = Instant::now();

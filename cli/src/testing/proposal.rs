@@ -30,7 +30,14 @@ pub(crate) fn propose(seen: &mut Observation, voter: Address, request: ChangeReq
         force: false,
     };
     governance.vote(now, voter, &ballot, now.height).unwrap();
-    seen.chains.insert(group, ChainView { now, governance });
+    seen.chains.insert(
+        group,
+        ChainView {
+            now,
+            hash: B256::ZERO,
+            governance,
+        },
+    );
     seen.groups.get_mut(&group).unwrap().genesis = Some(Arc::new(genesis));
     let name = |name: &str| AgencyName::new(name).unwrap();
     seen.index.accounts = [(name("bank-a"), OWN), (name("bank-b"), PARTNER)].into();

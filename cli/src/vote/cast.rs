@@ -8,7 +8,7 @@ use althing_planner::name::AgencyName;
 use althing_planner::pki::PrivateKey;
 use althing_planner::transaction::ChainTarget;
 use althing_types::Address;
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use serde::Serialize;
 
 use super::verification::check_verified;
@@ -51,7 +51,7 @@ impl Outcome {
 pub struct Voter {
     /// The agency's name or, for a key file, a name made from its account.
     name: AgencyName,
-    account: Address,
+    pub(super) account: Address,
     /// The key from the file, or `None` to sign with the agency's governance key.
     key: Option<PrivateKey>,
 }
@@ -135,14 +135,12 @@ pub fn build_transaction(
         let voted_in = given.with_context(missing)?.at.height;
         Call::Withdraw { subject, voted_in }
     } else {
-        Call::Vote {
-            ballot: ballot.clone(),
-            seen: view.now.height,
-        }
+        Call::Vote { ballot: ballot.clone() }
     };
     Ok(GovernanceTransaction {
         group: name.clone(),
         chain: ChainTarget::of(genesis, view),
+        block_hash: view.hash,
         agency: agency.clone(),
         subject: call.subject_text(&ballot.request.subject(), status.index.names()),
         call,
@@ -153,8 +151,8 @@ pub fn build_transaction(
 ///
 /// # Errors
 ///
-/// Fails if [`build_transaction`] cannot build the transaction, if it cannot be signed and submitted, or if no result
-/// appears within 30 seconds.
+/// Fails if [`build_transaction`] cannot build the transaction, if it cannot be signed and submitted, if the group
+/// refuses it, or if no result appears within 30 seconds.
 pub async fn cast(
     client: &StatusClient,
     status: &NamespaceStatus,
@@ -178,14 +176,10 @@ pub async fn cast(
     let mut newer = None;
     loop {
         // The receipt is read first, so that the state below includes its block.
-        let receipt = if is_access {
-            client
-                .read(newer.as_ref().unwrap_or(status), approval.group_id, &receipt_request)
-                .await
-                .ok()
-        } else {
-            None
-        };
+        let receipt = client
+            .read(newer.as_ref().unwrap_or(status), approval.group_id, &receipt_request)
+            .await;
+        let receipt = receipt.ok().as_ref().and_then(rpc::parse_receipt);
         let answer = client
             .read(newer.as_ref().unwrap_or(status), approval.group_id, &request)
             .await;
@@ -197,18 +191,20 @@ pub async fn cast(
                 .group(approval.group_id)
                 .and_then(|it| it.chain.clone()),
         };
-        let found = match (
-            view.zip(approval.ballot.as_ref()),
-            receipt.as_ref().and_then(rpc::parse_receipt),
-        ) {
-            (Some((view, ballot)), Some((code, reason))) => {
-                Some(access_outcome(&view.governance, ballot, code, &reason)?)
+        let found = match (view.zip(approval.ballot.as_ref()), &receipt) {
+            (Some((view, ballot)), Some((code, reason))) if is_access => {
+                Some(access_outcome(&view.governance, ballot, *code, reason)?)
             }
-            (Some((view, ballot)), None) if !is_access => outcome(&view.governance, ballot, &account, withdraw),
+            (Some((view, ballot)), _) if !is_access => outcome(&view.governance, ballot, &account, withdraw),
             _ => None,
         };
         if let Some(outcome) = found {
             return Ok(outcome);
+        }
+        if let Some((code @ ..0, reason)) = receipt {
+            bail!(
+                "the group refused the vote with code {code} ({reason}); docs/spec/governance.md explains the reasons"
+            );
         }
         ensure!(
             started.elapsed() < TIMEOUT,

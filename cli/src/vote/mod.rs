@@ -7,6 +7,7 @@ mod render;
 #[cfg(test)]
 mod tests;
 mod verification;
+mod void;
 
 use std::time::{Duration, Instant};
 
@@ -23,6 +24,7 @@ use crate::terminal::paint::Painter;
 pub use cast::{Outcome, Voter, build_transaction, cast, outcome};
 pub use verification::Verification;
 pub(crate) use verification::{Unverified, check_verified};
+pub(crate) use void::void_earlier_votes;
 
 /// The minimum number of hex digits of a governance change's id that the user must give to select that change.
 const ID_LETTERS_MIN: usize = 6;
@@ -34,7 +36,8 @@ const QUORUM_WAIT: Duration = Duration::from_secs(10);
 #[derive(Debug, Args)]
 pub struct VoteArgs {
     /// The id of the change, or a prefix of it, as listed by approvals
-    change: String,
+    #[arg(required_unless_present = "withdraw_all")]
+    change: Option<String>,
     /// The agency that votes [default: the only one that has a seat and has not voted]
     #[arg(long = "as", value_name = "AGENCY")]
     agency: Option<String>,
@@ -44,6 +47,9 @@ pub struct VoteArgs {
     /// Withdraw the vote instead of casting it
     #[arg(long)]
     withdraw: bool,
+    /// Withdraw all open votes of the agency in every group, and void the votes that it has signed but not yet sent
+    #[arg(long, requires = "agency", conflicts_with_all = ["change", "withdraw", "key"])]
+    withdraw_all: bool,
 }
 
 /// Prints the changes that are open to a vote. Returns false if no group's governance state could be read.
@@ -86,11 +92,15 @@ fn warn_of_gaps(status: &NamespaceStatus) -> usize {
 ///
 /// Fails if the arguments do not identify exactly one change and one agency, or if the vote is not committed.
 pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyhow::Result<bool> {
+    let change = match (&args.change, &args.agency) {
+        (None, Some(agency)) if args.withdraw_all => return withdraw_all(client, agency, format).await,
+        (change, _) => change.as_deref().unwrap_or_default(),
+    };
     let mut status = client.fetch().await?;
     if warn_of_gaps(&status) == 0 {
         return Ok(false);
     }
-    let id = find(&status, &args.change)?.group_id;
+    let id = find(&status, change)?.group_id;
     let lacks_quorum = |status: &NamespaceStatus| status.group(id).is_some_and(GroupState::lacks_quorum);
     let started = Instant::now();
     if lacks_quorum(&status) {
@@ -103,7 +113,7 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
         tokio::time::sleep(cast::POLL_INTERVAL).await;
         status = client.fetch().await?;
     }
-    let approval = find(&status, &args.change)?;
+    let approval = find(&status, change)?;
     let voter = match &args.key {
         Some(file) => key_file::read(KeyPurpose::Account, file)
             .and_then(Voter::with_key)
@@ -130,6 +140,19 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
         Format::Table => output::text(&format!("{}\n", outcome.describe(approval, status.index.names())))?,
     }
     Ok(true)
+}
+
+/// Voids the earlier votes of `agency`, and prints the result for each group. Returns false if that failed in any group.
+async fn withdraw_all(client: &StatusClient, agency: &str, format: Format) -> anyhow::Result<bool> {
+    let groups = void_earlier_votes(client, &AgencyName::new(agency)?).await?;
+    match format {
+        Format::Json => output::json(&groups)?,
+        Format::Table if groups.is_empty() => output::line_to_stderr(&format!("{agency} has no seat in any group")),
+        Format::Table => groups
+            .iter()
+            .try_for_each(|group| output::text(&format!("{group}\n")))?,
+    }
+    Ok(groups.iter().all(|group| group.error.is_none()))
 }
 
 /// Finds the pending governance change whose id begins with `text`. Fails if the prefix is too short or does not match

@@ -48,6 +48,7 @@ impl Peer {
     pub async fn join(&self, consortium: &Consortium) -> anyhow::Result<()> {
         let rpc = &self.rpc;
         let seat = consortium.governance("agency-a", rpc).await?;
+        let seat = seat.in_fisco_format(rpc.height().await?)?;
         let node = self.network.node_id().to_string();
         let call = addObserverCall { node }.abi_encode();
         let (raw, hash) = seat.sign(0, TxKind::Call(CONSENSUS_CONTRACT), call.into(), 5_000_000);

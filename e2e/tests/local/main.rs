@@ -22,6 +22,7 @@ mod faults;
 mod faulty_transactions;
 mod genesis;
 mod go_sdk;
+mod held_votes;
 mod home_chain;
 mod hostile;
 mod hsm;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use alloy_primitives::{Address, TxKind, address};
+use alloy_primitives::{Address, Bytes, TxKind, address};
 use alloy_sol_types::{SolCall, sol};
 use althing_e2e::{Account, Consortium, Manifests, Member, Rpc, SeededRng, until};
+use althing_governance::{Ballot, ChangeRequest, Role, SeenBlock, abi};
 use serde_json::json;
 use tokio::process::Child;
 
@@ -28,11 +29,34 @@ pub(crate) async fn listed(rpc: &Rpc, method: &str) -> Vec<String> {
     rpc.call(method, json!([1])).await.unwrap_or_default()
 }
 
-pub(crate) async fn send(rpc: &Rpc, account: &Account, nonce: u64, input: Vec<u8>) {
-    let (raw, hash) = account.sign(nonce, TxKind::Call(CONSENSUS), input.into(), GAS);
+/// Returns the newest block, as a call of a seat at 0x1100 names it.
+pub(crate) async fn newest_block(rpc: &Rpc) -> SeenBlock {
+    let height = rpc.height().await.unwrap();
+    let header: serde_json::Value = rpc
+        .call("eth_getHeaderByNumber", json!([format!("{height:#x}")]))
+        .await
+        .unwrap();
+    let hash = header["hash"].as_str().unwrap().parse().unwrap();
+    SeenBlock { height, hash }
+}
+
+/// Sends a vote to FISCO's consensus contract, and waits for its receipt. Each vote of an account needs another `random_id`.
+pub(crate) async fn send(rpc: &Rpc, account: &Account, random_id: u64, input: Vec<u8>) {
+    let account = account.in_fisco_format(rpc.height().await.unwrap()).unwrap();
+    let (raw, hash) = account.sign(random_id, TxKind::Call(CONSENSUS), input.into(), GAS);
     rpc.send_raw(&raw).await.unwrap();
     let receipt = rpc.mined(hash, Duration::from_secs(20)).await.unwrap();
     assert_eq!(receipt.status, "0x1");
+}
+
+/// Encodes a vote at 0x1100 for the first change of its subject.
+pub(crate) fn first_vote(request: ChangeRequest, seen: SeenBlock) -> Bytes {
+    let ballot = Ballot {
+        request,
+        number: 1,
+        force: false,
+    };
+    abi::vote(&ballot, seen)
 }
 
 pub(crate) fn id(member: &Member) -> String {
@@ -121,9 +145,10 @@ async fn two_removals_in_one_block_take_two_and_the_group_goes_on() {
     let scene = Scene::start().await;
     let leaving = [id(&scene.nodes[2]), id(&scene.nodes[3])];
     let mut hashes = vec![];
+    let seen = newest_block(&scene.rpc).await;
     for (nonce, node) in (0..).zip(&leaving) {
-        let call = removeCall { node: node.clone() }.abi_encode();
-        hashes.push(scene.seat.sign(nonce, TxKind::Call(CONSENSUS), call.into(), GAS));
+        let call = first_vote(ChangeRequest::Role(node.parse().unwrap(), Role::Free), seen);
+        hashes.push(scene.seat.sign(nonce, TxKind::Call(abi::ADDRESS), call, GAS));
     }
     // In the order of their nonces, so that the second waits for the first: the leader takes both at once.
     for (raw, _) in hashes.iter().rev() {
@@ -321,8 +346,13 @@ async fn membership_changes_survive_kills_at_random_points() {
         } else {
             addObserverCall { node }.abi_encode()
         };
-        let nonce = u64::try_from(round).unwrap();
-        let (raw, _) = scene.seat.sign(nonce, TxKind::Call(CONSENSUS), input.into(), GAS);
+        let seat = scene.seat.in_fisco_format(scene.rpc.height().await.unwrap()).unwrap();
+        let (raw, _) = seat.sign(
+            u64::try_from(round).unwrap(),
+            TxKind::Call(CONSENSUS),
+            input.into(),
+            GAS,
+        );
         scene.rpc.send_raw(&raw).await.unwrap();
         // Wherever the change is by then.
         tokio::time::sleep(dice.milliseconds(1_500)).await;

@@ -53,9 +53,8 @@ async fn chain(server: &Server, edition: Edition, state: StateKind) -> Consortiu
     pay(1).await;
     if edition == Edition::Standard {
         let seat = consortium.governance("agency-a", &rpc).await.unwrap();
-        let nonce = rpc.quantity("eth_getTransactionCount", serde_json::json!([seat.address(), "latest"]));
         let demotion = addObserverCall { node: id(&nodes[1]) };
-        send(&rpc, &seat, nonce.await.unwrap(), demotion.abi_encode()).await;
+        send(&rpc, &seat, 0, demotion.abi_encode()).await;
         let is_alone = || async { listed(&rpc, "getSealerList").await.len() == 1 };
         until("one sealer is left", BLOCK, is_alone).await.unwrap();
     }

@@ -239,9 +239,9 @@ impl<'a> Execution<'a> {
                 Err(reason) => return Ok(Err(PushRefusal::Invalid(reason))),
             },
         };
-        let gate = match self.gate {
+        let gate = match &self.gate {
             Some(gate) => gate,
-            None => *self
+            None => self
                 .gate
                 .insert(Gate::of(&self.rules, self.machine.ctx.journaled_state.database.reader)?),
         };

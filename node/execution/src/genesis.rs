@@ -66,6 +66,9 @@ fn add_accounts(changes: &mut ChangeSet, evm_hash: HashFn, accounts: &Accounts) 
         changes.accounts.insert(*address, Some(account));
         if !given.code.is_empty() {
             changes.code.insert(account.code_hash, given.code.clone());
+            changes
+                .storage
+                .insert(crate::system::imported_code_slot(*address), U256::ONE);
         }
         let words = given.storage.iter().map(|(key, value)| ((*address, *key), *value));
         changes.storage.extend(words);

@@ -133,8 +133,8 @@ impl Rules {
     }
 
     /// Returns the snapshot that the genesis names, if any.
-    pub(crate) const fn snapshot(&self) -> Option<Expected> {
-        self.snapshot
+    pub(crate) const fn snapshot(&self) -> Option<&Expected> {
+        self.snapshot.as_ref()
     }
 
     /// Returns the faults that a test program has planted, if any.

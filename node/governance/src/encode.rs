@@ -63,6 +63,14 @@ struct Document {
     recoveries: Option<Vec<RecoveredHeight>>,
     /// The number of changes of access rules that have passed; omitted while it is 0.
     access_changes: Option<u64>,
+    /// The seats that have recently voided their earlier calls; omitted while there are none.
+    voided: Option<Vec<VoidedRow>>,
+}
+
+#[derive(RlpEncodable, RlpDecodable)]
+struct VoidedRow {
+    account: Address,
+    height: u64,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -214,6 +222,7 @@ impl Governance {
             line: (!self.line.is_empty()).then(|| self.line.iter().map(place_row).collect()),
             recoveries: (!self.recoveries.is_empty()).then(|| self.recoveries.clone()),
             access_changes: Some(self.access_changes).filter(|count| *count != 0),
+            voided: (!self.voided.is_empty()).then(|| self.voided.iter().map(voided_row).collect()),
         };
         let mut bytes = vec![LAYOUT];
         if let Some(permissions) = PermissionsDocument::of(&self.permissions, &proposed) {
@@ -338,6 +347,12 @@ impl Document {
             line: self.line.into_iter().flatten().map(place).collect(),
             recoveries: self.recoveries.unwrap_or_default(),
             access_changes: self.access_changes.unwrap_or_default(),
+            voided: self
+                .voided
+                .into_iter()
+                .flatten()
+                .map(|row| (row.account, row.height))
+                .collect(),
             operators,
             frozen,
             permissions,
@@ -435,6 +450,13 @@ fn ended_row(((subject, account), height): (&(Subject, Address), &u64)) -> Ended
 
 fn ended(row: EndedRow) -> Result<((Subject, Address), u64), DecodeError> {
     Ok(((subject(row.kind, &row.subject)?, row.account), row.height))
+}
+
+fn voided_row((account, height): (&Address, &u64)) -> VoidedRow {
+    VoidedRow {
+        account: *account,
+        height: *height,
+    }
 }
 
 fn approved_row(found: &ApprovedChange) -> ApprovedRow {

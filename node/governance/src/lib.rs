@@ -20,7 +20,8 @@
 //!
 //! - `state` defines the state, with its parts in `records`, `role` and `time`. `encode` serialises it, and `size`
 //!   bounds a copy from an untrusted node.
-//! - `change` defines what can be voted on, and `vote` counts the votes.
+//! - `change` defines what can be voted on, and `vote` counts the votes. `seen` binds each call of a seat to a recent
+//!   block.
 //! - `membership`, `config`, `permissions` and `version` have the rules for roles, settings, permissions and the
 //!   protocol version.
 //! - `access` defines the rules about single contracts and tables that votes can change.
@@ -45,6 +46,7 @@ mod records;
 mod recovery;
 mod refusal;
 mod role;
+mod seen;
 mod size;
 mod state;
 mod time;
@@ -62,6 +64,7 @@ pub use proof::{PROOF_AGE_MS_MAX, PROOF_BLOCKS, Proof};
 pub use records::{Ballot, BlockedReason, Lease, Setting, Vote};
 pub use refusal::{GovernanceRefusal, RecoveryRefusal};
 pub use role::Role;
+pub use seen::{SEEN_BLOCKS, SEEN_MS, SeenBlock};
 pub use state::{Governance, GovernanceLimits};
 pub use time::{BlockTime, VOTE_MS, WAIT_MS_MAX};
 pub use version::AwaitedVersion;

@@ -83,6 +83,20 @@ pub enum GovernanceRefusal {
         /// The maximum age of a vote when it arrives, in blocks.
         accepted: u64,
     },
+    /// The call names a block by a height and a hash that this chain does not have.
+    #[error("the call names a block {0} that this chain does not have; sign it again on the newest block")]
+    UnknownBlock(u64),
+    /// The block with this height, which the call names, stopped being the newest one too long ago.
+    #[error("the call is based on block {0}, and has expired; sign it again on the newest block")]
+    CallExpired(u64),
+    /// The account has voided its earlier calls after this one was signed.
+    #[error("the call is based on block {seen}, but this account voided its calls in block {height}; sign it again")]
+    Voided {
+        /// The newest block height that the signer knew.
+        seen: u64,
+        /// The height of the block in which the account voided its calls.
+        height: u64,
+    },
     /// The call would exceed a limit on the size of the governance state.
     #[error("there are {found} {what}, at most {accepted} are accepted")]
     Full {
@@ -135,6 +149,9 @@ pub enum GovernanceRefusal {
     /// A frozen account cannot join the governance committee.
     #[error("{0} is frozen; unfreeze it before giving it a seat")]
     FrozenCannotHaveSeat(Address),
+    /// An account with a contract's code cannot join the governance committee, because it cannot send transactions.
+    #[error("{0} has a contract's code, so it could never vote; give the seat to an account without code")]
+    ContractCannotHaveSeat(Address),
     /// A quorum-recovery document was refused.
     #[error(transparent)]
     Recovery(#[from] RecoveryRefusal),
@@ -159,6 +176,10 @@ impl GovernanceRefusal {
             | Self::VersionMismatch { .. }
             | Self::StaleVote { .. }
             | Self::VoteTooOld { .. }
+            | Self::UnknownBlock(_)
+            | Self::CallExpired(_)
+            | Self::Voided { .. }
+            | Self::ContractCannotHaveSeat(_)
             | Self::Full { .. }
             | Self::ProofHeight { .. }
             | Self::NotAMember(_)

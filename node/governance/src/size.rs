@@ -43,6 +43,7 @@ impl Governance {
             + map_bytes(&self.config)
             + map_bytes(&self.counters)
             + map_bytes(&self.ended)
+            + map_bytes(&self.voided)
             + map_bytes(&self.lapsed)
             + map_bytes(&self.operators);
         let short = self.frozen.len() + self.line.len() + self.recoveries.len();

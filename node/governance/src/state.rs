@@ -62,6 +62,8 @@ pub struct Governance {
     /// Recently withdrawn or expired votes, each with the last height at which the account acted on the subject (the
     /// node, account or setting voted on).
     pub(crate) ended: BTreeMap<(Subject, Address), u64>,
+    /// The seats that have recently voided their earlier calls, each with the height of the block in which it did.
+    pub(crate) voided: BTreeMap<Address, u64>,
     /// The role changes that are approved but not yet fully applied, in the order in which they passed.
     pub(crate) approved: VecDeque<ApprovedChange>,
     /// For each node, its latest approved role change, if that expired before it was applied.
@@ -107,6 +109,7 @@ impl Governance {
             access_changes: 0,
             votes: BTreeMap::new(),
             ended: BTreeMap::new(),
+            voided: BTreeMap::new(),
             approved: VecDeque::new(),
             lapsed: BTreeMap::new(),
             proofs: BTreeMap::new(),
@@ -325,7 +328,7 @@ impl Governance {
             }
         }
         self.votes.retain(|_, votes| !votes.is_empty());
-        self.prune_ended(now);
+        self.prune_replay_records(now);
         let (kept, old): (VecDeque<_>, VecDeque<_>) =
             self.approved.drain(..).partition(|found| !found.at.is_expired(now));
         self.approved = kept;

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use althing_types::codec::SEALERS_MAX;
-use althing_types::{Address, BLOCK_LIMIT_BLOCKS, NodeId};
+use althing_types::{Address, NodeId};
 
 use crate::config::PROTOCOL_VERSION;
 use crate::records::{ApprovedChange, Ballot, Vote};
@@ -136,7 +136,7 @@ impl Governance {
 
     /// Refuses a governance vote that may be a replay. `seen`, the newest height that the voter knew, must not precede
     /// the account's last action on `subject`, nor the last committee change or recovery from quorum loss. It must also
-    /// be neither in the future nor more than `BLOCK_LIMIT_BLOCKS` old.
+    /// be neither in the future nor more than [`crate::SEEN_BLOCKS`] old.
     fn check_not_stale(
         &self,
         now: BlockTime,
@@ -144,14 +144,8 @@ impl Governance {
         subject: &Subject,
         seen: u64,
     ) -> Result<(), GovernanceRefusal> {
-        // A future height would pass every comparison below.
-        if seen > now.height {
-            return Err(GovernanceRefusal::Range {
-                what: "the newest block that was known",
-                found: seen,
-                accepted: "the height of an existing block",
-            });
-        }
+        // A future height would pass every comparison below, and `ended` does not reach back to an older one.
+        crate::seen::check_height(now, seen)?;
         let voted = self.vote_of(subject, account).map(|vote| vote.at.height);
         let ended = self.ended.get(&(subject.clone(), *account)).copied();
         let since = [
@@ -165,22 +159,7 @@ impl Governance {
         if let Some((height, what)) = late {
             return Err(GovernanceRefusal::StaleVote { seen, height, what });
         }
-        // `ended` reaches back only this far, so an older vote cannot be checked.
-        if now.height - seen > BLOCK_LIMIT_BLOCKS {
-            return Err(GovernanceRefusal::VoteTooOld {
-                seen,
-                height: now.height,
-                accepted: BLOCK_LIMIT_BLOCKS,
-            });
-        }
         Ok(())
-    }
-
-    /// Drops the records of withdrawn and expired votes that are more than `BLOCK_LIMIT_BLOCKS` old. They are kept to
-    /// detect replays, and a vote of that age is refused anyway.
-    pub(crate) fn prune_ended(&mut self, now: BlockTime) {
-        self.ended
-            .retain(|_, height| now.height.saturating_sub(*height) <= BLOCK_LIMIT_BLOCKS);
     }
 
     /// Starts a new committee epoch, after a committee change or a recovery from quorum loss. This discards all open
@@ -368,7 +347,7 @@ impl Governance {
         let found = open + ended.filter(|(found, of)| found != subject && of == account).count();
         if found >= GovernanceLimits::VOTES_OF_AN_ACCOUNT {
             return Err(GovernanceRefusal::Full {
-                what: "votes of this account, open or ended within 1000 blocks",
+                what: "votes of this account, open or ended within 256 blocks",
                 found,
                 accepted: GovernanceLimits::VOTES_OF_AN_ACCOUNT,
             });

@@ -30,6 +30,7 @@ pub(super) enum BackoffKey {
 pub(super) enum CallKey {
     Vote { subject: Subject, number: u64 },
     Withdraw(Subject),
+    WithdrawAll,
     Advance(ChangeId),
     RequestLease(NodeId),
     ReturnLease(NodeId),
@@ -76,6 +77,7 @@ impl BackoffKey {
                 number: ballot.number,
             },
             Call::Withdraw { subject, .. } => CallKey::Withdraw(subject.clone()),
+            Call::WithdrawAll => CallKey::WithdrawAll,
             Call::Advance(id) => CallKey::Advance(*id),
             Call::RequestLease(request) => CallKey::RequestLease(request.node),
             Call::ReturnLease { node, .. } => CallKey::ReturnLease(*node),
@@ -100,6 +102,7 @@ mod tests {
                     group: 1.try_into().unwrap(),
                     height,
                 },
+                block_hash: B256::ZERO,
                 agency: AgencyName::new("agency-a").unwrap(),
                 call: Call::ReturnLease {
                     node: NodeId::new([node; 64]),

@@ -106,6 +106,7 @@ pub(super) fn headline(symptom: &Symptom) -> String {
                 .collect();
             return format!("单个机构的控制力过大：{}", names.join("、"));
         }
+        Symptom::GovernanceAccountHasCode { owner } => return format!("{owner} 的治理账户带有代码"),
         Symptom::NoSpareSealer => "无法容忍任何故障",
         Symptom::KeysUnprotected => "没有已知的密钥备份",
         Symptom::NamespaceUnprotected => "一条 kubectl delete namespace 命令即可删除其密钥和账本",

@@ -24,6 +24,9 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         }
         SealersDown { .. } => "请联系这些节点所属的机构，并检查双方之间的地址和防火墙。",
         NoSpareSealer => "任何一个共识节点停止，群组就会停止出块。如果不能接受，请增加共识节点。",
+        GovernanceAccountHasCode { .. } => {
+            "如果这不是密钥持有者所为，则有他人使用过该密钥，或在群组的初始状态中放入了代码。请由委员会投票，将席位和权限转移到新的治理账户。"
+        }
         PowerConcentrated { .. } => {
             "单个机构即可独自出块、使群组分叉或决定投票。请让各机构拥有相同数量的共识节点和相同权重的席位；也可以在 `spec.local.acceptedPowers` 中明确接受现状。"
         }

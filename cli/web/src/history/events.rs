@@ -172,7 +172,7 @@ pub(super) fn request_of(transaction: &Value) -> Option<ChangeRequest> {
 
 #[cfg(test)]
 mod tests {
-    use althing_governance::Ballot;
+    use althing_governance::{Ballot, SeenBlock};
     use serde_json::json;
 
     use super::*;
@@ -189,7 +189,10 @@ mod tests {
                 number,
                 force,
             },
-            0,
+            SeenBlock {
+                height: 0,
+                hash: B256::ZERO,
+            },
         );
         let read = |to: Address, input: &[u8]| request_of(&json!({"to": to, "input": Bytes::copy_from_slice(input)}));
         assert_eq!(read(abi::ADDRESS, &own), Some(request.clone()));

@@ -227,7 +227,7 @@ impl<'a> Actor<'a> {
             force: matches!(request, ChangeRequest::Role(..)),
             request,
         };
-        self.send(abi::ADDRESS, abi::vote(&ballot, self.scene.height().await))
+        self.send(abi::ADDRESS, abi::vote(&ballot, self.scene.newest_block().await))
             .await;
     }
 

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use alloy_primitives::{Address, B256, Bytes, TxKind, U64};
 use althing_e2e::{Account, Consortium, Member, PATIENCE, until};
-use althing_governance::{Governance, abi};
+use althing_governance::fisco_abi::{LIFE_CYCLE, PERMISSION};
+use althing_governance::{Governance, SeenBlock, abi};
 use futures::future::join_all;
 use rustls::ClientConfig;
 use serde::de::DeserializeOwned;
@@ -175,6 +176,13 @@ impl Scene {
         self.query::<U64>("eth_blockNumber", &json!([])).await.to()
     }
 
+    pub(super) async fn newest_block(&self) -> SeenBlock {
+        let height = self.height().await;
+        let header: Value = self.query("eth_getHeaderByNumber", &json!([U64::from(height)])).await;
+        let hash = header["hash"].as_str().unwrap().parse().unwrap();
+        SeenBlock { height, hash }
+    }
+
     pub(super) async fn nonce(&self, account: &Account) -> u64 {
         let params = json!([account.address(), "latest"]);
         self.query::<U64>("eth_getTransactionCount", &params).await.to()
@@ -209,7 +217,16 @@ impl Scene {
         });
         let mut accepted = vec![];
         for account in &position.accounts {
-            let (raw, hash) = account.sign(self.nonce(account).await, to, input.clone(), GAS);
+            // A seat votes through FISCO's contracts only in FISCO's format. The height serves as a new randomid.
+            let (raw, hash) = if matches!(to.to(), Some(&(LIFE_CYCLE | PERMISSION))) {
+                let height = self.height().await;
+                account
+                    .in_fisco_format(height)
+                    .unwrap()
+                    .sign(height, to, input.clone(), GAS)
+            } else {
+                account.sign(self.nonce(account).await, to, input.clone(), GAS)
+            };
             if submit(&clients, &raw).await {
                 accepted.push(hash);
             } else {

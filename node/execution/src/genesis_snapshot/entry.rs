@@ -1,9 +1,11 @@
 //! The entries of a genesis snapshot, their encoding, and the rule for which are allowed.
 
+use std::sync::Arc;
+
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, LIFE_CYCLE, PARALLEL_CONFIG, PERMISSION, TABLE_FACTORY};
 use althing_types::codec::TRANSACTION_BYTES_MAX;
-use althing_types::genesis::{AccountFault, EvmHash, check_address, check_nonce};
+use althing_types::genesis::{AccountFault, EvmHash, GoverningAccounts, check_address, check_nonce};
 use althing_types::{Address, B256, Bytes, Genesis, U256};
 
 use crate::system::WriterList;
@@ -79,11 +81,12 @@ impl std::fmt::Display for Options {
 }
 
 /// The snapshot that a genesis names, and the properties of the group that the snapshot must fit.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Expected {
     pub(super) hash: B256,
-    pub(super) options: Options,
-    pub(super) has_committee: bool,
+    options: Options,
+    has_committee: bool,
+    governing: Arc<GoverningAccounts>,
 }
 
 impl Expected {
@@ -93,7 +96,39 @@ impl Expected {
             hash: snapshot.hash,
             options: Options::of(genesis),
             has_committee: !genesis.committee.seats.is_empty(),
+            governing: Arc::new(GoverningAccounts::of(genesis)),
         })
+    }
+
+    /// Decodes the entries of the chunk at `index`, and checks that they fit the group. The error is a message for users.
+    pub(super) fn entries(&self, index: u64, mut encoded: &[u8]) -> Result<Vec<Entry>, String> {
+        let mut entries = Vec::new();
+        while !encoded.is_empty() {
+            let entry = Entry::decode(&mut encoded);
+            let entry = entry.map_err(|error| format!("chunk {index} of the snapshot is invalid: {error}"))?;
+            self.check(&entry)?;
+            entries.push(entry);
+        }
+        Ok(entries)
+    }
+
+    fn check(&self, entry: &Entry) -> Result<(), String> {
+        match entry {
+            Entry::Options(source) if *source != self.options => Err(format!(
+                "the snapshot is of a group with {source}, and this group has {}; declare a new Group with the former",
+                self.options
+            )),
+            Entry::ContractWriters { .. } | Entry::TableWriters { .. } if !self.has_committee => Err(format!(
+                "the snapshot has {entry}, which only a committee can protect; declare a new Group with spec.genesis.committee"
+            )),
+            Entry::Account { address, code, .. } if !code.is_empty() => self.governing.check_code_at(address).map_err(|fault| {
+                format!(
+                    "the snapshot has code at {entry}: {fault} (`althing state convert --skip {address:#x}`), and declare a new Group \
+                     with the new snapshot"
+                )
+            }),
+            _ => Ok(()),
+        }
     }
 }
 
@@ -186,7 +221,8 @@ impl Entry {
         Ok(entry)
     }
 
-    /// Checks that a snapshot may have this entry. No allowed entry changes who governs the group or who may use it.
+    /// Checks that a snapshot may have this entry. No allowed entry changes who governs the group or who may use it, except
+    /// code at a seat or an administrator, which is refused once the group is known.
     pub fn check(&self) -> Result<(), EntryError> {
         let check_size = |bytes: &[u8]| {
             // The rest of an entry takes less than this.

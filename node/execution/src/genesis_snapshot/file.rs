@@ -9,9 +9,9 @@
 
 use std::io::{self, Write};
 
-use althing_types::{B256, Bytes};
+use althing_types::{B256, Bytes, Genesis};
 
-use super::entry::{ENTRY_BYTES_MAX, Entry};
+use super::entry::{ENTRY_BYTES_MAX, Entry, Expected};
 use super::load::ChunkCall;
 use super::tree::{Tree, leaf};
 
@@ -37,6 +37,9 @@ pub enum FileError {
     Damaged(u64),
     #[error("its hash is {found}, and the group's genesis names {expected}; use the file with that hash")]
     OtherHash { found: B256, expected: B256 },
+    /// The group would refuse an entry, for the given reason.
+    #[error("{0}")]
+    Refused(String),
 }
 
 /// Writes the file of a snapshot.
@@ -171,22 +174,44 @@ impl<R: ReadAt> Reader<R> {
         self.tree.leaves().len() as u64
     }
 
-    /// Returns the input of the transaction that loads the chunk at `index`.
+    /// Reads the whole snapshot, and checks each entry as the nodes of the group with this `genesis` will.
     ///
     /// # Errors
     ///
-    /// Fails if there is no such chunk, or it cannot be read or does not have its hash.
-    pub fn call(&self, index: u64) -> Result<Bytes, FileError> {
+    /// Fails if a chunk cannot be read, does not have its hash, or has an entry that the group refuses.
+    pub fn check(&self, genesis: &Genesis) -> Result<(), FileError> {
+        let expected = Expected::of(genesis);
+        let expected = expected.ok_or_else(|| FileError::Refused("the genesis names no snapshot".to_owned()))?;
+        for index in 0..self.count() {
+            expected
+                .entries(index, &self.chunk(index)?)
+                .map_err(FileError::Refused)?;
+        }
+        Ok(())
+    }
+
+    /// Returns the encoded entries of the chunk at `index`, after verifying their hash.
+    fn chunk(&self, index: u64) -> Result<Vec<u8>, FileError> {
         let at = index as usize;
         let expected = self.tree.leaves().get(at).ok_or(FileError::Damaged(index))?;
         let entries = self.source.read(self.offsets[at]..self.offsets[at + 1])?;
         if leaf(&entries) != *expected {
             return Err(FileError::Damaged(index));
         }
+        Ok(entries)
+    }
+
+    /// Returns the input of the transaction that loads the chunk at `index`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if there is no such chunk, or it cannot be read or does not have its hash.
+    pub fn call(&self, index: u64) -> Result<Bytes, FileError> {
+        let entries = self.chunk(index)?;
         let call = ChunkCall {
             index,
             count: self.count(),
-            proof: self.tree.proof(at),
+            proof: self.tree.proof(index as usize),
             entries: entries.into(),
         };
         Ok(alloy_rlp::encode(call).into())

@@ -34,7 +34,7 @@ pub(super) struct ChunkCall {
 }
 
 /// Decides which transactions a genesis snapshot allows in the block after a given state.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Gate(Option<(Expected, Progress)>);
 
 /// What a block does with a valid transaction.
@@ -49,7 +49,7 @@ impl Gate {
     /// Reads the progress from `state`, unless the genesis names no snapshot.
     pub fn of(rules: &Rules, state: &dyn StateReader) -> Result<Self, StateError> {
         let with_progress = |named| Ok((named, Progress::of(state)?));
-        rules.snapshot().map(with_progress).transpose().map(Self)
+        rules.snapshot().cloned().map(with_progress).transpose().map(Self)
     }
 
     /// Checks a transaction for the pool, against the `state` of this gate. Returns whether it loads a chunk. Any account may
@@ -71,7 +71,7 @@ impl Gate {
 
     /// Returns what a block does with a transaction, or why it cannot have it.
     pub(crate) fn check(&self, recovered: &RecoveredTransaction) -> Result<Treatment, InvalidReason> {
-        let Some((expected, progress)) = self.0 else {
+        let Some((expected, progress)) = &self.0 else {
             return Ok(Treatment::Execute);
         };
         let transaction = &recovered.transaction;
@@ -86,7 +86,7 @@ impl Gate {
         // A FISCO transaction without value changes no account, so the snapshot's accounts are all that there are.
         let environment = of_envelope(transaction, recovered.sender, 0);
         if transaction.fisco().is_none() || !environment.value.is_zero() {
-            return Err(InvalidReason::Loading(progress));
+            return Err(InvalidReason::Loading(*progress));
         }
         if is_chunk {
             Chunk::verify(&environment.data, expected).map(Treatment::Load)
@@ -95,7 +95,7 @@ impl Gate {
         } else if system::is_of_a_node(&environment) {
             Ok(Treatment::Skip)
         } else {
-            Err(InvalidReason::Loading(progress))
+            Err(InvalidReason::Loading(*progress))
         }
     }
 }
@@ -111,31 +111,15 @@ pub(crate) struct Chunk {
 }
 
 impl Chunk {
-    fn verify(input: &[u8], expected: Expected) -> Result<Self, InvalidReason> {
-        let Expected { hash, options, .. } = expected;
+    fn verify(input: &[u8], expected: &Expected) -> Result<Self, InvalidReason> {
+        let hash = expected.hash;
         let is_proven =
             |call: &ChunkCall| proven_hash(leaf(&call.entries), call.index, call.count, &call.proof) == Some(hash);
         let call = alloy_rlp::decode_exact(input).ok().filter(is_proven);
         let call = call.ok_or_else(|| InvalidReason::Other(format!("the input is no chunk of the snapshot {hash}")))?;
-        let mut rest = &call.entries[..];
-        let mut entries = Vec::new();
-        while !rest.is_empty() {
-            let invalid =
-                |error| InvalidReason::Other(format!("chunk {} of the snapshot is invalid: {error}", call.index));
-            match Entry::decode(&mut rest).map_err(invalid)? {
-                Entry::Options(source) if source != options => {
-                    return Err(InvalidReason::Other(format!(
-                        "the snapshot is of a group with {source}, and this group has {options}; declare a new Group with the former"
-                    )));
-                }
-                entry @ (Entry::ContractWriters { .. } | Entry::TableWriters { .. }) if !expected.has_committee => {
-                    return Err(InvalidReason::Other(format!(
-                        "the snapshot has {entry}, which only a committee can protect; declare a new Group with spec.genesis.committee"
-                    )));
-                }
-                entry => entries.push(entry),
-            }
-        }
+        let entries = expected
+            .entries(call.index, &call.entries)
+            .map_err(InvalidReason::Other)?;
         let mut coins = U256::ZERO;
         for entry in &entries {
             if let Entry::Account { balance, .. } = entry {
@@ -154,6 +138,9 @@ impl Chunk {
     /// Returns the work (metered execution time) of loading the chunk.
     pub(crate) fn work(&self, state: StateKind) -> u64 {
         let writes: usize = self.entries.iter().map(Entry::writes).sum();
+        // Each account with code is also marked as imported.
+        let has_code = |entry: &&Entry| matches!(entry, Entry::Account { code, .. } if !code.is_empty());
+        let writes = writes + self.entries.iter().filter(has_code).count();
         // The bytes are hashed for the proof, and again as code or rows.
         (writes as u64 + 2) * (READ_WORK + WordChange::work(state))
             + self.bytes as u64 * BYTE_WORK
@@ -222,6 +209,8 @@ fn apply_entry(host: &mut Host<'_>, entry: Entry) -> Result<(), StateError> {
             if !code.is_empty() {
                 account.set_nonce(nonce);
                 account.set_code(hash, bytecode(code));
+                let (contract, slot) = system::imported_code_slot(address);
+                write_slot(host, contract, slot, U256::ONE)?;
             } else if account.account().info.is_empty_code_hash() {
                 // A predeployed contract at this address stays, and so does the nonce that `write_slot` has given.
                 account.set_nonce(nonce.max(account.nonce()));

@@ -1,16 +1,15 @@
 //! Checks and applies changes of access rules: whether a contract is frozen, who manages it, and who may write to a
 //! table. The governance state counts the votes on these rules, but does not store the rules themselves.
 
-use althing_governance::{AccessRule, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal};
+use althing_governance::{AccessRule, ChangeRequest, Governance, GovernanceOutcome};
 
 use super::budget::ContractError;
 use super::call::{Call, Reply};
 use super::codes::{encode_code, reply};
+use super::governance_state::VoteResult;
 use super::managers::{self, Authority};
 use super::storage::Storage;
 use super::{governance_state, table_writers};
-
-type VoteResult = Result<GovernanceOutcome, GovernanceRefusal>;
 
 /// A request to set or clear an access rule.
 pub(super) struct AccessChange {
@@ -61,12 +60,12 @@ impl AccessChange {
         &self,
         governance: &mut Governance,
         call: &mut Call<'_, '_>,
-        cast: impl FnOnce(&mut Governance, &Call<'_, '_>, ChangeRequest) -> VoteResult,
+        cast: impl FnOnce(&mut Governance, &mut Call<'_, '_>, ChangeRequest) -> Result<VoteResult, ContractError>,
     ) -> Result<Result<VoteResult, i32>, ContractError> {
         if let Some(code) = self.check(governance, &mut call.storage(), Authority::Vote)? {
             return Ok(Err(code));
         }
-        let outcome = cast(governance, call, ChangeRequest::Access(self.rule.clone(), self.is_set));
+        let outcome = cast(governance, call, ChangeRequest::Access(self.rule.clone(), self.is_set))?;
         if outcome == Ok(GovernanceOutcome::Passed) {
             self.apply(&mut call.storage(), Authority::Vote)?;
         }

@@ -97,10 +97,10 @@ impl<'a> Call<'_, 'a> {
     }
 
     /// Returns the account that acts as a governance committee member in this call: the transaction's signer. Fails if
-    /// the call came through another contract (ADR 0068), except in a group without a committee, where any account may
-    /// decide.
+    /// the call came through other code (ADR 0068), except in a group without a committee, where any account may decide.
     pub(super) fn voter(&self, governance: &Governance) -> Result<Address, GovernanceRefusal> {
-        if self.caller == self.signer() || governance.seats().is_empty() {
+        // Comparing the caller with the signer would admit code to which the signer has delegated (EIP-7702).
+        if self.is_transaction_to(self.address) || governance.seats().is_empty() {
             Ok(self.signer())
         } else {
             Err(GovernanceRefusal::NoSeat(self.caller))

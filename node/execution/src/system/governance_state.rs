@@ -12,7 +12,7 @@ use super::budget::{Budget, ContractError};
 use super::call::{Call, Reply};
 use super::governance_layout::MalformedGovernance;
 use super::permits::VotedPermits;
-use super::storage::READ_GAS;
+use super::storage::{AddressKind, READ_GAS};
 use super::{events, governance_layout};
 use crate::host::Host;
 use crate::prices;
@@ -20,6 +20,13 @@ use crate::prices;
 const CALL_GAS: u64 = 3_000;
 /// The gas for each storage slot of the governance state that a call changes.
 const WRITE_GAS: u64 = 5_000;
+/// The revert message of a seat's vote through one of FISCO's contracts in Ethereum's format. Its wording is part of the
+/// protocol.
+const ETHEREUM_FORMAT: &str = "a vote through this contract must be a transaction in FISCO's format, because one in Ethereum's \
+                               format never expires; use the console or a FISCO SDK, or vote at 0x1100";
+
+/// The result of a vote or another call of a seat, according to the rules of governance.
+pub(super) type VoteResult = Result<GovernanceOutcome, GovernanceRefusal>;
 
 impl From<MalformedGovernance> for ContractError {
     fn from(_: MalformedGovernance) -> Self {
@@ -110,11 +117,37 @@ fn write(
 /// Casts a governance vote that came through one of FISCO's contracts. A vote normally names the change's sequence
 /// number and the block that the voter last saw. FISCO's functions have neither argument, so the next number for the
 /// vote's subject and the current block are used.
+///
+/// Only the transaction's `blockLimit` makes such a vote expire, so the call reverts if a seat uses Ethereum's format.
 pub(super) fn vote(
     governance: &mut Governance,
-    env: &Call<'_, '_>,
+    env: &mut Call<'_, '_>,
     request: ChangeRequest,
-) -> Result<GovernanceOutcome, GovernanceRefusal> {
-    let account = env.voter(governance)?;
-    governance.vote_for_next(env.now(), account, request)
+) -> Result<VoteResult, ContractError> {
+    let account = match env.voter(governance) {
+        Ok(account) => account,
+        Err(refusal) => return Ok(Err(refusal)),
+    };
+    if governance.seats().contains_key(&account) && !env.context.chain.is_fisco {
+        return Err(ContractError::Exception(ETHEREUM_FORMAT.to_owned()));
+    }
+    if let Err(refusal) = check_new_seat(governance, env, &request)? {
+        return Ok(Err(refusal));
+    }
+    Ok(governance.vote_for_next(env.now(), account, request))
+}
+
+/// Refuses a request that gives a seat to a contract. Such a seat could never vote, but its weight would count.
+pub(super) fn check_new_seat(
+    governance: &Governance,
+    env: &mut Call<'_, '_>,
+    request: &ChangeRequest,
+) -> Result<Result<(), GovernanceRefusal>, ContractError> {
+    if let ChangeRequest::Weight(account, 1..) = *request
+        && governance.seats().contains_key(&env.signer())
+        && matches!(env.address_kind(account)?, AddressKind::Contract | AddressKind::System)
+    {
+        return Ok(Err(GovernanceRefusal::ContractCannotHaveSeat(account)));
+    }
+    Ok(Ok(()))
 }

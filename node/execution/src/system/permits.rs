@@ -59,6 +59,12 @@ fn column_slot(permission: Permission, administrator: Address) -> U256 {
     slot_of(&[b"column", &[permission as u8], administrator.as_slice()])
 }
 
+/// Returns the contract and the slot that mark `account` as having got its code from the genesis or its snapshot. Such code
+/// never acts as an administrator, because its supplier could have put it at the address of somebody else's key.
+pub(crate) fn imported_code_slot(account: Address) -> (Address, U256) {
+    (PERMISSION, slot_of(&[b"imported", account.as_slice()]))
+}
+
 /// Reads the mask of the account bits that currently grant `permission`. It is zero if everyone has the permission.
 pub(super) fn mask<W: StorageReader>(storage: &mut W, permission: Permission) -> Result<U256, W::Error> {
     storage.read(PERMISSION, mask_slot(permission))

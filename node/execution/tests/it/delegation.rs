@@ -13,7 +13,8 @@ use althing_execution::{
     InvalidReason, LIFE_CYCLE, Limit, PERMISSION, PushOutcome, Rules, call, check_stateless, create_access_list,
     decode_revert_reason, estimate_gas, execute_block, is_replay_protected, status,
 };
-use althing_governance::abi::aliveCall;
+use althing_governance::abi::Lists::addAccountsCall;
+use althing_governance::abi::{aliveCall, decode_result, withdrawAllCall};
 use althing_governance::fisco_abi::Cns;
 use althing_types::call::{BlockOverrides, CallRequest, StateOverrides};
 use althing_types::genesis::EvmHash;
@@ -23,7 +24,7 @@ use althing_types::{Address, Bytes, FiscoRequest, RecoveredTransaction, StateRea
 use crate::suite::lifecycle::{freeze, unfreeze};
 use crate::suite::permission::{grant_write, insert};
 use crate::suite::support::*;
-use crate::suite::system::Chain;
+use crate::suite::system::{BLOCK, Chain};
 
 sol! {
     function grantCommitteeMember(address user) returns (int256);
@@ -405,18 +406,29 @@ fn delegation_lends_neither_a_write_right_nor_a_seat() {
         CHAIN_GOVERNANCE,
         &grantCommitteeMemberCall { user: owner() }.abi_encode(),
     );
-    let voter = chain.deploy(sender(7), &proxy(CHAIN_GOVERNANCE));
+    let voter = chain.deploy(sender(7), &forwarder(GOVERNANCE));
     chain.delegate(8, voter);
     let before = chain.group();
-    let vote = grantOperatorCall { user: sender(9) }.abi_encode();
-    chain.call(sender(8), owner(), vote.clone());
-    assert_eq!(chain.group(), before);
-    // The proxy reverts because the word at 64 is not zero, and the vote with it.
-    let reverting = [vote.clone(), vec![1; 60]].concat();
-    assert_eq!(chain.call(owner(), owner(), reverting).0, status::REVERT);
-    assert_eq!(chain.group(), before);
-    chain.call(owner(), owner(), vote);
-    assert_ne!(chain.group(), before);
+    let call = withdrawAllCall::new((chain.height, BLOCK)).abi_encode();
+    for signer in [sender(8), owner()] {
+        let (_, output, _) = chain.call(signer, owner(), call.clone());
+        assert_eq!(decode_result(&output).unwrap().1, "NoSeat");
+        assert_eq!(chain.group(), before);
+    }
+    chain.call(owner(), GOVERNANCE, call);
+    assert_ne!(chain.group(), before, "the delegation does not silence the seat");
+}
+
+#[test]
+fn delegate_of_an_administrator_changes_no_list() {
+    let (mut chain, _) = delegated(&forwarder(PERMISSION));
+    chain.permit(Permission::Deploy, &format!("administrator/{:#x}", owner()));
+    let add = addAccountsCall::new(("deploy".into(), vec![sender(8)])).abi_encode();
+    for signer in [sender(8), owner()] {
+        let (_, output, _) = chain.call(signer, owner(), add.clone());
+        assert!(String::from_utf8_lossy(&output).contains("is a delegation"), "{output}");
+    }
+    assert_eq!(chain.call(owner(), PERMISSION, add).1[..], word(1));
 }
 
 #[test]

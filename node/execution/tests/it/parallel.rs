@@ -349,7 +349,8 @@ impl World {
                 let table = ["t", "goods", "notes", "_sys_cns_"][self.below(4) as usize];
                 (to, input) = (Some(PERMISSION), table_grant(table, self.below(4) == 0));
             }
-            if let (Some(to), 40..) = (to, kind) {
+            // Kind 5 is the seat, which must vote in FISCO's format.
+            if let (Some(to), 5 | 40..) = (to, kind) {
                 offered.push(fisco(from, if kind == 40 { 0 } else { index }, to, input));
                 continue;
             }
@@ -459,7 +460,7 @@ fn handles_names_and_table_grants_succeed_and_are_adopted() {
     for (nonce, (to, input)) in (0..).zip(calls.chain(grants).collect::<Vec<_>>()) {
         let other = |number| Tx::call(user(number), nonce, world.counters[1], count(number, 0)).make();
         let mut transactions: Vec<_> = (0..32).map(other).collect();
-        transactions.insert(5, Tx::call(sender(1), nonce, to, input).gas(1_000_000).make());
+        transactions.insert(5, fisco(sender(1), nonce, to, input));
         let (executed, report) = verify(&workers, &world.chain.state, &transactions).unwrap();
         assert!(has_effect(&executed.receipts[5]), "call {nonce}");
         // The first transaction of a block never runs ahead.

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use althing_governance::{
-    Change, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, Role, Subject, SystemConfig, VOTE_MS, Value,
+    Change, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, Role, SEEN_BLOCKS, Subject, SystemConfig,
+    VOTE_MS, Value,
 };
 use althing_types::B256;
 
@@ -133,7 +134,7 @@ fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
         .withdraw(fixture.now, account(1), &subject, voted_in)
         .unwrap();
     let height = fixture.now.height;
-    for blocks in [0, 1, 998] {
+    for blocks in [0, 1, SEEN_BLOCKS - 2] {
         fixture.now.height = height + blocks;
         for seen in [seen, voted_in] {
             let what = "this account's vote on it ended";
@@ -166,16 +167,16 @@ fn ended_vote_is_kept_while_earlier_votes_are_accepted() {
         .group
         .withdraw(fixture.now, account(1), &subject, height)
         .unwrap();
-    fixture.now.height = height + 1_000;
+    fixture.now.height = height + SEEN_BLOCKS - 1;
     assert!(matches!(
         fixture.vote_as_of(1, observer(9), seen),
         Err(GovernanceRefusal::StaleVote { .. })
     ));
     // Then it is forgotten, and so is whoever decided before it.
-    fixture.now.height = height + 1_001;
+    fixture.now.height = height + SEEN_BLOCKS + 1;
     for seen in [0, seen, height] {
-        let height = height + 1_001;
-        let accepted = 1_000;
+        let height = height + SEEN_BLOCKS + 1;
+        let accepted = SEEN_BLOCKS;
         assert_eq!(
             fixture.vote_as_of(1, observer(9), seen),
             Err(GovernanceRefusal::VoteTooOld { seen, height, accepted })
@@ -262,7 +263,7 @@ fn votes_that_ended_lately_take_the_room_of_open_ones() {
     );
     // On the same subjects there is room.
     fixture.vote(1, observer(100)).unwrap();
-    fixture.now.height += 1_001;
+    fixture.now.height += SEEN_BLOCKS + 1;
     fixture.vote(1, observer(200)).unwrap();
 }
 

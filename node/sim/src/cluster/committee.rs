@@ -2,7 +2,9 @@
 
 use alloy_primitives::TxKind;
 use althing_execution::GOVERNANCE;
-use althing_governance::{Ballot, ChangeRequest, Governance, PROTOCOL_VERSION, Role, SNAPSHOT_INTERVAL, Subject, abi};
+use althing_governance::{
+    Ballot, ChangeRequest, Governance, PROTOCOL_VERSION, Role, SNAPSHOT_INTERVAL, SeenBlock, Subject, abi,
+};
 use althing_types::NodeId;
 
 use super::process::NEXT_RELEASE;
@@ -145,7 +147,11 @@ impl Cluster {
             request,
             force,
         };
-        let input = abi::vote(&ballot, head.height());
+        let seen = SeenBlock {
+            height: head.height(),
+            hash: head.hash,
+        };
+        let input = abi::vote(&ballot, seen);
         let mut votes = Vec::new();
         for account in accounts {
             if !state.has_voted(&self.plan.crypto.account(*account).address(), &ballot) {

@@ -318,7 +318,7 @@ fn certificates_above_a_recovery_are_verified_in_its_domain() {
     server.connection("node", &sealer.file("store")).unwrap();
     let node = start(&sealer, STORED);
     is_ready(&node);
-    let mut account = Account::new(&node, 1);
+    let mut account = Account::new(&node, 1).in_fisco_format();
     emit(&mut account);
     recover(&node, &[&sealer]);
     let joining = addObserverCall {

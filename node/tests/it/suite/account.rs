@@ -45,6 +45,8 @@ pub(crate) struct Account<'a> {
     pub(crate) running: &'a Running,
     key: Arc<dyn AccountKey>,
     pub(crate) nonce: u64,
+    /// Whether it signs in FISCO's format.
+    is_fisco: bool,
 }
 
 impl<'a> Account<'a> {
@@ -53,38 +55,40 @@ impl<'a> Account<'a> {
             running,
             key: account_key(number),
             nonce: 0,
+            is_fisco: edition() == Edition::Sm,
         }
+    }
+
+    /// Returns the same account, signing in FISCO's format. A seat needs that to vote through FISCO's contracts.
+    pub(crate) fn in_fisco_format(self) -> Self {
+        Self { is_fisco: true, ..self }
     }
 
     /// A signed transaction in hex, with the next number, which it does not use up.
     pub(crate) fn sign(&self, to: TxKind, input: Vec<u8>, gas_limit: u64) -> String {
         let input = input.into();
-        match edition() {
-            Edition::Standard => {
-                let transaction = TxLegacy {
-                    chain_id: Some(CHAIN_ID * 32_768 + GROUP_ID),
-                    nonce: self.nonce,
-                    gas_price: 0,
-                    gas_limit,
-                    to,
-                    value: U256::ZERO,
-                    input,
-                };
-                signed_as_ethereums(&*self.key, transaction)
-            }
-            Edition::Sm => {
-                let request = FiscoRequest {
-                    random_id: U256::from(self.nonce),
-                    block_limit: 500,
-                    to,
-                    input,
-                    chain_id: CHAIN_ID,
-                    group_id: GROUP_ID,
-                    ..FiscoRequest::default()
-                };
-                signed(&*self.key, request)
-            }
+        if self.is_fisco {
+            let request = FiscoRequest {
+                random_id: U256::from(self.nonce),
+                block_limit: 500,
+                to,
+                input,
+                chain_id: CHAIN_ID,
+                group_id: GROUP_ID,
+                ..FiscoRequest::default()
+            };
+            return signed(&*self.key, request);
         }
+        let transaction = TxLegacy {
+            chain_id: Some(CHAIN_ID * 32_768 + GROUP_ID),
+            nonce: self.nonce,
+            gas_price: 0,
+            gas_limit,
+            to,
+            value: U256::ZERO,
+            input,
+        };
+        signed_as_ethereums(&*self.key, transaction)
     }
 
     /// Sends a transaction and gives its hash, or why it is refused.

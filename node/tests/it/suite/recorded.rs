@@ -154,6 +154,7 @@ fn record(to: &Path, consensus: &str, state: &str) {
     let save = DagTransfer::userSaveCall::new(("ada".into(), U256::ONE));
     mined(&mut account, DAG_TRANSFER.into(), save.abi_encode());
     recover(&running, &[&sealer]);
+    let mut account = account.in_fisco_format();
     set_value(&mut account, "tx_count_limit", "500");
     let node = observer.node_id;
     mined(&mut account, CONSENSUS.into(), addObserverCall { node }.abi_encode());

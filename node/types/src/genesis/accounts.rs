@@ -1,11 +1,12 @@
 //! The accounts that a genesis creates in block 0, and their validation. Manifests, genesis files and the canonical
 //! document share one text form for them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Address, B256, Bytes, U256};
+use crate::permissions::Grantee;
+use crate::{Address, B256, Bytes, Genesis, U256};
 
 /// The maximum size in bytes of the genesis accounts as canonical JSON. It must fit the 256 KiB annotation into which
 /// `kubectl apply` copies a manifest (ADR 0063).
@@ -54,8 +55,11 @@ pub enum AccountFault {
     Duplicate,
     #[error("one of the predeploys has this address; remove the account or the predeploy")]
     PredeployAddress,
-    #[error("it has a seat in the committee, and an account with code cannot sign votes; remove the code")]
-    SeatWithCode,
+    #[error(
+        "it has a seat in the committee or administers a permission, and code at its address could silence it or act in its name; \
+         remove the code"
+    )]
+    GovernsWithCode,
 }
 
 /// The initial state of an account that the genesis creates in block 0.
@@ -253,6 +257,35 @@ pub fn check_address(address: &Address, has_more_than_balance: bool) -> Result<(
         _ if handle_number(address).is_some() => Err(AccountFault::TableAddress),
         _ if is_precompile(address) && has_more_than_balance => Err(AccountFault::PrecompileAddress),
         _ => Ok(()),
+    }
+}
+
+/// The accounts that govern a new group: the seats of its committee, and the administrators of its permissions.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct GoverningAccounts(BTreeSet<Address>);
+
+impl GoverningAccounts {
+    pub fn of(genesis: &Genesis) -> Self {
+        let seats = genesis.committee.seats.iter().map(|seat| seat.account);
+        let grantees = genesis
+            .permissions
+            .stated()
+            .flat_map(|(_, grantees)| grantees.entries());
+        let administrators = grantees.filter_map(|grantee| match grantee {
+            Grantee::Administrator(account) => Some(*account),
+            _ => None,
+        });
+        Self(seats.chain(administrators).collect())
+    }
+
+    /// Checks that the group can begin with code at `address`, whether the code comes from the genesis or its snapshot. An
+    /// EIP-7702 delegation counts as code.
+    pub fn check_code_at(&self, address: &Address) -> Result<(), AccountFault> {
+        if self.0.contains(address) {
+            Err(AccountFault::GovernsWithCode)
+        } else {
+            Ok(())
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use super::{AccountFault, AccountsError, ConsensusConfig, ConsensusKind, Genesis, GenesisError};
+use super::{AccountFault, AccountsError, ConsensusConfig, ConsensusKind, Genesis, GenesisError, GoverningAccounts};
 use crate::codec::{BLOCK_CONTENT_BYTES_MAX, SEALERS_MAX};
 
 /// The largest integer that JavaScript clients can read without loss of precision.
@@ -130,18 +130,24 @@ fn check_steps(source: &str, consensus: &ConsensusConfig) -> Result<(), GenesisE
     }
 }
 
-/// Rejects a genesis account that has the address of a predeployed contract, or that puts code on a committee member's
-/// account, which could then not sign votes.
+/// Rejects a genesis account that has the address of a predeployed contract, or that puts code on a seat or an
+/// administrator.
 fn check_accounts(genesis: &Genesis) -> Result<(), AccountsError> {
-    let mut predeployed = genesis.predeploys.iter().map(|predeploy| predeploy.address());
-    if let Some(address) = predeployed.find(|address| genesis.accounts.get(address).is_some()) {
+    let predeployed = genesis.predeploys.iter().map(|predeploy| predeploy.address());
+    if let Some(address) = predeployed
+        .clone()
+        .find(|address| genesis.accounts.get(address).is_some())
+    {
         let why = AccountFault::PredeployAddress;
         return Err(AccountsError::Account(address, why));
     }
-    let mut seats = genesis.committee.seats.iter().map(|seat| seat.account);
-    let disabled = seats.find(|seat| genesis.accounts.get(seat).is_some_and(|it| !it.code.is_empty()));
-    let why = AccountFault::SeatWithCode;
-    disabled.map_or(Ok(()), |seat| Err(AccountsError::Account(seat, why)))
+    let governing = GoverningAccounts::of(genesis);
+    let contracts = genesis.accounts.iter().filter(|(_, account)| !account.code.is_empty());
+    for address in contracts.map(|(address, _)| *address).chain(predeployed) {
+        let checked = governing.check_code_at(&address);
+        checked.map_err(|why| AccountsError::Account(address, why))?;
+    }
+    Ok(())
 }
 
 fn check_committee(source: &str, genesis: &Genesis) -> Result<(), GenesisError> {

@@ -12,8 +12,8 @@ mod parse;
 mod render;
 
 pub use accounts::{
-    ACCOUNTS_BYTES_MAX, AccountFault, AccountText, Accounts, AccountsError, GenesisAccount, check_address, check_nonce,
-    check_spelling, handle_address, handle_number, is_precompile, parse_quantity,
+    ACCOUNTS_BYTES_MAX, AccountFault, AccountText, Accounts, AccountsError, GenesisAccount, GoverningAccounts,
+    check_address, check_nonce, check_spelling, handle_address, handle_number, is_precompile, parse_quantity,
 };
 pub use canonical::{
     DOCUMENT_BYTES_MAX, GenesisDifference, canonical_document, differences, genesis_hash, parse_canonical,

@@ -5,6 +5,7 @@ use althing_types::genesis::{
     ACCOUNTS_BYTES_MAX, AccountText, Accounts, AccountsError, Committee, Genesis, Predeploy, Seat, canonical_document,
     differences, genesis_hash, parse_canonical, parse_genesis, render_genesis,
 };
+use althing_types::permissions::{Grantee, Grantees, Permission};
 use althing_types::{Address, GroupId, NodeId, SealerSet, U256};
 use serde_json::{Value, json};
 
@@ -103,7 +104,7 @@ fn mistyped_address_is_refused_by_its_checksum() {
 }
 
 #[test]
-fn account_may_replace_no_predeploy_and_disable_no_seat() {
+fn account_may_replace_no_predeploy_and_give_no_code_to_a_seat_or_an_administrator() {
     let address = Predeploy::Create2.address();
     let free = genesis(json!([{"address": address, "code": "0x00"}]));
     let reread = |genesis: &Genesis| parse_genesis("file", &render_genesis(genesis)).map_err(|it| it.to_string());
@@ -117,7 +118,22 @@ fn account_may_replace_no_predeploy_and_disable_no_seat() {
         account: address,
         weight: 1,
     });
-    assert!(reread(&seated).unwrap_err().contains("cannot sign votes"));
+    assert!(
+        reread(&seated)
+            .unwrap_err()
+            .contains("has a seat in the committee or administers")
+    );
+
+    let mut administered = seated;
+    administered.committee.seats[0].account = Address::repeat_byte(1);
+    reread(&administered).unwrap();
+    let grantees = Grantees::new([Grantee::Administrator(address)]).unwrap();
+    administered.permissions.set(Permission::Deploy, grantees);
+    assert!(reread(&administered).unwrap_err().contains("administers a permission"));
+    administered.accounts = Accounts::default();
+    reread(&administered).unwrap();
+    administered.predeploys.insert(Predeploy::Create2);
+    assert!(reread(&administered).unwrap_err().contains("administers a permission"));
 }
 
 #[test]

@@ -48,17 +48,11 @@ pub fn parse_state(response: &Value) -> Result<ChainView, ResponseError> {
         // Capped so that adding a duration cannot overflow, even if the node lies about the time.
         unix_ms: number("timestamp")?.saturating_mul(1_000).min(u64::MAX / 2),
     };
-    ChainView::read(now, &parse_result::<Bytes>(response, 1)?)
-}
-
-/// Extracts the hash of the newest block from a response to [`state_request`]. Fails if the response is an error or
-/// malformed.
-pub fn parse_hash(response: &Value) -> Result<B256, ResponseError> {
-    let block: Value = parse_result(response, 0)?;
     let found = block.get("hash").cloned().unwrap_or_default();
-    serde_json::from_value(found.clone()).map_err(|_| ResponseError::Other {
+    let hash = serde_json::from_value(found.clone()).map_err(|_| ResponseError::Other {
         found: format!("a block whose hash is {found}"),
-    })
+    })?;
+    ChainView::read(now, hash, &parse_result::<Bytes>(response, 1)?)
 }
 
 /// Builds a batch request for the events of votes and node removals up to block `height`. It searches from block 0,
@@ -185,7 +179,7 @@ mod tests {
             ),
             (json!([{"id": 0, "result": 7}, {"id": 1, "result": "0x"}]), "number"),
             (
-                json!([{"id": 0, "result": {"number": "0x1", "timestamp": "0x1"}}, {"id": 1, "result": "0x00"}]),
+                json!([{"id": 0, "result": {"number": "0x1", "timestamp": "0x1", "hash": B256::ZERO}}, {"id": 1, "result": "0x00"}]),
                 "not a governance state",
             ),
         ] {

@@ -6,9 +6,10 @@ use std::fmt;
 
 use alloy_primitives::Bytes;
 use althing_governance::{
-    Ballot, BlockTime, ChangeId, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, Subject, abi,
+    Ballot, BlockTime, ChangeId, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, SeenBlock, Subject,
+    abi,
 };
-use althing_types::{Address, Genesis, NodeId};
+use althing_types::{Address, B256, Genesis, NodeId};
 use serde::{Serialize, Serializer};
 
 use super::{ChainView, Names};
@@ -28,6 +29,8 @@ pub struct GovernanceTransaction {
     pub group: GroupName,
     /// The chain id, group id and block height for which the transaction was planned.
     pub chain: ChainTarget,
+    /// The hash of the block at that height. The call names the block, and expires soon after it (ADR 0030).
+    pub block_hash: B256,
     pub agency: AgencyName,
     pub call: Call,
     /// What the call concerns, for messages. See [`Call::subject_text`].
@@ -66,7 +69,10 @@ pub fn sign_transactions(
     let messages = transactions.iter().map(|transaction| UnsignedTransaction {
         chain: transaction.chain,
         to: abi::ADDRESS,
-        input: transaction.call.input(),
+        input: transaction.call.input(SeenBlock {
+            height: transaction.chain.height,
+            hash: transaction.block_hash,
+        }),
     });
     messages.map(|message| sign(key, &message)).collect()
 }
@@ -77,13 +83,13 @@ pub fn sign_transactions(
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
     /// Casts a vote. The chain accepts it only if the change number is current, and neither the committee nor the
-    /// account's vote on the subject has changed since block `seen`.
+    /// account's vote on the subject has changed since the block that the transaction names.
     Vote {
         /// The change to vote for.
         ballot: Ballot,
-        /// The height of the newest known block when the vote was planned.
-        seen: u64,
     },
+    /// Withdraws all open votes of the account, and voids every call that it has signed so far.
+    WithdrawAll,
     /// Withdraws the account's vote on a subject.
     Withdraw {
         /// The subject of the vote to withdraw.
@@ -110,23 +116,25 @@ impl Call {
     /// Describes what the call concerns: for a vote the whole change, and otherwise the name of `subject`.
     pub fn subject_text(&self, subject: &Subject, names: Names<'_>) -> String {
         match self {
-            Self::Vote { ballot, .. } => names.request(&ballot.request),
+            Self::Vote { ballot } => names.request(&ballot.request),
             _ => names.subject(subject),
         }
     }
 
     /// Returns the ABI-encoded call data for the governance contract at [`abi::ADDRESS`].
-    pub fn input(&self) -> Bytes {
+    fn input(&self, seen: SeenBlock) -> Bytes {
         match self {
-            Self::Vote { ballot, seen } => abi::vote(ballot, *seen),
-            Self::Withdraw { subject, voted_in } => abi::withdraw(subject, *voted_in),
-            Self::Advance(id) => abi::advance(*id),
-            Self::RequestLease(request) => abi::ask_lease(request),
-            Self::ReturnLease { node, asked_in } => abi::return_lease(node, *asked_in),
+            Self::Vote { ballot } => abi::vote(ballot, seen),
+            Self::WithdrawAll => abi::withdraw_all(seen),
+            Self::Withdraw { subject, voted_in } => abi::withdraw(subject, *voted_in, seen),
+            Self::Advance(id) => abi::advance(*id, seen),
+            Self::RequestLease(request) => abi::ask_lease(request, seen),
+            Self::ReturnLease { node, asked_in } => abi::return_lease(node, *asked_in, seen),
         }
     }
 
-    /// Applies the call, as sent by `account`, to an in-memory copy of the governance state.
+    /// Applies the call, as signed by `account` at height `seen`, to an in-memory copy of the governance state. It
+    /// assumes that the call names the right hash and has neither expired nor been voided.
     ///
     /// # Errors
     ///
@@ -136,9 +144,11 @@ impl Call {
         chain: &mut Governance,
         now: BlockTime,
         account: Address,
+        seen: u64,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         match self {
-            Self::Vote { ballot, seen } => chain.vote(now, account, ballot, *seen),
+            Self::Vote { ballot } => chain.vote(now, account, ballot, seen),
+            Self::WithdrawAll => chain.withdraw_all(now, account),
             Self::Withdraw { subject, voted_in } => chain.withdraw(now, account, subject, *voted_in),
             Self::Advance(id) => chain.advance(now, account, *id),
             Self::RequestLease(request) => chain.ask_lease(now, account, request),
@@ -153,8 +163,9 @@ impl fmt::Display for GovernanceTransaction {
             group, agency, subject, ..
         } = self;
         match &self.call {
-            Call::Vote { ballot, .. } => write!(f, "{agency} votes in {group}: {subject} (change {})", ballot.number),
+            Call::Vote { ballot } => write!(f, "{agency} votes in {group}: {subject} (change {})", ballot.number),
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
+            Call::WithdrawAll => write!(f, "{agency} withdraws all its votes in {group}"),
             Call::Advance(_) => write!(f, "{agency} resumes the change of {subject} in {group}"),
             Call::RequestLease(request) if request.reason == RETURNING => {
                 write!(

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use alloy_primitives::Bytes;
 use althing_governance::{BlockTime, DecodeError, Governance, GovernanceLimits, abi};
-use althing_types::GroupId;
 use althing_types::status::{GroupRole, NodeStatus};
+use althing_types::{B256, GroupId};
 
 use crate::name::{GroupName, NodeName};
 
@@ -14,6 +14,8 @@ use crate::name::{GroupName, NodeName};
 pub struct ChainView {
     /// The height and timestamp of the block at which the state was read.
     pub now: BlockTime,
+    /// The hash of that block.
+    pub hash: B256,
     /// The governance state, with expired votes removed.
     pub governance: Governance,
 }
@@ -47,9 +49,9 @@ pub enum ResponseError {
 }
 
 impl ChainView {
-    /// Decodes the result of the contract call [`abi::state`], made at the block `now`. Fails if it is too large,
-    /// malformed or implausible.
-    pub fn read(now: BlockTime, answer: &Bytes) -> Result<Self, ResponseError> {
+    /// Decodes the result of the contract call [`abi::state`], made at the block `now` with this `hash`. Fails if it
+    /// is too large, malformed or implausible.
+    pub fn read(now: BlockTime, hash: B256, answer: &Bytes) -> Result<Self, ResponseError> {
         let state = abi::decode_state(answer).filter(|state| state.len() <= GovernanceLimits::BYTES);
         let governance = state.map(|state| Governance::decode(&state)).transpose()?;
         let governance = governance
@@ -57,6 +59,7 @@ impl ChainView {
             .ok_or(ResponseError::NoState { found: answer.len() })?;
         Ok(Self {
             now,
+            hash,
             governance: governance.as_of(now),
         })
     }

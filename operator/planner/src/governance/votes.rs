@@ -310,10 +310,7 @@ impl Comparison<'_> {
                 manual_voters.push(voter.agency.to_string());
                 continue;
             }
-            let vote = Call::Vote {
-                ballot: ballot.clone(),
-                seen: self.chain.now.height,
-            };
+            let vote = Call::Vote { ballot: ballot.clone() };
             match self.plan_transaction(voter, subject, vote) {
                 Ok(GovernanceOutcome::Passed) => break,
                 Ok(GovernanceOutcome::Recorded) => {}
@@ -365,10 +362,16 @@ impl Comparison<'_> {
         call: Call,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         // Later transactions of this plan are checked against the effect of this one.
-        let outcome = call.simulate(&mut self.simulated, self.chain.now, voter.account)?;
+        let outcome = call.simulate(
+            &mut self.simulated,
+            self.chain.now,
+            voter.account,
+            self.chain.now.height,
+        )?;
         self.transactions.push(GovernanceTransaction {
             group: self.context.group.clone(),
             chain: self.context.chain,
+            block_hash: self.chain.hash,
             agency: voter.agency.clone(),
             subject: call.subject_text(subject, self.context.names),
             call,

@@ -139,8 +139,17 @@ impl Witnesses {
         let ahead = answers
             .iter()
             .filter(|(_, it)| it.now.height > now.height && it.governance != *governance);
+        // Votes name this hash, so one node with a false hash must not prevail over several others.
+        let hashes = answers
+            .values()
+            .filter(|it| it.now.height == now.height)
+            .map(|it| it.hash);
+        let hash = hashes
+            .clone()
+            .max_by_key(|hash| hashes.clone().filter(|other| other == hash).count())?;
         (!self.suffice(ahead.map(|(node, _)| node))).then(|| ChainView {
             now,
+            hash,
             governance: governance.clone(),
         })
     }

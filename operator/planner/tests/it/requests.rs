@@ -53,6 +53,7 @@ impl Fixture {
     /// Own nodes report the chain from now on.
     fn publish_reports(&mut self) {
         let view = ChainView {
+            hash: althing_types::B256::ZERO,
             now: self.now,
             governance: self.chain.clone().as_of(self.now),
         };

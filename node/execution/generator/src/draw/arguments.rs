@@ -82,6 +82,8 @@ fn argument(choices: &mut Choices<'_>, scope: &Scope, parameter: Parameter) -> D
         Parameter::Percent(_) => number(choices.mostly(&[50, 66, 99], &[0, 49, 100, u64::MAX])),
         Parameter::ChangeNumber => number(choices.mostly(&[1, 1, 1, 2], &[0, u64::MAX])),
         Parameter::Height => number(choices.mostly(&[scope.height, scope.height + 1], &[0, 1_000, u64::MAX])),
+        Parameter::SeenHeight => number(choices.mostly(&[scope.height], &[scope.height + 1, 0, u64::MAX])),
+        Parameter::SeenHash => DynSolValue::FixedBytes(choices.mostly(&[scope.block_hash], &[B256::ZERO]), 32),
         Parameter::Time => number(choices.mostly(&[scope.unix_ms + 60_000], &[0, u64::MAX])),
         Parameter::Hash => DynSolValue::FixedBytes(choices.pick(&[scope.block_hash, B256::ZERO]), 32),
         // A string is encoded as `bytes`, which has the same encoding and need not be UTF-8.

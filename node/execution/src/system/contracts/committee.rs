@@ -8,7 +8,7 @@ use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::fisco_abi::Committee::*;
 use althing_governance::fisco_abi::{Accounts, FIRST_WEIGHT};
 use althing_governance::{ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Subject, Value};
-use althing_types::{Address, StateError};
+use althing_types::Address;
 
 use super::accounts;
 use crate::system::addresses::CHAIN_GOVERNANCE;
@@ -66,13 +66,13 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
     })
 }
 
-fn change(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, StateError> {
+fn change(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     let request = match decode_request(governance, input) {
         Err(Reply::Unknown) => accounts::decode_request(governance, env, input)?,
         request => request,
     };
     Ok(match request {
-        Ok(request) => vote_reply(&request, &vote(governance, env, request.clone())),
+        Ok(request) => vote_reply(&request, &vote(governance, env, request.clone())?),
         Err(reply) => reply,
     })
 }

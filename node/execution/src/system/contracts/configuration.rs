@@ -9,6 +9,7 @@ use althing_governance::fisco_abi::Configuration::*;
 use althing_governance::{ChangeRequest, Governance, GovernanceRefusal, SystemConfig};
 
 use crate::system::addresses::SYSTEM_CONFIG;
+use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply, selector};
 use crate::system::codes::{DONE, encode_code, reply};
 use crate::system::governance_state::{self, vote};
@@ -17,21 +18,21 @@ pub(super) const CONTRACT: Contract = Contract {
     address: SYSTEM_CONFIG,
     interfaces: &[ConfigurationCalls::SIGNATURES],
     gas: governance_state::gas,
-    run: |call, input| governance_state::update(call, |governance, call| Ok(run(governance, call, input))),
+    run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
 /// FISCO's result code for an unknown configuration key or an invalid value.
 const NO_SYSTEM_CONFIG: i32 = -51_300;
 
-fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
-    match selector(input) {
+fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
+    Ok(match selector(input) {
         Some(setValueByKeyCall::SELECTOR) => match setValueByKeyCall::abi_decode(input) {
             // FISCO's keys are case-insensitive.
             Ok(call) => match vote(
                 governance,
                 env,
                 ChangeRequest::Config(call.key.to_ascii_lowercase(), call.value),
-            ) {
+            )? {
                 // Report success, because FISCO's applications set their values at every start.
                 Err(GovernanceRefusal::NoChange) => Reply::Output(encode_code(DONE)),
                 outcome => reply(&outcome),
@@ -43,7 +44,7 @@ fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
             Err(_) => Reply::Unknown,
         },
         _ => Reply::Unknown,
-    }
+    })
 }
 
 /// Implements `getValueByKey`: returns the most recently decided value of `key` and the height from which it applies,

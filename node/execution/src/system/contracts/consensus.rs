@@ -9,6 +9,7 @@ use althing_governance::{ChangeRequest, Governance, GovernanceRefusal, Role};
 use althing_types::NodeId;
 
 use crate::system::addresses::CONSENSUS;
+use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply, selector};
 use crate::system::codes::{BAD_NODE_ID, encode_code, reply};
 use crate::system::governance_state::{self, vote};
@@ -17,7 +18,7 @@ pub(super) const CONTRACT: Contract = Contract {
     address: CONSENSUS,
     interfaces: &[ConsensusCalls::SIGNATURES],
     gas: governance_state::gas,
-    run: |call, input| governance_state::update(call, |governance, call| Ok(run(governance, call, input))),
+    run: |call, input| governance_state::update(call, |governance, call| run(governance, call, input)),
 };
 
 /// FISCO's result code for removing a node that is not in the group. Like the two codes below, it corresponds to
@@ -26,22 +27,22 @@ const NOT_IN_GROUP: i32 = -51_103;
 const SEALER_ALREADY: i32 = -51_104;
 const OBSERVER_ALREADY: i32 = -51_105;
 
-fn run(governance: &mut Governance, env: &Call<'_, '_>, input: &[u8]) -> Reply {
+fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     let (node, role) = match selector(input) {
         Some(addSealerCall::SELECTOR) => (addSealerCall::abi_decode(input).map(|call| call.node), Role::Sealer),
         Some(addObserverCall::SELECTOR) => (addObserverCall::abi_decode(input).map(|call| call.node), Role::Observer),
         Some(removeCall::SELECTOR) => (removeCall::abi_decode(input).map(|call| call.node), Role::Free),
-        _ => return Reply::Unknown,
+        _ => return Ok(Reply::Unknown),
     };
-    let Ok(node) = node else { return Reply::Unknown };
+    let Ok(node) = node else { return Ok(Reply::Unknown) };
     let Ok(node) = node.parse::<NodeId>() else {
-        return Reply::Output(encode_code(BAD_NODE_ID));
+        return Ok(Reply::Output(encode_code(BAD_NODE_ID)));
     };
-    let outcome = vote(governance, env, ChangeRequest::Role(node, role));
-    match (&outcome, role) {
+    let outcome = vote(governance, env, ChangeRequest::Role(node, role))?;
+    Ok(match (&outcome, role) {
         (Err(GovernanceRefusal::NoChange), Role::Sealer) => Reply::Output(encode_code(SEALER_ALREADY)),
         (Err(GovernanceRefusal::NoChange), Role::Observer) => Reply::Output(encode_code(OBSERVER_ALREADY)),
         (Err(GovernanceRefusal::NoChange), Role::Free) => Reply::Output(encode_code(NOT_IN_GROUP)),
         _ => reply(&outcome),
-    }
+    })
 }

@@ -1,32 +1,22 @@
 //! System contract 0x1100: Althing's own governance interface, for everything that FISCO's contracts lack.
 //!
-//! It handles votes on numbered changes and their withdrawal, resuming a blocked change (`advance`), liveness
-//! attestations (`alive`), disruption leases, and recovery from a lost quorum (`recover`).
+//! This module handles liveness attestations (`alive`) and recovery from a lost quorum (`recover`). The functions for
+//! committee seats are in `seat_calls`.
 
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
-use althing_governance::abi::{
-    advanceCall, aliveCall, askLeaseCall, recoverCall, returnLeaseCall, stateCall, voteAccessCall, voteAccountCall,
-    voteOperatorCall, votePermissionCall, voteRoleCall, voteSettingCall, voteThresholdCall, voteWeightCall,
-    withdrawAccessCall, withdrawAccountCall, withdrawOperatorCall, withdrawPermissionCall, withdrawRoleCall,
-    withdrawSettingCall, withdrawThresholdCall, withdrawWeightCall,
-};
-use althing_governance::{
-    Ballot, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, PROOF_BLOCKS, Proof,
-    RecoveryRefusal, Role, Subject,
-};
-use althing_types::permissions::Grantees;
+use althing_governance::abi::{aliveCall, recoverCall, stateCall};
+use althing_governance::{Governance, GovernanceOutcome, GovernanceRefusal, PROOF_BLOCKS, Proof, RecoveryRefusal};
 use althing_types::{B256, Bytes, HashFn, NodeId, StateError};
 
-use crate::system::access_rules::AccessChange;
+use super::seat_calls::{self, CallResult, NO_NODE_ID};
 use crate::system::addresses::GOVERNANCE;
 use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply, selector};
-use crate::system::codes::{BAD_NODE_ID, NO_ACCOUNT, NO_PERMISSION, code};
+use crate::system::codes::{NO_PERMISSION, code};
 use crate::system::governance_state;
 use crate::system::reasons;
 use crate::system::recovery::{check_recovery, decode_recovery};
-use crate::system::storage::AddressKind;
 
 pub(super) const CONTRACT: Contract = Contract {
     address: GOVERNANCE,
@@ -44,12 +34,6 @@ const PROOF_GAS: u64 = 55_000;
 /// The domain separation tag of liveness attestations (on-chain proofs that a node is running), which distinguishes
 /// them from everything else that a node signs.
 const ALIVE: &[u8] = b"althing/alive/v1";
-/// The code and reason for a malformed nodeID.
-const NO_NODE_ID: (i32, &str) = (BAD_NODE_ID, "InvalidNodeId");
-/// The result code and reason for an unknown permission or an invalid list of those who should have it.
-const INVALID_PERMISSION: (i32, &str) = (NO_PERMISSION, "InvalidPermission");
-/// The result code and reason for a malformed access rule.
-const INVALID_RULE: (i32, &str) = (NO_PERMISSION, "InvalidRule");
 
 /// Returns the digest that a node signs in an on-chain proof of liveness, to state that it has this block and supports
 /// protocol versions up to `version`.
@@ -82,10 +66,6 @@ fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256, version
     .concat()
 }
 
-/// The result of a governance function. The outer error is the code and reason for arguments that were rejected before
-/// any governance rule was applied.
-type CallResult = Result<Result<GovernanceOutcome, GovernanceRefusal>, (i32, &'static str)>;
-
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
     if selector(input) == Some(stateCall::SELECTOR) {
         return Ok(Reply::Output(governance.encode().abi_encode()));
@@ -96,15 +76,7 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
             Err(_) => None,
         },
         Some(recoverCall::SELECTOR) => Some(Ok(recover(governance, env, input)?)),
-        Some(voteAccountCall::SELECTOR) => match voteAccountCall::abi_decode(input) {
-            Ok(call) => Some(vote_account(governance, env, &call)?),
-            Err(_) => None,
-        },
-        Some(voteAccessCall::SELECTOR) => match voteAccessCall::abi_decode(input) {
-            Ok(call) => Some(vote_access(governance, env, &call)?),
-            Err(_) => None,
-        },
-        _ => run_seat_function(governance, env, input).ok(),
+        _ => seat_calls::run(governance, env, input)?,
     };
     Ok(match result {
         None => Reply::Unknown,
@@ -116,203 +88,6 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
 
 fn encode_result(code: i32, reason: &str) -> Vec<u8> {
     (I256::try_from(code).unwrap_or_default(), reason.to_owned()).abi_encode_params()
-}
-
-/// Runs a function for governance committee members: casting or withdrawing a vote, resuming a blocked change
-/// (`advance`), or managing the restart lease (one agency's exclusive right to take a node down). The outer error means
-/// that the selector is unknown or the arguments are malformed.
-fn run_seat_function(
-    governance: &mut Governance,
-    env: &Call<'_, '_>,
-    input: &[u8],
-) -> Result<CallResult, alloy_sol_types::Error> {
-    let now = env.now();
-    let mut vote = |request, number, force, seen| {
-        let ballot = Ballot { request, number, force };
-        Ok(env
-            .voter(governance)
-            .and_then(|account| governance.vote(now, account, &ballot, seen)))
-    };
-    Ok(match selector(input) {
-        Some(voteRoleCall::SELECTOR) => {
-            let call = voteRoleCall::abi_decode(input)?;
-            match (call.node.parse(), Role::from_number(call.role)) {
-                (Ok(node), Some(role)) => vote(ChangeRequest::Role(node, role), call.number, call.force, call.seen),
-                (Err(_), _) => Err(NO_NODE_ID),
-                (_, None) => Err((NO_PERMISSION, "InvalidRole")),
-            }
-        }
-        Some(voteWeightCall::SELECTOR) => {
-            let call = voteWeightCall::abi_decode(input)?;
-            vote(
-                ChangeRequest::Weight(call.account, call.weight),
-                call.number,
-                false,
-                call.seen,
-            )
-        }
-        Some(voteThresholdCall::SELECTOR) => {
-            let call = voteThresholdCall::abi_decode(input)?;
-            vote(ChangeRequest::Threshold(call.percent), call.number, false, call.seen)
-        }
-        Some(voteSettingCall::SELECTOR) => {
-            let call = voteSettingCall::abi_decode(input)?;
-            vote(
-                ChangeRequest::Config(call.key, call.value),
-                call.number,
-                false,
-                call.seen,
-            )
-        }
-        Some(voteOperatorCall::SELECTOR) => {
-            let call = voteOperatorCall::abi_decode(input)?;
-            vote(
-                ChangeRequest::Operator(call.account, call.operator),
-                call.number,
-                false,
-                call.seen,
-            )
-        }
-        Some(votePermissionCall::SELECTOR) => {
-            let call = votePermissionCall::abi_decode(input)?;
-            let request = call.permission.parse().and_then(|permission| {
-                Grantees::parse(permission, &call.entries)
-                    .map(|grantees| ChangeRequest::Permission(permission, grantees))
-            });
-            match request {
-                Ok(request) => vote(request, call.number, false, call.seen),
-                Err(_) => Err(INVALID_PERMISSION),
-            }
-        }
-        Some(advanceCall::SELECTOR) => {
-            let id = advanceCall::abi_decode(input)?.id;
-            Ok(env
-                .voter(governance)
-                .and_then(|account| governance.advance(now, account, id)))
-        }
-        Some(askLeaseCall::SELECTOR) => {
-            let call = askLeaseCall::abi_decode(input)?;
-            with_node(&call.node, |node| {
-                let request = LeaseRequest {
-                    node,
-                    reason: call.reason,
-                    until_ms: call.untilMs,
-                    pause: call.pause,
-                    asked_in: call.askedIn,
-                };
-                governance.ask_lease(now, env.voter(governance)?, &request)
-            })
-        }
-        Some(returnLeaseCall::SELECTOR) => {
-            let call = returnLeaseCall::abi_decode(input)?;
-            with_node(&call.node, |node| {
-                governance.return_lease(now, env.voter(governance)?, node, call.askedIn)
-            })
-        }
-        _ => return withdraw(governance, env, input),
-    })
-}
-
-fn withdraw(
-    governance: &mut Governance,
-    env: &Call<'_, '_>,
-    input: &[u8],
-) -> Result<CallResult, alloy_sol_types::Error> {
-    let now = env.now();
-    let mut withdraw =
-        |subject: &Subject, voted_in| governance.withdraw(now, env.voter(governance)?, subject, voted_in);
-    Ok(match selector(input) {
-        Some(withdrawRoleCall::SELECTOR) => {
-            let call = withdrawRoleCall::abi_decode(input)?;
-            with_node(&call.node, |node| withdraw(&Subject::Node(node), call.votedIn))
-        }
-        Some(withdrawWeightCall::SELECTOR) => {
-            let call = withdrawWeightCall::abi_decode(input)?;
-            Ok(withdraw(&Subject::Seat(call.account), call.votedIn))
-        }
-        Some(withdrawThresholdCall::SELECTOR) => {
-            let call = withdrawThresholdCall::abi_decode(input)?;
-            Ok(withdraw(&Subject::Threshold, call.votedIn))
-        }
-        Some(withdrawSettingCall::SELECTOR) => {
-            let call = withdrawSettingCall::abi_decode(input)?;
-            Ok(withdraw(&Subject::Config(call.key), call.votedIn))
-        }
-        Some(withdrawOperatorCall::SELECTOR) => {
-            let call = withdrawOperatorCall::abi_decode(input)?;
-            Ok(withdraw(&Subject::Operator(call.account), call.votedIn))
-        }
-        Some(withdrawAccountCall::SELECTOR) => {
-            let call = withdrawAccountCall::abi_decode(input)?;
-            Ok(withdraw(&Subject::Account(call.account), call.votedIn))
-        }
-        Some(withdrawPermissionCall::SELECTOR) => {
-            let call = withdrawPermissionCall::abi_decode(input)?;
-            let permission = call.permission.parse().map_err(|_| INVALID_PERMISSION);
-            permission.map(|permission| withdraw(&Subject::Permission(permission), call.votedIn))
-        }
-        Some(withdrawAccessCall::SELECTOR) => {
-            let call = withdrawAccessCall::abi_decode(input)?;
-            let rule = call.rule.parse().map_err(|_| INVALID_RULE);
-            rule.map(|rule| withdraw(&Subject::Access(rule), call.votedIn))
-        }
-        _ => return Err(alloy_sol_types::Error::custom("no such function")),
-    })
-}
-
-fn with_node(node: &str, act: impl FnOnce(NodeId) -> Result<GovernanceOutcome, GovernanceRefusal>) -> CallResult {
-    match node.parse() {
-        Ok(node) => Ok(act(node)),
-        Err(_) => Err(NO_NODE_ID),
-    }
-}
-
-/// Casts a vote to freeze or unfreeze an account. Unlike FISCO's interface, it accepts an account that is not in the
-/// state, so a stolen key can be frozen before it is used.
-fn vote_account(
-    governance: &mut Governance,
-    env: &mut Call<'_, '_>,
-    call: &voteAccountCall,
-) -> Result<CallResult, StateError> {
-    if matches!(
-        env.address_kind(call.account)?,
-        AddressKind::Contract | AddressKind::System
-    ) {
-        return Ok(Err((NO_ACCOUNT, "NotAnAccount")));
-    }
-    let ballot = Ballot {
-        request: ChangeRequest::Frozen(call.account, call.frozen),
-        number: call.number,
-        force: false,
-    };
-    let voter = env.voter(governance);
-    Ok(Ok(voter.and_then(|account| {
-        governance.vote(env.now(), account, &ballot, call.seen)
-    })))
-}
-
-/// Casts a vote on an access rule. Unlike in FISCO's interface, the call is a vote even if the voter manages the contract.
-fn vote_access(
-    governance: &mut Governance,
-    env: &mut Call<'_, '_>,
-    call: &voteAccessCall,
-) -> Result<CallResult, ContractError> {
-    let Ok(rule) = call.rule.parse() else {
-        return Ok(Err(INVALID_RULE));
-    };
-    let change = AccessChange {
-        rule,
-        is_set: call.isSet,
-    };
-    let result = change.vote_with(governance, env, |governance, env, request| {
-        let ballot = Ballot {
-            request,
-            number: call.number,
-            force: false,
-        };
-        governance.vote(env.now(), env.voter(governance)?, &ballot, call.seen)
-    })?;
-    Ok(result.map_err(|code| (code, "NotApplicable")))
 }
 
 /// Handles a node's signed statement that it is running. Verifies that it names a recent block of this chain and has a

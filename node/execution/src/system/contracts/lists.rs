@@ -9,10 +9,11 @@ use althing_governance::abi::Lists::{addAccountsCall, isPermittedCall, listAccou
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Permission};
 
+use crate::host::delegate_of;
 use crate::system::budget::ContractError;
 use crate::system::call::{Call, Reply, selector};
 use crate::system::permits::{self, List};
-use crate::system::storage::StorageWriter;
+use crate::system::storage::{StorageReader, StorageWriter};
 
 /// Runs a function on the account lists through which appointed administrators grant the permissions `send` and
 /// `deploy`. Returns `None` if `input` calls none of these functions.
@@ -60,8 +61,26 @@ fn set(
             "{caller:#x} is no administrator of permission {permission}; a vote of the committee can appoint it"
         )));
     }
+    check_calling_code(call)?;
     let changed = List::of(permission, caller).set(&mut call.storage(), grantees, accounts, is_listed)?;
     Ok(U256::from(changed).abi_encode())
+}
+
+/// Fails if the call comes from code that somebody other than the administrator may have put at its address: a delegation
+/// (EIP-7702), which never expires once it is signed, or code from the genesis or its snapshot.
+fn check_calling_code(call: &mut Call<'_, '_>) -> Result<(), ContractError> {
+    if call.is_transaction_to(call.address) {
+        return Ok(());
+    }
+    let caller = call.caller;
+    let (contract, slot) = permits::imported_code_slot(caller);
+    if delegate_of(call.context, &caller).is_some() || !call.storage().read(contract, slot)?.is_zero() {
+        return Err(ContractError::Exception(format!(
+            "the code at {caller:#x} is a delegation or came with the genesis, so it cannot act as an administrator; send the \
+             transaction to 0x1005 directly, or appoint a contract that was deployed in this group"
+        )));
+    }
+    Ok(())
 }
 
 fn list(call: &mut Call<'_, '_>, asked: &listAccountsCall) -> Result<Vec<u8>, ContractError> {

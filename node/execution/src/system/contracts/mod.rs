@@ -18,6 +18,7 @@ mod lists;
 pub(super) mod parallel_config;
 mod permission;
 mod privacy;
+mod seat_calls;
 mod table_factory;
 
 use althing_types::Address;

@@ -7,7 +7,7 @@ use althing_governance::{Ballot, ChangeRequest, Subject};
 use althing_types::Address;
 
 use super::support::*;
-use super::system::Chain;
+use super::system::{Chain, block_at};
 
 sol! {
     function grantCommitteeMember(address user) returns (int256);
@@ -130,7 +130,7 @@ fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
         number: 1,
         force: false,
     };
-    let vote = abi::vote(&ballot, chain.height).to_vec();
+    let vote = abi::vote(&ballot, block_at(chain.height)).to_vec();
     for (seat, code) in [(1, 0), (2, 0), (3, 1)] {
         assert_eq!(chain.code_and_reason(seat, vote.clone()), (code, String::new()));
     }
@@ -147,7 +147,7 @@ fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
         request: ChangeRequest::Frozen(place(1), true),
         ..ballot
     };
-    let (code, reason) = chain.code_and_reason(1, abi::vote(&ballot, chain.height).to_vec());
+    let (code, reason) = chain.code_and_reason(1, abi::vote(&ballot, block_at(chain.height)).to_vec());
     assert_eq!(code, -52_009);
     assert!(reason == "NotAnAccount", "{reason}");
 }
@@ -203,7 +203,7 @@ fn a_vote_on_an_account_can_be_withdrawn() {
     ] {
         assert_eq!(chain.code(1, CHAIN_GOVERNANCE, input.clone()), 0);
         assert_eq!(chain.code(2, CHAIN_GOVERNANCE, input.clone()), 0);
-        let withdrawn = abi::withdraw(&subject, chain.height).to_vec();
+        let withdrawn = abi::withdraw(&subject, chain.height, block_at(chain.height)).to_vec();
         assert_eq!(chain.code_and_reason(2, withdrawn.clone()), (0, String::new()));
         assert_eq!(chain.code_and_reason(2, withdrawn).0, -50_000);
         assert_eq!(chain.code(3, CHAIN_GOVERNANCE, input), 0);
@@ -221,7 +221,7 @@ fn an_operator_is_voted_on_at_the_contract_of_our_own_by_number() {
             number,
             force: false,
         };
-        abi::vote(&ballot, seen).to_vec()
+        abi::vote(&ballot, block_at(seen)).to_vec()
     };
     assert_eq!(chain.code_and_reason(1, vote(1)), (0, String::new()));
     assert!(chain.code_and_reason(2, vote(2)).1.contains("WrongNumber"));
@@ -286,6 +286,6 @@ fn account_call_fails_when_input_is_truncated() {
             status::PRECOMPILED_ERROR
         );
     }
-    let cut = cut(abi::withdraw(&Subject::Account(sender(7)), 1).to_vec());
+    let cut = cut(abi::withdraw(&Subject::Account(sender(7)), 1, block_at(1)).to_vec());
     assert_eq!(chain.call(sender(1), GOVERNANCE, cut).0, status::PRECOMPILED_ERROR);
 }

@@ -7,13 +7,13 @@ use althing_governance::SystemConfig;
 
 use super::genesis::genesis;
 use super::support::sender;
-use super::system::Chain;
+use super::system::{BLOCK, Chain};
 
 sol! {
     function setValueByKey(string key, string value) returns (int256);
     function getValueByKey(string key) view returns (string, int256);
-    function voteSetting(string key, string value, uint64 number, uint64 seen) returns (int256 code, string reason);
-    function withdrawSetting(string key, uint64 votedIn) returns (int256 code, string reason);
+    function voteSetting(string key, string value, uint64 number, uint64 seen, bytes32 seenHash) returns (int256 code, string reason);
+    function withdrawSetting(string key, uint64 votedIn, uint64 seen, bytes32 seenHash) returns (int256 code, string reason);
 }
 
 fn set(key: &str, value: &str) -> Vec<u8> {
@@ -86,6 +86,7 @@ fn own_contract_accepts_and_withdraws_numbered_votes() {
             value,
             number,
             seen,
+            seenHash: BLOCK,
         }
         .abi_encode()
     };
@@ -94,6 +95,8 @@ fn own_contract_accepts_and_withdraws_numbered_votes() {
     let withdraw = withdrawSettingCall {
         key: "consensus_timeout".to_owned(),
         votedIn: chain.height,
+        seen: chain.height,
+        seenHash: BLOCK,
     };
     assert_eq!(chain.code_and_reason(1, withdraw.abi_encode()), (0, String::new()));
     assert!(chain.group().votes().is_empty());
@@ -116,6 +119,5 @@ fn own_contract_accepts_and_withdraws_numbered_votes() {
     let (.., executed) = chain.call(sender(1), GOVERNANCE, vote("20", 2, seen));
     assert_eq!(executed.receipts[0].logs.len(), 1);
     let (code, reason) = chain.code_and_reason(2, vote("20", 2, chain.height + 2));
-    assert_eq!(code, -52_003);
-    assert!(reason.contains("OutOfRange"), "{reason}");
+    assert_eq!((code, reason.as_str()), (-50_000, "WrongBlock"));
 }

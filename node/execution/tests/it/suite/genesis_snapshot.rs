@@ -1,6 +1,7 @@
 //! Loading a genesis snapshot: which transactions are valid meanwhile, and which state results.
 
 use alloy_primitives::hex;
+use alloy_sol_types::SolCall;
 use althing_execution::genesis_snapshot::{
     Entry, FileError, Gate, LOADER, Options, Progress, Reader, Writer, export_account, export_slot, missing_chunks,
     run_constructor,
@@ -9,13 +10,16 @@ use althing_execution::memory::MemoryState;
 use althing_execution::{
     CONSENSUS, ExecutionError, GOVERNANCE, InvalidReason, PERMISSION, Rules, execute_block, genesis_changes, status,
 };
-use althing_types::genesis::{Committee, GenesisSnapshot, Seat};
+use althing_governance::abi::Lists::addAccountsCall;
+use althing_types::genesis::{AccountText, Committee, GenesisSnapshot, Seat};
+use althing_types::permissions::{Grantee, Grantees, Permission};
 use althing_types::{Address, B256, Bytes, FiscoRequest, Genesis, RecoveredTransaction, StateReader, U256};
 use proptest::prelude::*;
 
 use super::fisco::{request, with_sender};
 use super::genesis::genesis;
 use super::support::*;
+use super::system::Chain;
 
 /// Returns the entries that describe `state`, in the order of a snapshot.
 pub(crate) fn export(state: &MemoryState) -> Vec<Entry> {
@@ -30,6 +34,7 @@ pub(crate) fn export(state: &MemoryState) -> Vec<Entry> {
 
 /// A group whose genesis names a snapshot, with the file of that snapshot.
 pub(crate) struct Loading {
+    genesis: Genesis,
     rules: Rules,
     pub(crate) state: MemoryState,
     file: Vec<u8>,
@@ -69,6 +74,7 @@ impl Loading {
         Self {
             rules: Rules::of_genesis(&genesis, suite()).unwrap(),
             state: MemoryState::new(&genesis_changes(&genesis, B256::ZERO)),
+            genesis,
             file,
             hash,
         }
@@ -354,5 +360,89 @@ fn account_with_slots_but_without_code_gets_a_nonce_in_either_order() {
     for entries in [[account.clone(), slot.clone()], [slot, account]] {
         let state = Loading::of(&entries).finish();
         assert_eq!(state.account(&sender(2)).unwrap().unwrap().nonce, 1);
+    }
+}
+
+fn account_with_code(address: Address, code: &[u8]) -> Entry {
+    Entry::Account {
+        address,
+        nonce: 1,
+        balance: U256::ZERO,
+        code: Bytes::copy_from_slice(code),
+    }
+}
+
+/// Returns a genesis whose seats are `sender(1)` to `sender(4)`.
+fn genesis_with_seats() -> Genesis {
+    let mut seats = Vec::from_iter((1..=4).map(|n| Seat {
+        account: sender(n),
+        weight: 1,
+    }));
+    seats.sort();
+    Genesis {
+        committee: Committee { seats, threshold: 50 },
+        ..genesis(&[])
+    }
+}
+
+#[test]
+fn snapshot_gives_no_code_to_a_seat_or_an_administrator() {
+    let mut genesis = genesis_with_seats();
+    let grantees = Grantees::new([Grantee::Administrator(sender(5))]).unwrap();
+    genesis.permissions.set(Permission::Deploy, grantees);
+    let delegation = [&hex!("ef0100")[..], place(1).as_slice()].concat();
+    for account in [sender(1), sender(5)] {
+        for code in [&delegation[..], &[0]] {
+            let mut loading = Loading::in_group(&[account_with_code(account, code)], genesis.clone());
+            let reader = Reader::open(&loading.file[..], loading.hash).unwrap();
+            let early = reader.check(&loading.genesis).unwrap_err().to_string();
+            assert!(early.contains(&format!("code at account {account:#x}")), "{early}");
+            let refusal = loading.block(&[chunk(1, &loading.calls()[0])]).unwrap_err();
+            assert_eq!(refusal.to_string(), early);
+        }
+    }
+}
+
+#[test]
+fn imported_nonce_silences_no_seat() {
+    let account = |nonce| Entry::Account {
+        address: sender(1),
+        nonce,
+        balance: U256::ZERO,
+        code: Bytes::new(),
+    };
+    assert!(account(1 << 53).check().is_err());
+    let mut chain = Chain::new();
+    chain.state = Loading::in_group(&[account((1 << 53) - 1)], genesis_with_seats()).finish();
+    assert_eq!(chain.code(1, CONSENSUS, super::system::observer(7)), 0);
+}
+
+#[test]
+fn code_from_the_genesis_or_its_snapshot_does_not_act_as_a_later_administrator() {
+    let code = forwarder(PERMISSION);
+    let declared = AccountText {
+        address: format!("{:#x}", sender(5)),
+        code: Some(hex::encode_prefixed(&code)),
+        ..AccountText::default()
+    };
+    let with_account = Genesis {
+        accounts: vec![declared].try_into().unwrap(),
+        ..genesis_with_seats()
+    };
+    for state in [
+        MemoryState::new(&genesis_changes(&with_account, B256::ZERO)),
+        Loading::in_group(&[account_with_code(sender(5), &code)], genesis_with_seats()).finish(),
+    ] {
+        let mut chain = Chain { state, ..Chain::new() };
+        let deployed = chain.deploy(sender(7), &code);
+        let administrators = format!("administrator/{:#x},administrator/{deployed:#x}", sender(5));
+        chain.permit(Permission::Deploy, &administrators);
+        let add = addAccountsCall::new(("deploy".into(), vec![sender(8)])).abi_encode();
+        let (_, output, _) = chain.call(sender(8), sender(5), add.clone());
+        assert!(
+            String::from_utf8_lossy(&output).contains("came with the genesis"),
+            "{output}"
+        );
+        assert_eq!(chain.call(sender(8), deployed, add).1[..], word(1));
     }
 }

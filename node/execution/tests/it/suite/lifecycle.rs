@@ -8,7 +8,7 @@ use althing_types::Address;
 
 use super::permission::{grant_write, revoke_write};
 use super::support::*;
-use super::system::Chain;
+use super::system::{BLOCK, Chain, block_at};
 
 sol! {
     function freeze(address target) returns (int256);
@@ -268,7 +268,7 @@ fn new_manager_replaces_a_stolen_writer_before_the_unfreeze() {
 }
 
 fn first_vote(chain: &Chain, rule: &AccessRule) -> Vec<u8> {
-    abi::voteAccessCall::new((rule.to_string(), true, 1, chain.height)).abi_encode()
+    abi::voteAccessCall::new((rule.to_string(), true, 1, chain.height, BLOCK)).abi_encode()
 }
 
 #[test]
@@ -279,7 +279,7 @@ fn both_interfaces_count_towards_one_change_that_cannot_be_replayed() {
     let vote = first_vote(&chain, &rule);
     assert_eq!(chain.code_and_reason(9, vote.clone()).1, "NoSeat");
     assert_eq!(chain.code(4, LIFE_CYCLE, grant(contract, sender(8))), 0);
-    let withdrawal = abi::withdraw(&Subject::Access(rule), chain.height);
+    let withdrawal = abi::withdraw(&Subject::Access(rule), chain.height, block_at(chain.height));
     assert_eq!(chain.code_and_reason(4, withdrawal.to_vec()).0, 0);
     assert!(chain.code_and_reason(4, vote.clone()).1.starts_with("StaleVote"));
 

@@ -20,6 +20,7 @@ fn vote(node: &str, role: u8) -> Vec<u8> {
         number: 1,
         force: false,
         seen: NEWEST,
+        seenHash: BLOCK,
     };
     call.abi_encode()
 }
@@ -43,16 +44,26 @@ fn malformed_node_id_is_refused_in_every_call() {
             untilMs: u64::MAX,
             pause: false,
             askedIn: 0,
+            seen: NEWEST,
+            seenHash: BLOCK,
         };
         let calls = [
             vote(bad, 1),
             withdrawRoleCall {
                 node: node.clone(),
                 votedIn: 1,
+                seen: NEWEST,
+                seenHash: BLOCK,
             }
             .abi_encode(),
             lease.abi_encode(),
-            returnLeaseCall { node, askedIn: 1 }.abi_encode(),
+            returnLeaseCall {
+                node,
+                askedIn: 1,
+                seen: NEWEST,
+                seenHash: BLOCK,
+            }
+            .abi_encode(),
         ];
         for call in calls {
             let told = chain.code_and_reason(1, call);
@@ -83,12 +94,16 @@ fn account_cannot_vote_withdraw_or_lease_without_a_seat() {
         untilMs: (NOW + chain.height + 60) * 1_000,
         pause: false,
         askedIn: 0,
+        seen: NEWEST,
+        seenHash: BLOCK,
     };
     for call in [
         vote(&node(7).to_string(), 1),
         withdrawRoleCall {
             node: node(7).to_string(),
             votedIn: chain.height,
+            seen: NEWEST,
+            seenHash: BLOCK,
         }
         .abi_encode(),
         lease.abi_encode(),

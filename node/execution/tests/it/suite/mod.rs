@@ -13,6 +13,7 @@ mod faults;
 pub(crate) mod fisco;
 pub(crate) mod genesis;
 mod genesis_snapshot;
+mod held_back;
 pub(crate) mod lifecycle;
 mod limits;
 mod membership;

@@ -10,8 +10,9 @@ use althing_execution::{
 use althing_privacy::{group, ring};
 use althing_types::call::{BlockOverrides, CallRequest};
 use althing_types::genesis::{Committee, EvmOptions, Seat};
-use althing_types::{Address, B256, Bytes, Genesis, StateReader};
+use althing_types::{Address, B256, Bytes, FiscoRequest, Genesis, StateReader};
 
+use super::fisco::{request, with_sender};
 use super::genesis::genesis;
 use super::support::*;
 
@@ -138,10 +139,15 @@ fn the_time_override_of_a_call_is_in_seconds() {
 #[test]
 fn governance_records_the_same_time_with_milliseconds() {
     let [change, _] = calls((0x1000, "setValueByKey(string,string)"), &[b"tx_count_limit", b"500"]);
+    let request = FiscoRequest {
+        input: change.input.into(),
+        ..request(1, change.to)
+    };
+    let change = [with_sender(request, change.from)];
     let written = |options, unix_ms| {
         let (rules, state) = group_with(options);
         let block = BlockContext { unix_ms, ..context(1) };
-        let executed = execute_block(&rules, &state, &NONE_USED, &block, &[change.make()], &NEVER);
+        let executed = execute_block(&rules, &state, &NONE_USED, &block, &change, &NEVER);
         executed.unwrap().changes.storage
     };
     assert_eq!(written(FISCO, 7_999), written(PRIVACY, 7_000));

@@ -21,7 +21,7 @@ use althing_types::{Address, B256, StateReader, U256};
 use super::genesis::genesis;
 use super::permission::insert;
 use super::support::*;
-use super::system::{Chain, node};
+use super::system::{Chain, block_at, node};
 
 /// Creates a contract from its input, and reverts without data if that fails.
 const STRICT_FACTORY: &[u8] = &hex!("365f5f37 365f5ff0 600e57 5f5ffd 5b00");
@@ -34,7 +34,7 @@ impl Chain {
             number: self.group().next_number(&Subject::Permission(permission)),
             force: false,
         };
-        let input = abi::vote(&ballot, self.height).to_vec();
+        let input = abi::vote(&ballot, block_at(self.height)).to_vec();
         let codes = [1, 2, 3].map(|seat| self.code_and_reason(seat, input.clone()).0);
         assert_eq!(codes, [0, 0, 1]);
     }

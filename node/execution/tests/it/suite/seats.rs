@@ -15,7 +15,7 @@ use super::genesis::genesis;
 use super::lifecycle::{freeze, grant, revoke, unfreeze};
 use super::permission::{grant_write, insert, revoke_write};
 use super::support::*;
-use super::system::{BLOCK, Chain, GENESIS, NOW, key, node, observer};
+use super::system::{BLOCK, Chain, GENESIS, NOW, block_at, key, node, observer};
 
 /// Calls the address in its first word with the rest of its input, and returns the output.
 const RELAY: &[u8] = &hex!("60203603 8060205f37 5f5f825f5f5f355af1 3d5f5f3e 3d5ff3");
@@ -56,23 +56,31 @@ fn seat_acts_directly_and_never_through_a_contract() {
         assert!(code(&mut chain, 1, None, to, input) >= 0, "{to} {}", hex::encode(input));
         chain.height
     };
-    let asked_in = check(GOVERNANCE, &abi::ask_lease(&lease), -50_000);
-    check(GOVERNANCE, &abi::return_lease(&node(1), asked_in), -50_000);
-    let voted_in = check(
-        GOVERNANCE,
-        &abi::voteThresholdCall::new((60, 1, seen)).abi_encode(),
-        -50_000,
-    );
-    check(GOVERNANCE, &abi::withdraw(&Subject::Threshold, voted_in), -50_000);
+    let asked_in = check(GOVERNANCE, &abi::ask_lease(&lease, block_at(seen)), -50_000);
     check(
         GOVERNANCE,
-        &abi::voteAccountCall::new((sender(8), true, 1, seen)).abi_encode(),
+        &abi::return_lease(&node(1), asked_in, block_at(seen)),
+        -50_000,
+    );
+    let voted_in = check(
+        GOVERNANCE,
+        &abi::voteThresholdCall::new((60, 1, seen, BLOCK)).abi_encode(),
+        -50_000,
+    );
+    check(
+        GOVERNANCE,
+        &abi::withdraw(&Subject::Threshold, voted_in, block_at(seen)),
+        -50_000,
+    );
+    check(
+        GOVERNANCE,
+        &abi::voteAccountCall::new((sender(8), true, 1, seen, BLOCK)).abi_encode(),
         -50_000,
     );
     let rule = format!("frozen/{relay}");
     check(
         GOVERNANCE,
-        &abi::voteAccessCall::new((rule, true, 2, seen)).abi_encode(),
+        &abi::voteAccessCall::new((rule, true, 2, seen, BLOCK)).abi_encode(),
         -50_000,
     );
     let setting = Configuration::setValueByKeyCall::new(("tx_count_limit".into(), "77".into()));
@@ -109,7 +117,7 @@ fn seat_acts_directly_and_never_through_a_contract() {
 
     let advance = [
         &GOVERNANCE.into_word()[..],
-        &abi::advanceCall::new((B256::ZERO,)).abi_encode(),
+        &abi::advanceCall::new((B256::ZERO, seen, BLOCK)).abi_encode(),
     ]
     .concat();
     let (_, output, _) = chain.call(sender(1), relay, advance);

@@ -12,7 +12,7 @@ use althing_types::{Address, B256};
 
 use super::compilers::encode_call;
 use super::support::*;
-use super::system::{Chain, node};
+use super::system::{BLOCK, Chain, NEWEST, node};
 
 sol! {
     function addObserver(string node) returns (int256);
@@ -53,7 +53,7 @@ fn every_contract_of_the_ledger_answers_to_both() {
         (LIFE_CYCLE, both(&freezeCall { target })),
         (CHAIN_GOVERNANCE, both(&listOperatorsCall {})),
         (CHAIN_GOVERNANCE, both(&queryThresholdCall {})),
-        (GOVERNANCE, both(&advanceCall { id })),
+        (GOVERNANCE, both(&advanceCall::new((id, NEWEST, BLOCK)))),
     ];
     for (contract, inputs) in calls {
         let [by_keccak, by_sm3] = inputs.map(|input| {

@@ -47,6 +47,16 @@ pub(crate) fn proxy(target: Address) -> Vec<u8> {
     code
 }
 
+/// Calls `target` with its own input, and returns the output, also that of a revert.
+pub(crate) fn forwarder(target: Address) -> Vec<u8> {
+    [
+        &hex!("365f5f375f5f365f5f73")[..],
+        target.as_slice(),
+        &hex!("5af1 3d5f5f3e 3d5ff3"),
+    ]
+    .concat()
+}
+
 /// Initialisation code that deploys `runtime`.
 pub(crate) fn init_code(runtime: &[u8]) -> Vec<u8> {
     let length = u16::try_from(runtime.len()).unwrap().to_be_bytes();

@@ -7,13 +7,17 @@ use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_crypto::NodeKey;
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    BlockContext, CHAIN_GOVERNANCE, CONSENSUS, ExecutedBlock, GOVERNANCE, alive_call, alive_digest, changed_governance,
-    execute_block, genesis_changes, governance, intrinsic_gas, status,
+    BlockContext, CHAIN_GOVERNANCE, CONSENSUS, ExecutedBlock, GOVERNANCE, LIFE_CYCLE, PERMISSION, RandomIds,
+    SYSTEM_CONFIG, alive_call, alive_digest, changed_governance, execute_block, genesis_changes, governance,
+    intrinsic_gas, status,
 };
-use althing_governance::{Governance, Role};
+use althing_governance::{Governance, Role, SeenBlock};
 use althing_types::genesis::{Committee, Seat};
-use althing_types::{Account, Address, B256, Bytes, NodeId, SealerSet, StateError, StateReader, U256};
+use althing_types::{
+    Account, Address, B256, Bytes, FiscoRequest, NodeId, RecoveredTransaction, SealerSet, StateError, StateReader, U256,
+};
 
+use super::fisco::{request, with_sender};
 use super::genesis::genesis;
 use super::support::*;
 
@@ -29,7 +33,7 @@ sol! {
     function revokeCommitteeMember(address user) returns (int256);
     function updateThreshold(int256 threshold) returns (int256);
     function listCommitteeMembers() view returns (string);
-    function voteRole(string node, uint8 role, uint64 number, bool force, uint64 seen) returns (int256 code, string reason);
+    function voteRole(string node, uint8 role, uint64 number, bool force, uint64 seen, bytes32 seenHash) returns (int256 code, string reason);
     function state() view returns (bytes);
 }
 
@@ -39,6 +43,11 @@ pub(crate) const BLOCK: B256 = B256::repeat_byte(8);
 pub(crate) const NOW: u64 = 1_700_000_000;
 /// The newest block that is there at first.
 pub(crate) const NEWEST: u64 = 1_000;
+
+/// Returns the block at `height`, as a call of a seat names it.
+pub(crate) const fn block_at(height: u64) -> SeenBlock {
+    SeenBlock { height, hash: BLOCK }
+}
 
 pub(crate) fn key(number: u8) -> Arc<dyn NodeKey> {
     node_key(&[number; 32])
@@ -98,13 +107,26 @@ impl Chain {
         (receipt.status, receipt.output.clone(), executed)
     }
 
-    /// Transactions in a block.
+    /// Transactions in a block. A seat calls FISCO's contracts in FISCO's format, and all else is in Ethereum's.
     pub(crate) fn block(&mut self, transactions: &[(Address, Option<Address>, Vec<u8>)]) -> ExecutedBlock {
-        self.height += 1;
-        self.state
-            .set_block(self.height - 1, BLOCK, (NOW + self.height - 1) * 1_000);
+        let group = governance(&self.state).ok().flatten();
         let mut made = vec![];
-        for (from, to, input) in transactions {
+        for (random_id, (from, to, input)) in (0..).zip(transactions) {
+            let has_seat = group.as_ref().is_some_and(|it| it.seats().contains_key(from));
+            if has_seat
+                && matches!(
+                    *to,
+                    Some(SYSTEM_CONFIG | CONSENSUS | PERMISSION | LIFE_CYCLE | CHAIN_GOVERNANCE)
+                )
+            {
+                let request = FiscoRequest {
+                    input: input.clone().into(),
+                    block_limit: self.height + 100,
+                    ..request(random_id, *to)
+                };
+                made.push(with_sender(request, *from));
+                continue;
+            }
             let nonce = self.nonces.entry(*from).or_default();
             let tx = match to {
                 Some(to) => Tx::call(*from, *nonce, *to, input.clone()),
@@ -113,11 +135,26 @@ impl Chain {
             *nonce += 1;
             made.push(tx.gas(10_000_000).make());
         }
+        self.commit(&made)
+    }
+
+    /// Executes and applies the next block.
+    pub(crate) fn commit(&mut self, made: &[RecoveredTransaction]) -> ExecutedBlock {
+        self.state.set_block(self.height, BLOCK, (NOW + self.height) * 1_000);
+        self.height += 1;
         let block = BlockContext {
             unix_ms: (NOW + self.height) * 1_000,
             ..context(self.height)
         };
-        let executed = execute_block(&rules(), &self.state, &NONE_USED, &block, &made, &NEVER).unwrap();
+        let executed = execute_block(
+            &rules(),
+            &self.state,
+            &RandomIds::after(self.height - 1),
+            &block,
+            made,
+            &NEVER,
+        )
+        .unwrap();
         let next = changed_governance(&self.state, &executed.changes).unwrap();
         self.state.apply(&executed.changes);
         if let Some(next) = next {
@@ -278,6 +315,7 @@ fn the_contract_of_our_own_says_why_it_refuses() {
             number,
             force: false,
             seen,
+            seenHash: BLOCK,
         }
         .abi_encode()
     };
@@ -285,12 +323,12 @@ fn the_contract_of_our_own_says_why_it_refuses() {
     for (number, seen, why) in [
         (5, NEWEST, "WrongNumber next=1"),
         (1, NEWEST, "StaleVote height=1001"),
-        (1, 5_000, "OutOfRange found=5000"),
+        (1, 5_000, "WrongBlock"),
     ] {
         let (code, reason) = chain.code_and_reason(1, vote(number, seen));
         assert!(code < 0 && reason.contains(why), "{code} {reason}");
     }
-    let long_ago = "VoteTooOld limit=1000";
+    let long_ago = "VoteTooOld limit=256";
     assert_eq!(chain.code_and_reason(2, vote(1, 4)), (-50_000, long_ago.to_owned()));
 }
 

@@ -341,6 +341,7 @@ impl<'a> LeaseContext<'a> {
         GovernanceTransaction {
             group: group.clone(),
             chain: chain.chain,
+            block_hash: chain.view.hash,
             agency: voter.agency.clone(),
             call,
             subject: node.to_string(),

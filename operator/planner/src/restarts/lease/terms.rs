@@ -75,6 +75,7 @@ mod tests {
         let sealers = SealerSet::new((0..sealers).map(|i| NodeId::new([i; 64])).collect());
         let genesis = Genesis::with_defaults(20_260, GroupId::try_from(1).unwrap(), sealers).unwrap();
         ChainView {
+            hash: B256::ZERO,
             now: BlockTime { height: 1, unix_ms },
             governance: Governance::new(&genesis, B256::ZERO),
         }

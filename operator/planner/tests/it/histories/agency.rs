@@ -99,7 +99,7 @@ impl Agency {
                             .node,
                     )
                 }
-                Call::RequestLease { .. } | Call::ReturnLease { .. } => {
+                Call::WithdrawAll | Call::RequestLease { .. } | Call::ReturnLease { .. } => {
                     return Err(TestCaseError::fail(format!("{transaction}: nobody disturbs anything")));
                 }
             };
@@ -124,9 +124,9 @@ impl Agency {
                 Call::Advance(_) => {
                     prop_assert_eq!(state.target_value(&subject), entry.request.to(), "{}", transaction)
                 }
-                Call::RequestLease { .. } | Call::ReturnLease { .. } => {}
+                Call::WithdrawAll | Call::RequestLease { .. } | Call::ReturnLease { .. } => {}
             }
-            let outcome = transaction.call.simulate(&mut simulated, now, self.account);
+            let outcome = transaction.call.simulate(&mut simulated, now, self.account, now.height);
             prop_assert!(outcome.is_ok(), "{transaction}: {outcome:?}");
         }
         Ok(transactions)

@@ -22,7 +22,7 @@ pub(super) struct World {
     pub(super) now: BlockTime,
     pub(super) passed: Passed,
     /// The votes that the chain took, and whose they were.
-    taken: Vec<(usize, Call)>,
+    taken: Vec<(usize, Call, u64)>,
 }
 
 impl World {
@@ -56,6 +56,7 @@ impl World {
             commits: vec![vec![]],
             freshness: Freshness::Newest,
             seen: ChainView {
+                hash: B256::ZERO,
                 now,
                 governance: chain.clone(),
             },
@@ -130,13 +131,13 @@ impl World {
     pub(super) fn by_hand(&mut self, who: usize, ballot: Ballot) -> Checked<bool> {
         let seen = self.now.height;
         self.now.height += 1;
-        self.call(who, &Call::Vote { ballot, seen })
+        self.call(who, &Call::Vote { ballot }, seen)
     }
 
     /// A leader replays a signed copy of every vote: none may count a second time.
     fn replay_votes(&self) -> Checked {
-        for (who, vote) in &self.taken {
-            let taken = vote.simulate(&mut self.chain.clone(), self.now, self.agencies[*who].account);
+        for (who, vote, seen) in &self.taken {
+            let taken = vote.simulate(&mut self.chain.clone(), self.now, self.agencies[*who].account, *seen);
             prop_assert!(taken.is_err(), "agency {who} votes a second time: {vote:?}");
         }
         Ok(())
@@ -144,6 +145,7 @@ impl World {
 
     pub(super) fn newest(&self) -> ChainView {
         ChainView {
+            hash: B256::ZERO,
             now: self.now,
             governance: self.chain.clone().as_of(self.now),
         }
@@ -181,9 +183,11 @@ impl World {
                 let subject = match &transaction.call {
                     Call::Vote { ballot, .. } => ballot.request.subject(),
                     Call::Withdraw { subject, .. } => subject.clone(),
-                    Call::Advance(_) | Call::RequestLease { .. } | Call::ReturnLease { .. } => Subject::Threshold,
+                    Call::WithdrawAll | Call::Advance(_) | Call::RequestLease { .. } | Call::ReturnLease { .. } => {
+                        Subject::Threshold
+                    }
                 };
-                if !self.call(who, &transaction.call)? {
+                if !self.call(who, &transaction.call, transaction.chain.height)? {
                     refused.push(subject);
                 }
             }
@@ -196,17 +200,17 @@ impl World {
     }
 
     /// Whether the chain takes it.
-    pub(super) fn call(&mut self, who: usize, what: &Call) -> Checked<bool> {
+    pub(super) fn call(&mut self, who: usize, what: &Call, seen: u64) -> Checked<bool> {
         let before = self.newest().governance;
         let account = self.agencies[who].account;
-        let is_taken = what.simulate(&mut self.chain, self.now, account).is_ok();
+        let is_taken = what.simulate(&mut self.chain, self.now, account, seen).is_ok();
         if let (Call::Withdraw { subject, voted_in }, true) = (what, is_taken) {
             let vote = before.vote_of(subject, &account).map(|vote| vote.at.height);
             prop_assert_eq!(vote, Some(*voted_in), "a vote that was not seen is taken back");
         }
         let ballot = match what {
             Call::Vote { ballot, .. } if is_taken => {
-                self.taken.push((who, what.clone()));
+                self.taken.push((who, what.clone(), seen));
                 let intent = (ballot.number, ballot.request.to(), ballot.force);
                 // A manual vote, or one cast on a stale view, overrides the earlier intent.
                 self.agencies[who].intents.remove(&ballot.request.subject());

@@ -50,6 +50,7 @@ impl Fixture {
 
     fn publish_reports(&mut self) {
         let view = ChainView {
+            hash: althing_types::B256::ZERO,
             now: self.now,
             governance: self.chain.clone().as_of(self.now),
         };
@@ -92,9 +93,12 @@ impl Fixture {
             let account = self.account(transaction.agency.as_str());
             match &transaction.call {
                 Call::Vote { .. } | Call::Withdraw { .. } | Call::Advance(_) => {
-                    transaction.call.simulate(&mut self.chain, self.now, account).unwrap();
+                    transaction
+                        .call
+                        .simulate(&mut self.chain, self.now, account, transaction.chain.height)
+                        .unwrap();
                 }
-                Call::RequestLease { .. } | Call::ReturnLease { .. } => {
+                Call::WithdrawAll | Call::RequestLease { .. } | Call::ReturnLease { .. } => {
                     panic!("{transaction}: nobody disturbs anything")
                 }
             }
@@ -543,9 +547,12 @@ fn manual_vote_is_not_withdrawn_when_view_is_stale() {
         .vote(fixture.now, account, &ballot, fixture.now.height)
         .unwrap();
     fixture.publish_reports();
-    let late = withdrawal
-        .call
-        .simulate(&mut fixture.chain.clone(), fixture.now, account);
+    let late = withdrawal.call.simulate(
+        &mut fixture.chain.clone(),
+        fixture.now,
+        account,
+        withdrawal.chain.height,
+    );
     assert!(
         matches!(late, Err(GovernanceRefusal::VersionMismatch { .. })),
         "{late:?}"

@@ -23,6 +23,7 @@ fn node_3_alone(fixture: &Fixture) -> Governance {
 fn believed(witnesses: &Witnesses, answers: &[(u8, u64, &Governance)]) -> Option<(u64, usize)> {
     let answers = answers.iter().map(|&(number, height, state)| {
         let view = ChainView {
+            hash: B256::ZERO,
             now: BlockTime {
                 height,
                 unix_ms: height,
@@ -82,5 +83,22 @@ fn survivor_is_believed_until_the_status_shows_its_recovery() {
     for (recoveries, wanted) in [(None, Some((8, 1))), (Some(1), None)] {
         let witnesses = witnesses(&mut fixture, Some(&recovery), recoveries);
         assert_eq!(believed(&witnesses, &[(3, 8, &state)]), wanted);
+    }
+}
+
+#[test]
+fn hash_that_votes_name_is_the_one_that_most_nodes_report() {
+    let fixture = Fixture::new();
+    for liar in 0..3 {
+        let answers = (0..3).map(|number| {
+            let view = ChainView {
+                now: fixture.now,
+                hash: althing_types::B256::repeat_byte(u8::from(number == liar)),
+                governance: fixture.chain.clone(),
+            };
+            (node(&format!("node-{number}")), view)
+        });
+        let agreed = Witnesses::default().agreed_view(&answers.collect()).unwrap();
+        assert!(agreed.hash.is_zero());
     }
 }

@@ -123,6 +123,7 @@ impl Group {
     fn new(g: usize, sealers: Vec<usize>, seats: &[usize]) -> Self {
         let genesis = genesis(g, &sealers, seats);
         let view = ChainView {
+            hash: B256::ZERO,
             now: BlockTime {
                 height: 1_000,
                 unix_ms: FIRST_MS,
@@ -218,7 +219,7 @@ impl World {
             for (at, sent) in pool.into_iter().filter(waits).enumerate() {
                 if takes(at) {
                     // A refused call changes nothing.
-                    drop(sent.call.simulate(chain, now, account(sent.operator)));
+                    drop(sent.call.simulate(chain, now, account(sent.operator), sent.height));
                     group.used.push(sent);
                 } else {
                     group.pool.push(sent);
