@@ -28,6 +28,7 @@ pub fn consortium() -> Consortium {
         registrar: Some(registrar),
         trust: None,
         revocations: None,
+        force_revocations: None,
         image: None,
         suspend: false,
         backup: None,

@@ -30,7 +30,14 @@ const GUARDS: [FieldGuard; 10] = [
     FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
-        fields: &["registrar", "trust", "revocations", "console", "completedRestore"],
+        fields: &[
+            "registrar",
+            "trust",
+            "revocations",
+            "forceRevocations",
+            "console",
+            "completedRestore",
+        ],
         only_value: None,
         right: GOVERNANCE,
         reason: GOVERNANCE_REASON,

@@ -76,6 +76,12 @@ pub struct ConsortiumSpec {
     /// The list of revoked agencies and keys, signed by the consortium's root CA. Entries cannot be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
+    /// The `sequence` of a revocation list whose sealers this namespace's nodes disconnect at once, before a vote has
+    /// removed them. A group that loses its quorum stops, so first read the cost in the condition `InSync`. Entries that
+    /// later lists add are not forced. Removing the field reconnects the sealers that are not voted out yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
+    pub force_revocations: Option<i64>,
     /// The default container image of the nodes in this namespace. An Agency or a Node can override it. Ignored by
     /// `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -236,10 +242,6 @@ pub struct Revocations {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$")))]
     pub key_hashes: Vec<String>,
-    /// Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
-    /// For emergencies only.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub force: bool,
     /// The root CA's signature over the revocation list: its values r and s, as 128 hex digits. Omit it in the
     /// namespace that holds the root CA's key, where the operator signs the list.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -253,17 +255,21 @@ pub struct Revocations {
 pub struct AcceptedRevocations {
     /// The version of the list.
     pub sequence: i64,
-    /// Whether the list has `force`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub force: bool,
     /// The entries that apply to everyone. They never wait again, even if a revoked node is later voted in as a sealer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1536), inner(length(max = 128)))]
     pub enforced: Vec<String>,
-    /// The entries that do not disconnect sealers yet.
+    /// The entries that disconnect sealers only if they are also in `forced`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1536), inner(length(max = 128)))]
     pub waiting: Vec<String>,
+    /// The version of the list that `spec.forceRevocations` has forced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forced_sequence: Option<i64>,
+    /// The waiting entries that were in that list. They disconnect sealers until `spec.forceRevocations` is removed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1536), inner(length(max = 128)))]
+    pub forced: Vec<String>,
 }
 
 /// The state of the backups of a namespace's keys and records.

@@ -155,6 +155,7 @@ values:
     backup.target.s3.stsEndpoint: {wrong: "https://nowhere.example"}
     chainId: {usual: 30304, others: 20260}
     cryptography: {usual: SM}
+    forceRevocations: {usual: 1, large: 9007199254740991}
     hsm.uri: {wrong: "pkcs11:token=bank"}
     hsm.secretName: {wrong: nothing, others: agency-a-key}
     hsm.image: {wrong: "localhost/signer:1"}
@@ -172,7 +173,6 @@ values:
     registrar.managed.validity: {usual: 43800h, small: 0h, large: 99999999d}
     registrar.secretName: {wrong: nothing, others: agency-a-key}
     revocations.accounts: {wrong: [*account]}
-    revocations.force: {wrong: true}
     revocations.keyHashes: {wrong: [*fingerprint]}
     revocations.nodeIds: {wrong: [&stranger cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc]}
     revocations.sequence: {usual: 2, large: 9007199254740991}

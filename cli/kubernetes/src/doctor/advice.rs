@@ -90,6 +90,7 @@ const REASONS: [Reason; 74] = [
     Reason::RecoveryMissing,
     Reason::RevocationWaits,
     Reason::RevocationUnconfirmed,
+    Reason::RevocationForced,
     Reason::RolloverWaits,
     Reason::NotObserved,
 ];
@@ -169,8 +170,12 @@ fn of(reason: Reason) -> &'static str {
             "put the output of kubectl althing recover GROUP --recorded into spec.recovery of the Group, and keep it there"
         }
         Reason::RevocationWaits => {
-            "have the committee vote the revoked sealer out through spec.agreed.members of the Group, or set spec.revocations.force to \
-             disconnect it at once"
+            "have the committee vote the revoked sealer out through spec.agreed.members of the Group, or set spec.forceRevocations to \
+             disconnect it at once, at the cost that the message states"
+        }
+        Reason::RevocationForced => {
+            "have the committee vote the revoked sealer out through spec.agreed.members of the Group, or remove spec.forceRevocations \
+             to reconnect it"
         }
         Reason::RevocationUnconfirmed => {
             "wait two minutes for the kubelet to update the named nodes' files; if a node still has not confirmed, read its log, or stop it \

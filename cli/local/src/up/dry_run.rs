@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use althing_cli::terminal::output::{self, Format};
 use althing_local_edge::{DryRun, LocalSettings, LocalView};
 use althing_planner::governance::{Call, Stage};
-use althing_planner::health::status::ObjectRef;
+use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus};
 use althing_planner::plan::{NamespacePlan, Step};
 use althing_planner::restarts::Rule;
 use althing_planner::restarts::{DisruptionReason, Verdict};
@@ -55,6 +55,7 @@ pub(super) async fn run(settings: &LocalSettings, declaration: &Declaration, for
         .chain(secrets)
         .chain(processes(&plan))
         .chain(votes(&plan))
+        .chain(revocations(&view.statuses(&declaration.namespace)?, &plan))
         .collect();
     let mut remaining = Remaining::of(std::slice::from_ref(&plan));
     // Most objects wait only for the actions above.
@@ -110,6 +111,27 @@ fn data(written: &[Step]) -> impl Iterator<Item = Action> {
         }),
     ];
     all.into_iter().flatten()
+}
+
+/// Describes the effect of a changed revocation list or `spec.forceRevocations` on sealers and quorums. `before` has the
+/// statuses that the last `up` has written.
+fn revocations(before: &[ObjectStatus], plan: &NamespacePlan) -> Vec<Action> {
+    let terms = |status: &ObjectStatus| {
+        let accepted = status.details.accepted_revocations.as_ref()?;
+        Some((accepted.sequence, accepted.forced_sequence))
+    };
+    let action = |status: &ObjectStatus| {
+        let (sequence, forced) = terms(status)?;
+        let earlier = before.iter().find(|it| it.object == status.object).and_then(terms);
+        let in_sync = status.condition(ConditionType::InSync)?;
+        let effect = match in_sync.status {
+            ConditionStatus::True => "it disconnects no further sealer",
+            _ => &in_sync.message,
+        };
+        let what = format!("the revocation list {sequence}: {effect}");
+        (earlier != Some((sequence, forced))).then_some(Action { action: "apply", what })
+    };
+    plan.statuses.iter().filter_map(action).collect()
 }
 
 /// Lists the starts, restarts and stops of nodes, and the keys that an HSM would generate.

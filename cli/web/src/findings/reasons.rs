@@ -55,7 +55,11 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         ),
         RevocationWaits => (
             "吊销正在等待",
-            "请让群组投票移出该共识节点；`spec.revocations.force` 会立即将其断开。",
+            "请让群组投票移出该共识节点；`spec.forceRevocations` 会立即将其断开。",
+        ),
+        RevocationForced => (
+            "吊销已强制执行",
+            "请让群组投票移出该共识节点；删除 `spec.forceRevocations` 可恢复其连接。",
         ),
         RevocationUnconfirmed => (
             "有节点尚未确认吊销",

@@ -166,10 +166,8 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
         ("consortium/trade", json!({"completedRestore": "r-1"})),
         ("ledgernode/node-0", json!({"rpc": {"dnsNames": ["partner.example"]}})),
         ("agency/agency-a", json!({"approval": null})),
-        (
-            "consortium/trade",
-            json!({"revocations": {"sequence": 1, "force": true}}),
-        ),
+        ("consortium/trade", json!({"revocations": {"sequence": 1}})),
+        ("consortium/trade", json!({"forceRevocations": 1})),
         ("consortium/trade", json!({"registrar": {"managed": {"keys": [1, 2]}}})),
     ];
     for (object, spec) in decisions.clone() {

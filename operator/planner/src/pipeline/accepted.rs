@@ -142,6 +142,7 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     let consortium = manifests.consortiums.get(object.name());
     let recipients = consortium.and_then(|it| Some(it.spec.backup.as_ref()?.recipients.clone()));
     let console = consortium.and_then(|it| it.spec.console.clone());
+    let forced = consortium.and_then(|it| it.spec.force_revocations);
     manifests
         .get_mut(object)?
         .restore_spec(observed.accepted.get(object)?)?;
@@ -163,6 +164,10 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     // Nor must the removal of a person from the shared web console.
     if let ObjectRef::Consortium(name) = object {
         manifests.consortiums.get_mut(name)?.spec.console = console;
+    }
+    // Nor must taking back a forced revocation, which may have stopped a group.
+    if let ObjectRef::Consortium(name) = object {
+        manifests.consortiums.get_mut(name)?.spec.force_revocations = forced;
     }
     // Recipients can read every key, so they never come from a stored spec, which a writer of ConfigMaps could forge.
     if let ObjectRef::Consortium(name) = object {

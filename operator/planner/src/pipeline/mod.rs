@@ -9,7 +9,7 @@
 //! 4. `exchange::bundle_gossip` verifies the bundles received from peers, and selects those to store.
 //! 5. `checkpoints` chooses the block of each group that each local agency trusts.
 //! 6. `exchange::signing` plans the signatures over the public data for other agencies.
-//! 7. `revocations` determines which revoked identities the nodes refuse.
+//! 7. `revocations` determines which revoked identities the nodes refuse, and `revocation_cost` what forcing that costs.
 //! 8. `runtimes` computes the files, groups and peers of each local node, with the CA keys from `agency_keys`.
 //! 9. `desired` assembles the desired state, and the writes that lead to it. `access` adds the access policy of
 //!    nodes that could not be planned.
@@ -30,6 +30,7 @@ mod membership;
 pub(crate) mod outcomes;
 mod peer_limits;
 mod processes;
+mod revocation_cost;
 pub(crate) mod revocations;
 pub(crate) mod runtimes;
 mod votes;

@@ -1,9 +1,12 @@
 //! Determines how the nodes enforce the registrar's revocation list (spec/governance.md 4, ADR 0018).
 //!
 //! Every entry goes into the nodes' blacklists at once. An entry that covers a sealer, or may cover one whose agency is
-//! unknown here, is marked as *waiting* unless the list has `force`. Sealers keep their peer connections despite a
+//! unknown here, is marked as *waiting*. Sealers keep their peer connections despite a
 //! waiting entry, because a revocation could otherwise cost a group its quorum without a vote. An entry that has applied
 //! to everyone while the sealers were known for certain is recorded in the Consortium's status, and never waits again.
+//!
+//! With `spec.forceRevocations`, a namespace applies the waiting entries of one list to sealers too. They are still
+//! recorded as waiting, so that removing the field reconnects those sealers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,10 +15,11 @@ use althing_types::config::Blacklist;
 use althing_types::status::{GroupRole, GroupStatus};
 use althing_types::{Address, AgencyKeyHash, NodeId};
 
+use super::revocation_cost::Cost;
 use crate::genesis::GenesisDocument;
 use crate::health::status::{ObjectRef, abridge_list};
 use crate::kinds::Context;
-use crate::kinds::consortium::ValidatedConsortium;
+use crate::kinds::consortium::{RevocationList, ValidatedConsortium};
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::node_files::config_with_blacklist;
 use crate::pipeline::outcomes::Outcomes;
@@ -33,8 +37,10 @@ pub(crate) struct EnforcedRevocations {
     agencies: BTreeMap<AgencyName, KnownAgency>,
     /// The record of the list for the Consortium's status, or `None` if there is no list.
     pub(crate) accepted: Option<AcceptedRevocations>,
-    /// Descriptions of the sealers that entries wait for, with the reason for the delay.
+    /// Descriptions of the sealers that entries wait for, after a description of what forcing the list would cost.
     pub(crate) waiting: Vec<String>,
+    /// A description of the sealers that only `spec.forceRevocations` disconnects, and of the effect on their groups.
+    pub(crate) forced: Option<String>,
 }
 
 impl EnforcedRevocations {
@@ -75,13 +81,13 @@ impl KnownAgency {
 
 /// A current sealer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Sealer {
+pub(super) struct Sealer {
     /// The sealer's name in messages: its Node's name, or else its abbreviated nodeID.
-    name: String,
+    pub(super) name: String,
     /// The agency that the sealer's Node names, if there is such a Node.
     agency: Option<AgencyName>,
     /// The groups in which the node is a sealer.
-    groups: Vec<GroupName>,
+    pub(super) groups: Vec<GroupName>,
 }
 
 /// Computes the enforced revocations of each consortium in a namespace.
@@ -111,7 +117,7 @@ pub(crate) fn for_held_nodes(ctx: &Context<'_>, revocations: &RevocationsByConso
         let is_own = |name: &ConsortiumName| declared.is_none_or(|it| it.spec.consortium == name.as_str());
         let (_, enforced) = revocations.iter().find(|(name, _)| is_own(name))?;
         // Without a Group's manifest, only the node's report tells which sealers it must stay connected to.
-        let is_due = enforced.accepted.as_ref()?.force || ctx.observed.reports.contains_key(node);
+        let is_due = enforced.accepted.as_ref()?.forced_sequence.is_some() || ctx.observed.reports.contains_key(node);
         if !is_due {
             return None;
         }
@@ -129,16 +135,76 @@ fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsor
     let entries = listed.entries();
     let agencies = known_agencies(ctx, outcomes, &consortium.name);
     let (sealers, is_certain) = sealers(ctx, outcomes, &consortium.name);
+    let details = ctx.status_details(&ObjectRef::Consortium(consortium.name.clone()));
+    let before = details.and_then(|it| it.accepted_revocations.as_ref());
     // The entries that may wait.
-    let mut open = BTreeSet::new();
-    if !consortium.revokes_by_force {
-        let details = ctx.status_details(&ObjectRef::Consortium(consortium.name.clone()));
-        let before = details.and_then(|it| it.accepted_revocations.as_ref());
-        open.clone_from(&entries);
-        for entry in before.iter().flat_map(|it| &it.enforced) {
-            open.remove(entry);
-        }
+    let mut open = entries.clone();
+    for entry in before.iter().flat_map(|it| &it.enforced) {
+        open.remove(entry);
     }
+    let (forced_sequence, forced) = forced_entries(consortium, before).unzip();
+    let forced = forced.unwrap_or_default();
+    let effect_with = |open: &BTreeSet<String>| effect(listed, &agencies, &sealers, open);
+    let unforced = effect_with(&open);
+    let actual = effect_with(&(&open - &forced));
+    let cost = |from: &Effect, to: &Effect| Cost::of(ctx, &sealers, &from.disconnected, &to.disconnected);
+    let mut waiting = abridge_list(actual.waiting.iter());
+    if !waiting.is_empty() {
+        let of_force = cost(&actual, &effect_with(&BTreeSet::new()));
+        waiting.splice(0..0, of_force.map(|it| it.as_forecast(sequence)));
+    }
+    // A namespace that is being set up or restored, or whose nodes lag, may not know all sealers yet. An entry that was
+    // recorded now could not wait for such a sealer later.
+    let undecided = if is_certain { &unforced.blacklist.waiting } else { &open };
+    let accepted = AcceptedRevocations {
+        sequence,
+        enforced: entries.difference(undecided).cloned().collect(),
+        waiting: undecided.iter().cloned().collect(),
+        forced_sequence,
+        forced: undecided.intersection(&forced).cloned().collect(),
+    };
+    EnforcedRevocations {
+        forced: cost(&unforced, &actual).map(|it| it.as_fact()),
+        blacklist: actual.blacklist,
+        agencies,
+        accepted: Some(accepted),
+        waiting,
+    }
+}
+
+/// Returns the version and the entries of the list that `spec.forceRevocations` has forced, if any. They are remembered
+/// in the status `before`, so that a later list neither is forced nor reconnects their sealers.
+fn forced_entries(
+    consortium: &ValidatedConsortium,
+    before: Option<&AcceptedRevocations>,
+) -> Option<(i64, BTreeSet<String>)> {
+    let declared = consortium.forced_sequence?;
+    if consortium.revocation_sequence == Some(declared) {
+        return Some((declared, consortium.revocations.entries()));
+    }
+    let before = before?;
+    let earlier = before.forced_sequence.filter(|earlier| *earlier <= declared)?;
+    Some((earlier, before.forced.iter().cloned().collect()))
+}
+
+/// The effect of a revocation list on the sealers.
+struct Effect {
+    blacklist: Blacklist,
+    /// Descriptions of the sealers that entries wait for.
+    waiting: Vec<String>,
+    /// The sealers that the blacklist is known to disconnect.
+    disconnected: BTreeSet<NodeId>,
+}
+
+/// Computes the effect of the list `listed`, if only its entries in `open` may wait.
+fn effect(
+    listed: &RevocationList,
+    agencies: &BTreeMap<AgencyName, KnownAgency>,
+    sealers: &BTreeMap<NodeId, Sealer>,
+    open: &BTreeSet<String>,
+) -> Effect {
+    let entries = listed.entries();
+    let mut disconnected = BTreeSet::new();
     let mut blacklist = Blacklist {
         node_ids: listed.node_ids.clone(),
         key_hashes: listed.key_hashes.clone(),
@@ -147,7 +213,7 @@ fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsor
     };
     let mut waiting = vec![];
     let mut unknown = None;
-    for (id, sealer) in &sealers {
+    for (id, sealer) in sealers {
         // The entries that would cover this sealer, each with its description.
         let mut covering = vec![(id.to_string(), format!("nodeID {}…", id.short()))];
         let agency = sealer.agency.as_ref().and_then(|name| agencies.get_key_value(name));
@@ -158,6 +224,7 @@ fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsor
         covering.retain(|(entry, _)| entries.contains(entry));
         if covering.iter().any(|(entry, _)| !open.contains(entry)) {
             // The sealer is already disconnected, so nothing waits for it.
+            disconnected.insert(*id);
             continue;
         }
         blacklist.sealers.insert(*id);
@@ -184,20 +251,10 @@ fn enforced(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ValidatedConsor
         // Without an effect, the list would only change the nodes' files with every vote on a sealer.
         blacklist.sealers.clear();
     }
-    // A namespace that is being set up or restored, or whose nodes lag, may not know all sealers yet. An entry that was
-    // recorded now could not wait for such a sealer later.
-    let undecided = if is_certain { &blacklist.waiting } else { &open };
-    let accepted = AcceptedRevocations {
-        sequence,
-        force: consortium.revokes_by_force,
-        enforced: entries.difference(undecided).cloned().collect(),
-        waiting: undecided.iter().cloned().collect(),
-    };
-    EnforcedRevocations {
+    Effect {
         blacklist,
-        agencies,
-        accepted: Some(accepted),
-        waiting: abridge_list(waiting.iter()),
+        waiting,
+        disconnected,
     }
 }
 
@@ -231,7 +288,7 @@ fn group_list(sealer: &Sealer) -> String {
 fn still_seals(sealer: &Sealer, reasons: &[String]) -> String {
     format!(
         "{} is revoked ({}) and still seals in {}: it is cut off when a vote has removed it there (spec.agreed.members of the Group, role \
-         Observer or Free), or at once with spec.revocations.force",
+         Observer or Free)",
         sealer.name,
         reasons.join(", "),
         group_list(sealer)
@@ -241,7 +298,7 @@ fn still_seals(sealer: &Sealer, reasons: &[String]) -> String {
 fn unresolved(sealer: &Sealer, entry: &str) -> String {
     format!(
         "{entry} is revoked, and it may cover {}, which seals in {} and whose agency is not in any manifest here: sealers stay connected \
-         until the manifests of that node and its agency are added, or spec.revocations.force is set",
+         until the manifests of that node and its agency are added, or spec.forceRevocations is set",
         sealer.name,
         group_list(sealer)
     )

@@ -38,6 +38,19 @@ impl Fixture {
         self.converge()
     }
 
+    /// Sets `spec.forceRevocations`, which takes effect with the next plan.
+    fn force(&mut self, sequence: Option<i64>) {
+        self.all = changed(&self.all, "trade", |namespace| {
+            namespace
+                .consortiums
+                .values_mut()
+                .next()
+                .unwrap()
+                .spec
+                .force_revocations = sequence;
+        });
+    }
+
     fn converge(&mut self) -> NamespacePlan {
         self.edge.converge(&self.all, "trade", now()).1
     }
@@ -120,12 +133,7 @@ fn revoked_sealer_stays_connected_until_voted_out() {
     assert!(fixture.spares("node-2", &id.to_string()));
     let (truth, reason, why) = reported(&plan);
     assert_eq!((truth, reason), (ConditionStatus::False, Reason::RevocationWaits));
-    for part in [
-        "Node node-2",
-        "group-1",
-        "spec.agreed.members",
-        "spec.revocations.force",
-    ] {
+    for part in ["Node node-2", "group-1", "spec.agreed.members", "spec.forceRevocations"] {
         assert!(why.contains(part), "{part}: {why}");
     }
     fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
@@ -185,7 +193,6 @@ fn list_in_force_stays_when_the_manifest_goes_back() {
         Value::Null,
         json!({"sequence": 1, "keyHashes": [first, second]}),
         json!({"sequence": 2, "keyHashes": [first, second, "03".repeat(32)]}),
-        json!({"sequence": 2, "keyHashes": [first, second], "force": true}),
         json!({"sequence": 3, "keyHashes": [first]}),
     ] {
         let plan = fixture.revoke(list.clone());
@@ -240,8 +247,8 @@ fn node_without_its_group_manifest_gets_revocations_and_spares_the_sealers_that_
     fixture.all = changed(&fixture.all, "trade", |it| it.groups.clear());
     fixture.revoke(json!({"sequence": 1, "nodeIds": [sealer], "keyHashes": [outsider]}));
     assert!(fixture.enforces(&outsider) && fixture.spares("node-5", &sealer));
-    let list =
-        json!({"sequence": 2, "nodeIds": [sealer], "keyHashes": [outsider], "accounts": [account], "force": true});
+    let list = json!({"sequence": 2, "nodeIds": [sealer], "keyHashes": [outsider], "accounts": [account]});
+    fixture.force(Some(2));
     fixture.revoke(list);
     assert!(fixture.enforces(&sealer) && fixture.enforces(&account));
 }
@@ -273,19 +280,59 @@ fn undeclared_sealer_has_to_name_its_account() {
     }
     fixture.converge();
     let account = fixture.account("agency-d");
-    fixture.revoke(json!({"sequence": 1, "accounts": [account], "force": true}));
+    fixture.force(Some(1));
+    fixture.revoke(json!({"sequence": 1, "accounts": [account]}));
     let list = fixture.blacklist("node-0");
     assert!(list.sealers.contains(&undeclared), "{list:?}");
     assert!(list.known_sealers.contains(&declared) && !list.known_sealers.contains(&undeclared));
 }
 
 #[test]
-fn force_cuts_a_sealer_off_at_once() {
+fn cost_of_force_is_stated_before_and_while_it_is_set() {
     let mut fixture = Fixture::new();
     fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
-    let id = fixture.id("node-2");
-    fixture.revoke(json!({"sequence": 1, "nodeIds": [id], "force": true}));
-    assert!(fixture.enforces(&id.to_string()));
+    let ids = ["node-2", "node-3"].map(|it| fixture.id(it));
+    let (_, _, one) = reported(&fixture.revoke(json!({"sequence": 1, "nodeIds": [ids[0]]})));
+    assert!(one.contains("group-1 would keep its quorum, with 3 of 4"), "{one}");
+    let (_, _, two) = reported(&fixture.revoke(json!({"sequence": 2, "nodeIds": ids})));
+    let forecast = "spec.forceRevocations: 2 would disconnect Node node-2, Node node-3; group-1 would lose its quorum";
+    assert!(two.starts_with(forecast), "{two}");
+    fixture.force(Some(2));
+    let (_, reason, fact) = reported(&fixture.converge());
+    assert!(ids.iter().all(|id| fixture.enforces(&id.to_string())));
+    assert_eq!(reason, Reason::RevocationForced);
+    assert!(fact.contains("group-1 loses its quorum, with 2 of 4"), "{fact}");
+}
+
+#[test]
+fn force_covers_the_entries_of_one_list_until_it_is_taken_back() {
+    let mut fixture = Fixture::new();
+    fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
+    let [first, second] = ["node-2", "node-3"].map(|it| fixture.id(it).to_string());
+    fixture.force(Some(1));
+    fixture.revoke(json!({"sequence": 1, "nodeIds": [first]}));
+    fixture.revoke(json!({"sequence": 2, "nodeIds": [first, second]}));
+    assert!(fixture.enforces(&first) && fixture.spares("node-3", &second));
+    // A revert takes out the list too. That part is refused.
+    fixture.force(None);
+    fixture.revoke(Value::Null);
+    assert!(fixture.spares("node-2", &first) && fixture.spares("node-3", &second));
+}
+
+#[test]
+fn taking_force_back_does_not_reconnect_a_sealer_that_was_voted_out() {
+    let mut fixture = Fixture::new();
+    fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
+    let id = fixture.id("node-2").to_string();
+    fixture.force(Some(1));
+    fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
+    fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
+    fixture.converge();
+    fixture.converge();
+    fixture.force(None);
+    fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
+    fixture.converge();
+    assert!(fixture.enforces(&id));
 }
 
 #[test]
@@ -328,7 +375,7 @@ fn revoked_agency_is_not_blocked_by_deleting_its_manifests() {
     let (truth, _, why) = reported(&plan);
     assert_eq!(truth, ConditionStatus::False);
     assert!(
-        why.contains(&format!("{key} is revoked")) && why.contains("spec.revocations.force"),
+        why.contains(&format!("{key} is revoked")) && why.contains("spec.forceRevocations"),
         "{why}"
     );
 }

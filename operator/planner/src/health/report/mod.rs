@@ -236,12 +236,13 @@ impl StatusContext<'_> {
     /// revocation is waiting.
     fn trust_in_sync(&self, name: &ConsortiumName) -> Option<ConditionUpdate> {
         let chain = self.outcomes.chains.get(name)?.as_ref().ok()?;
-        let revoked = &self.revocations.get(name)?.waiting;
-        let (reason, waiting) = if chain.waiting.is_empty() {
-            (Reason::RevocationWaits, revoked.clone())
-        } else {
-            (Reason::RolloverWaits, [chain.waiting.as_slice(), revoked].concat())
+        let revoked = self.revocations.get(name)?;
+        let reason = match (&revoked.forced, chain.waiting.is_empty()) {
+            (_, false) => Reason::RolloverWaits,
+            (Some(_), true) => Reason::RevocationForced,
+            (None, true) => Reason::RevocationWaits,
         };
+        let waiting = [revoked.forced.as_slice(), &chain.waiting, &revoked.waiting].concat();
         let (truth, reason, text) = if waiting.is_empty() {
             (ConditionStatus::True, Reason::InSync, trusted(chain, self.outcomes))
         } else {

@@ -79,6 +79,8 @@ pub enum Reason {
     RevocationWaits,
     /// A running node has not yet confirmed that it refuses the keys and tokens that its agency has revoked.
     RevocationUnconfirmed,
+    /// `spec.forceRevocations` disconnects a sealer that has not yet been removed by vote.
+    RevocationForced,
     /// The replacement of the root certificate is waiting for nodes to catch up: the new one does not sign yet, or the
     /// old one is still trusted.
     RolloverWaits,
@@ -221,6 +223,7 @@ impl Reason {
             Self::RecoveryMissing => "RecoveryMissing",
             Self::RevocationWaits => "RevocationWaits",
             Self::RevocationUnconfirmed => "RevocationUnconfirmed",
+            Self::RevocationForced => "RevocationForced",
             Self::RolloverWaits => "RolloverWaits",
             Self::NotObserved => "NotObserved",
             Self::FaultsTolerated => "FaultsTolerated",

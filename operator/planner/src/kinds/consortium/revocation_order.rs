@@ -34,7 +34,7 @@ pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outc
         return refuse(format!("a list without the entry {dropped}"));
     }
     let has_more = entries.len() > before.enforced.len() + before.waiting.len();
-    if sequence == before.sequence && (has_more || consortium.revokes_by_force != before.force) {
+    if sequence == before.sequence && has_more {
         return refuse(format!("a changed list that still has sequence {sequence}"));
     }
     Ok(())

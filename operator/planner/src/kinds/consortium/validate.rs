@@ -20,7 +20,7 @@ const VALIDITY: (SignedDuration, SignedDuration) = (
     SignedDuration::from_hours(100 * 365 * 24),
 );
 /// The domain separation tag for the root CA's signature over a revocation list.
-const REVOCATIONS_TAG: &[u8] = b"althing/revocations/v1";
+const REVOCATIONS_TAG: &[u8] = b"althing/revocations/v2";
 
 /// A Consortium whose spec has been parsed and validated.
 #[derive(Clone, Debug, PartialEq)]
@@ -44,8 +44,8 @@ pub struct ValidatedConsortium {
     pub revocations: RevocationList,
     /// The version of the revocation list, or `None` if there is no list.
     pub revocation_sequence: Option<i64>,
-    /// Whether revoked sealers are disconnected at once, without waiting for a vote to remove them from their groups.
-    pub revokes_by_force: bool,
+    /// The version of the list whose sealers are disconnected without waiting for a vote (`spec.forceRevocations`).
+    pub forced_sequence: Option<i64>,
 }
 
 /// Where the root CA keys come from. At least one source is set, and both are during a move from one to the other.
@@ -167,7 +167,7 @@ pub fn validate(name: &ConsortiumName, object: &Consortium) -> Outcome<Validated
         waivers: waivers.collect::<Outcome<_>>()?,
         revocations,
         revocation_sequence: spec.revocations.as_ref().map(|list| list.sequence),
-        revokes_by_force: spec.revocations.as_ref().is_some_and(|list| list.force),
+        forced_sequence: spec.force_revocations,
     })
 }
 
@@ -307,9 +307,9 @@ fn revocation_list(list: &Revocations, is_own: bool, trusted: &[Certificate]) ->
 }
 
 /// Encodes a revocation list as the bytes that the registrar (the consortium's root CA) signs: a tag, the sequence
-/// number, the `force` flag, and the sorted entries with length prefixes.
+/// number, and the sorted entries with length prefixes.
 pub fn revocations_message(given: &Revocations, list: &RevocationList) -> Vec<u8> {
-    let mut message = [REVOCATIONS_TAG, &given.sequence.to_be_bytes(), &[u8::from(given.force)]].concat();
+    let mut message = [REVOCATIONS_TAG, &given.sequence.to_be_bytes()].concat();
     for entry in list.entries() {
         message.extend((entry.len() as u64).to_be_bytes());
         message.extend(entry.as_bytes());
