@@ -25,9 +25,14 @@ use serde_json::json;
 use crate::backend::Backend;
 use crate::founding::Common;
 use crate::revocation::{AgencyManifest, confirm, confirmed_by, written_lines};
-use crate::status::Platform;
+use crate::status::{Platform, StatusClient};
 use crate::terminal::output::{self, Format};
+use crate::terminal::progress::Progress;
 use crate::terminal::wrap::{WIDTH, wrap};
+use crate::vote::void_earlier_votes;
+
+/// How long voiding the votes is retried. A signer with a new key may need some of that time to log in to its HSM.
+const VOTES_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The arguments of `lock-out`.
 #[derive(Debug, Args)]
@@ -134,15 +139,9 @@ pub async fn run<F: Args>(
     }
     report.confirmed_by = Some(nodes);
 
-    let are_votes_void = void_votes(&backend, &name, timeout, &mut report).await;
-    if !are_votes_void {
-        report.next.push(format!(
-            "Void the remaining votes with: {}",
-            command(&format!("vote --withdraw-all --as {name}"))
-        ));
-    }
+    let are_votes_void = void_votes(&StatusClient::new(Arc::clone(&backend)), &name, &mut report).await;
 
-    let ca_key = Some(1).unwrap_or(1) + 1;
+    let ca_key = unused_ca_key(agency, &manifest);
     let written = manifest.change(&*backend, &[(&["caKey"], json!(ca_key))]).await;
     report
         .written
@@ -169,10 +168,43 @@ fn keys_to_revoke(record: &AccessRecord, manifest: &AgencyManifest) -> Vec<Strin
     all.filter(|hash| seen.insert(*hash)).cloned().collect()
 }
 
+/// Returns a number above those of all the agency's CA keys. The intruder may know any stored key, even one that has no
+/// certificate yet.
+fn unused_ca_key(agency: &Agency, manifest: &AgencyManifest) -> i64 {
+    let stored = agency.status.iter().flat_map(|it| [it.ca_key, it.next_ca_key]);
+    let numbers = stored.chain([agency.spec.ca_key, manifest.spec.ca_key]);
+    numbers.flatten().max().unwrap_or(1) + 1
+}
+
 /// Voids the agency's earlier votes in all its groups, and adds the result to `report`. Returns whether all are void.
-async fn void_votes(backend: &Arc<dyn Backend>, agency: &AgencyName, timeout: Duration, report: &mut Report) -> bool {
-    let _ = (backend, agency, timeout, report, Instant::now());
-    true
+async fn void_votes(client: &StatusClient, agency: &AgencyName, report: &mut Report) -> bool {
+    let start = Instant::now();
+    let mut progress = Progress::new();
+    let result = loop {
+        progress.waiting_since(start, "voiding the earlier votes");
+        let result = void_earlier_votes(client, agency).await;
+        let is_done = result.as_ref().is_ok_and(|all| all.iter().all(|it| it.error.is_none()));
+        if is_done || start.elapsed() > VOTES_TIMEOUT {
+            break result;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    };
+    progress.finish();
+    match result {
+        Ok(groups) => {
+            let (void, open): (Vec<_>, Vec<_>) = groups.iter().partition(|it| it.error.is_none());
+            report.done.extend(void.iter().map(|it| format!("Group {it}.")));
+            report.next.extend(open.iter().map(|it| format!("Group {it}.")));
+            open.is_empty()
+        }
+        Err(error) => {
+            report.next.push(format!(
+                "Earlier votes may still count: {}. Correct that, and run the command `vote --withdraw-all --as {agency}`.",
+                crate::describe_error(&error)
+            ));
+            false
+        }
+    }
 }
 
 /// Lists what the agency must still do by itself.

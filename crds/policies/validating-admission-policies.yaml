@@ -526,10 +526,21 @@ spec:
       spec.trust decides about trust or votes. Setting, changing or deleting it needs
       the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?confirmedKeys) == (oldObject == null ? optional.none() : oldObject.spec.?confirmedKeys) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.confirmedKeys decides about trust or votes. Setting, changing or deleting
+      it needs the right to patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
   - expression: "(object == null ? optional.none() : object.spec.?revocations) == (oldObject == null ? optional.none() : oldObject.spec.?revocations) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
       spec.revocations decides about trust or votes. Setting, changing or deleting it
       needs the right to patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?forceRevocations) == (oldObject == null ? optional.none() : oldObject.spec.?forceRevocations) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.forceRevocations decides about trust or votes. Setting, changing or
+      deleting it needs the right to patch ledgergroups in this namespace (the governance
+      role)
     reason: Forbidden
   - expression: "(object == null ? optional.none() : object.spec.?console) == (oldObject == null ? optional.none() : oldObject.spec.?console) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
@@ -579,6 +590,11 @@ spec:
     message: >-
       spec.approval decides about trust or votes. Setting, changing or deleting it
       needs the right to patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?caKey) == (oldObject == null ? optional.none() : oldObject.spec.?caKey) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.caKey decides about trust or votes. Setting, changing or deleting it needs
+      the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
   - expression: "(object == null ? optional.none() : object.spec.?certificate) == (oldObject == null ? optional.none() : oldObject.spec.?certificate) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-

@@ -27,6 +27,7 @@ pub fn consortium() -> Consortium {
         cryptography: Cryptography::Standard,
         registrar: Some(registrar),
         trust: None,
+        confirmed_keys: vec![],
         revocations: None,
         force_revocations: None,
         image: None,
@@ -45,6 +46,7 @@ pub fn agency() -> Agency {
     let spec = AgencySpec {
         consortium: "trade".into(),
         certificate: None,
+        ca_key: None,
         external: None,
         template: None,
         approval: Some(Approval::Manifest),
@@ -73,6 +75,7 @@ pub fn external_agency() -> Agency {
     let spec = AgencySpec {
         consortium: "trade".into(),
         certificate: None,
+        ca_key: None,
         external: Some(external),
         template: None,
         approval: None,

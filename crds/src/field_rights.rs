@@ -33,6 +33,7 @@ const GUARDS: [FieldGuard; 10] = [
         fields: &[
             "registrar",
             "trust",
+            "confirmedKeys",
             "revocations",
             "forceRevocations",
             "console",
@@ -49,6 +50,7 @@ const GUARDS: [FieldGuard; 10] = [
         plurals: &["agencies"],
         fields: &[
             "approval",
+            "caKey",
             "certificate",
             "external",
             "consortium",

@@ -164,6 +164,7 @@ pub const VERIFICATION_POD: &str = "althing-verify";
 pub fn attestations(signer: &Identity) -> Option<String> {
     match signer {
         Identity::AgencyCa(name) => Some(format!("{name}-attestations")),
+        Identity::ReplacementCa(key) => Some(format!("{}-attestations.ca.{}", key.agency(), key.number())),
         // The dot prevents a collision with an agency that has the consortium's name.
         Identity::ChainCa(key) => Some(format!("{}-attestations.{}", key.consortium(), key.number())),
         _ => None,
@@ -274,6 +275,7 @@ pub fn key_secret(identity: &Identity) -> String {
     match identity {
         Identity::ChainCa(key) => format!("{}-chain-key{}", key.consortium(), chain_key_suffix(key)),
         Identity::AgencyCa(name) => format!("{name}-ca-key"),
+        Identity::ReplacementCa(key) => format!("{}-ca-key.{}", key.agency(), key.number()),
         Identity::Governance(name) => format!("{name}-governance"),
         Identity::Sdk(name) => format!("{name}-sdk-key"),
         Identity::Admin(name) => format!("{name}-admin-key"),
@@ -284,6 +286,15 @@ pub fn key_secret(identity: &Identity) -> String {
         Identity::Agent(name) => format!("{name}-agent-key"),
         Identity::Signer(name) => format!("{}-key", signer(name)),
     }
+}
+
+/// Returns the identity whose key is in the Secret of this name, if that is a CA key which replaces an agency's first.
+pub fn replacement_ca(secret: &str) -> Option<Identity> {
+    let (agency, number) = secret.rsplit_once("-ca-key.")?;
+    format!("{agency}.{number}")
+        .try_into()
+        .ok()
+        .map(Identity::ReplacementCa)
 }
 
 /// Returns the entry of an identity's key Secret that holds the private key. Applications mount their Secret as the
@@ -311,6 +322,7 @@ pub fn certificate_secret(identity: &Identity) -> Option<String> {
         Identity::ChainCa(key) if key.is_provided() => None,
         Identity::ChainCa(key) => Some(format!("{}-chain{}", key.consortium(), chain_key_suffix(key))),
         Identity::AgencyCa(name) => Some(format!("{name}-ca")),
+        Identity::ReplacementCa(key) => Some(format!("{}-ca.{}", key.agency(), key.number())),
         Identity::Governance(_) | Identity::Agent(_) | Identity::Signer(_) => None,
         Identity::Sdk(name) => Some(format!("{name}-sdk")),
         Identity::Admin(name) => Some(format!("{name}-admin")),

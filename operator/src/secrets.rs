@@ -48,7 +48,10 @@ impl KeyLocation {
 fn recorded(manifests: &NamespaceManifests, identity: &Identity) -> Option<String> {
     match identity {
         Identity::Node(name) => manifests.nodes.get(name)?.status.as_ref()?.node_id.clone(),
-        Identity::AgencyCa(name) => manifests.agencies.get(name)?.status.as_ref()?.certificate.clone(),
+        Identity::AgencyCa(_) | Identity::ReplacementCa(_) => {
+            let (name, _) = identity.as_agency_ca()?;
+            manifests.agencies.get(name)?.status.as_ref()?.certificate.clone()
+        }
         Identity::Governance(name) => manifests
             .agencies
             .get(name)?
@@ -74,16 +77,34 @@ fn agents_in_status<'a>(
     recorded_agents(bridge, status.map_or(&[], |it| &it.signers))
 }
 
+fn own_location(manifests: &NamespaceManifests, identity: Identity) -> (Identity, KeyLocation) {
+    let location = KeyLocation {
+        secret: names::key_secret(&identity),
+        is_provided: false,
+        recorded: recorded(manifests, &identity),
+    };
+    (identity, location)
+}
+
+/// Returns the local agencies' later CA keys that have a Secret among the named `secrets`. The manifests may not name
+/// such a key any more, if `spec.caKey` was lowered.
+pub(crate) fn replacement_key_locations<'a>(
+    manifests: &'a NamespaceManifests,
+    secrets: impl Iterator<Item = &'a str>,
+) -> impl Iterator<Item = (Identity, KeyLocation)> {
+    let is_local = |identity: &Identity| {
+        let agency = identity
+            .as_agency_ca()
+            .and_then(|(name, _)| manifests.agencies.get(name));
+        agency.is_some_and(|it| it.spec.external.is_none())
+    };
+    let identities = secrets.filter_map(names::replacement_ca).filter(is_local);
+    identities.map(|identity| own_location(manifests, identity))
+}
+
 /// Returns every identity whose private key belongs in this namespace, with the Secret that holds the key.
 pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLocation> {
-    let own = |identity: Identity| {
-        let location = KeyLocation {
-            secret: names::key_secret(&identity),
-            is_provided: false,
-            recorded: recorded(manifests, &identity),
-        };
-        (identity, location)
-    };
+    let own = |identity| own_location(manifests, identity);
     let chains = manifests.consortiums.iter().flat_map(|(name, object)| {
         let registrar = object.spec.registrar.as_ref();
         let provided = registrar.and_then(|registrar| registrar.secret_name.as_ref());
@@ -105,7 +126,10 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
         .agencies
         .iter()
         .filter(|(_, object)| object.spec.external.is_none());
-    let agencies = agencies.flat_map(|(name, _)| manifests.keys_of_agency(name).map(own));
+    let agencies = agencies.flat_map(|(name, _)| {
+        let keys = manifests.keys_of_agency(name).chain(manifests.numbered_ca_keys(name));
+        keys.map(own)
+    });
     let nodes = manifests
         .nodes
         .iter()

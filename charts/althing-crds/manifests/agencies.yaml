@@ -68,6 +68,15 @@ spec:
                 - Manual
                 nullable: true
                 type: string
+              caKey:
+                description: |-
+                  The number of the agency's CA key. Defaults to 1. Raising it generates a new key, which replaces the present one
+                  as soon as the registrar has certified it. Lowering it has no effect.
+                format: int64
+                maximum: 999.0
+                minimum: 1.0
+                nullable: true
+                type: integer
               certificate:
                 description: |-
                   The agency's CA certificate in PEM, which the registrar (the holder of the consortium's root key) issued for
@@ -553,6 +562,8 @@ spec:
               rule: "!has(self.external) || !has(self.template)"
             - message: "spec.external excludes spec.tokens: it applies only to a local agency"
               rule: "!has(self.external) || !has(self.tokens)"
+            - message: "spec.external excludes spec.caKey: confirm a partner's new key with bundle import --new-key"
+              rule: "!has(self.external) || !has(self.caKey)"
             - message: "spec.external excludes spec.hsm: the agency has no keys here"
               rule: "!has(self.external) || !has(self.hsm)"
           status:
@@ -575,6 +586,13 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              caKey:
+                description: |-
+                  The number of the CA key that `certificate` certifies, for an agency that is managed in this namespace. It is
+                  omitted for the first key, and is below `spec.caKey` while a new key waits for its certificate.
+                format: int64
+                nullable: true
+                type: integer
               certificate:
                 description: The agency certificate in PEM.
                 maxLength: 16384
@@ -589,8 +607,8 @@ spec:
                 type: string
               certificateSigningRequest:
                 description: |-
-                  The agency's certificate signing request in PEM. If another organisation holds the consortium's root key, send
-                  the request to it.
+                  The certificate signing request for the agency's newest CA key, in PEM. If another organisation holds the
+                  consortium's root key, send the request to it.
                 maxLength: 16384
                 nullable: true
                 type: string

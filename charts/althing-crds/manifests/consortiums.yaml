@@ -345,6 +345,50 @@ spec:
                 minLength: 1
                 nullable: true
                 type: string
+              confirmedKeys:
+                description: >-
+                  The new CA keys of other agencies that a person here has confirmed. `bundle
+                  import --new-key` writes the entries.
+                items:
+                  description: >-
+                    The confirmation that another agency has replaced its CA key. Compare the new
+                    key's hash with the agency by telephone.
+                  properties:
+                    agency:
+                      description: The name of the Agency in this namespace.
+                      maxLength: 40
+                      minLength: 1
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    certificateSigningRequest:
+                      description: |-
+                        The certificate signing request for the last key, in PEM. The registrar signs it if `spec.registrar.admit` names
+                        the agency. Other namespaces do not need it.
+                      maxLength: 16384
+                      minLength: 64
+                      nullable: true
+                      type: string
+                    keyHashes:
+                      description: |-
+                        The hashes of the agency's CA keys from the oldest to the newest, 64 hex digits each. The last key may replace any
+                        of the others.
+                      items:
+                        maxLength: 64
+                        minLength: 64
+                        pattern: ^[0-9a-f]{64}$
+                        type: string
+                      maxItems: 64
+                      minItems: 1
+                      type: array
+                  required:
+                  - agency
+                  - keyHashes
+                  type: object
+                maxItems: 256
+                type: array
+                x-kubernetes-list-map-keys:
+                - agency
+                x-kubernetes-list-type: map
               console:
                 description: |-
                   Runs a read-only web console for the whole namespace, to which people sign in with OpenID Connect. Only one
@@ -523,6 +567,16 @@ spec:
                 - Standard
                 - SM
                 type: string
+              forceRevocations:
+                description: |-
+                  The `sequence` of a revocation list whose sealers this namespace's nodes disconnect at once, before a vote has
+                  removed them. A group that loses its quorum stops, so first read the cost in the condition `InSync`. Entries that
+                  later lists add are not forced. Removing the field reconnects the sealers that are not voted out yet.
+                format: int64
+                maximum: 9007199254740991.0
+                minimum: 1.0
+                nullable: true
+                type: integer
               hsm:
                 description: |-
                   The hardware security module in which new chain keys of `registrar.managed` are generated. Existing keys stay where
@@ -691,11 +745,6 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
-                  force:
-                    description: |-
-                      Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
-                      For emergencies only.
-                    type: boolean
                   keyHashes:
                     description: |-
                       The hashes of revoked CA keys (`status.keyHash` of the Agency) or client keys, 64 hex digits each. An entry covers
@@ -995,15 +1044,26 @@ spec:
                       type: string
                     maxItems: 1536
                     type: array
-                  force:
-                    description: Whether the list has `force`.
-                    type: boolean
+                  forced:
+                    description: >-
+                      The waiting entries that were in that list. They disconnect sealers until
+                      `spec.forceRevocations` is removed.
+                    items:
+                      maxLength: 128
+                      type: string
+                    maxItems: 1536
+                    type: array
+                  forcedSequence:
+                    description: The version of the list that `spec.forceRevocations` has forced.
+                    format: int64
+                    nullable: true
+                    type: integer
                   sequence:
                     description: The version of the list.
                     format: int64
                     type: integer
                   waiting:
-                    description: The entries that do not disconnect sealers yet.
+                    description: The entries that disconnect sealers only if they are also in `forced`.
                     items:
                       maxLength: 128
                       type: string
@@ -1137,11 +1197,6 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
-                  force:
-                    description: |-
-                      Disconnects revoked sealers before a vote has removed them. They count as down immediately, and a group that loses its quorum stops.
-                      For emergencies only.
-                    type: boolean
                   keyHashes:
                     description: |-
                       The hashes of revoked CA keys (`status.keyHash` of the Agency) or client keys, 64 hex digits each. An entry covers

@@ -113,6 +113,9 @@ fn import(global: &GlobalArgs, location: &Path, args: &ImportArgs) -> anyhow::Re
         for (path, text) in &files {
             replace(path, text)?;
         }
+        for confirmation in plan.confirmations() {
+            confirmation.write_into(location, &known.namespace)?;
+        }
     }
     plan.print_result(global.output)
 }
@@ -261,6 +264,7 @@ mod tests {
             file: file.to_owned(),
             joins: vec![],
             phrases: vec![Phrase::of("agency-a", &agency, &[]).unwrap()],
+            new_keys: vec![],
         }
     }
 

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use althing_types::AgencyKeyHash;
 use clap::Args;
 
 use crate::phrase::Phrase;
@@ -52,4 +53,7 @@ pub struct ImportArgs {
     /// The 35-digit phrase that an agency read out to you; give one for each agency that is new to you
     #[arg(long = "phrase", value_name = "DIGITS")]
     pub phrases: Vec<Phrase>,
+    /// Confirm that an agency has replaced its CA key, by the hash that it read out to you; may be given several times
+    #[arg(long = "new-key", value_name = "HASH")]
+    pub new_keys: Vec<AgencyKeyHash>,
 }

@@ -1,8 +1,13 @@
 //! Plans the import of a bundle into a namespace, and prints the plan.
 
+use std::collections::BTreeSet;
+
 use althing_crds::v1alpha1::{Agency, Group, Node};
+use althing_planner::exchange::confirmed_keys::ConfirmedKeys;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
 use althing_planner::name::Namespace;
+use althing_planner::pki::inspect;
+use anyhow::Context;
 use jiff::Timestamp;
 use kube_core::ApiResource;
 use serde_json::{Value, json};
@@ -10,6 +15,7 @@ use serde_json::{Value, json};
 use super::args::ImportArgs;
 use super::diff::{Change, FieldChange, ImportContext, Outcome, diff, differences, fields, text};
 use super::export::document;
+use super::new_key::{Confirmation, confirm};
 use super::read;
 use crate::phrase::Phrase;
 use crate::terminal::output::{self, Format};
@@ -18,12 +24,23 @@ use crate::terminal::output::{self, Format};
 pub struct ImportPlan {
     bundle: Manifests,
     changes: Vec<Change>,
+    confirmations: Vec<Confirmation>,
 }
 
 /// Reads the file of another agency's manifests that `args` names, and compares them with the namespace's objects in
 /// `known`.
 pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Result<ImportPlan> {
-    let bundle = read::bundle(&args.file, &known.namespace)?;
+    let mut bundle = read::bundle(&args.file, &known.namespace)?;
+    let before = known;
+    let mut known = known.clone();
+    let mut consortiums = BTreeSet::new();
+    for hash in &args.new_keys {
+        let objects = bundle.namespaces.get_mut(&known.namespace);
+        let objects =
+            objects.with_context(|| format!("the bundle has nothing for the namespace {}", known.namespace))?;
+        consortiums.insert(confirm(&mut known, objects, *hash)?);
+    }
+    let known = &known;
     let context = ImportContext {
         known,
         joins: &args.joins,
@@ -41,12 +58,32 @@ pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Res
             )));
         }
     }
-    Ok(ImportPlan { bundle, changes })
+    let mut confirmations = vec![];
+    for consortium in consortiums {
+        let entries = |manifests: &NamespaceManifests| {
+            let object = manifests.consortiums.get(consortium.as_str());
+            object.map(|it| it.spec.confirmed_keys.clone()).unwrap_or_default()
+        };
+        let [old, new] = [before, known].map(|it| fields(&json!({"confirmedKeys": entries(it)})));
+        changes.insert(0, Change::between(format!("Consortium/{consortium}"), Some(&old), &new));
+        let entries = entries(known);
+        confirmations.push(Confirmation { consortium, entries });
+    }
+    Ok(ImportPlan {
+        bundle,
+        changes,
+        confirmations,
+    })
 }
 
 /// Returns the reason to refuse an Agency whose key is new to the namespace, unless one of the `given` phrases verifies
 /// it. Once it has a manifest, its keys can be voted for.
 fn phrase_refusal(known: &NamespaceManifests, name: &str, agency: &Agency, given: &[Phrase]) -> Option<String> {
+    let certificate = agency.spec.external.as_ref().and_then(|it| it.certificate.as_deref());
+    let key = certificate.and_then(|pem| inspect::first(pem).ok()?.public_key);
+    if key.is_some_and(|key| ConfirmedKeys::of(known, name).is_newest(&key)) {
+        return None;
+    }
     // The phrase that the registrar keeps from the founding also covers the root certificates.
     let consortium = known.consortiums.get(agency.spec.consortium.as_str());
     let trust = consortium.and_then(|it| it.spec.trust.as_ref());
@@ -85,6 +122,11 @@ impl ImportPlan {
             .into_iter()
             .flat_map(|found| documents(found, &self.changes))
             .collect()
+    }
+
+    /// Returns the confirmations of new CA keys, which an import writes into the Consortium.
+    pub fn confirmations(&self) -> &[Confirmation] {
+        &self.confirmations
     }
 
     /// Prints the changes that the import would make. Returns `false` if any object is refused.

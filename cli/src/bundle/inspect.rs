@@ -7,7 +7,7 @@ use althing_planner::exchange::claims::effective_account;
 use althing_planner::kinds::PlanError;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
 use althing_planner::name::Namespace;
-use althing_planner::pki::inspect::{first, verify_issued_by};
+use althing_planner::pki::inspect::{first, key_hash, verify_issued_by};
 use althing_planner::pki::request;
 use althing_planner::plan::PublicKey;
 use anyhow::Context;
@@ -92,6 +92,14 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
         None => {}
         Some(Ok(request)) => report.add_detail("request", &request.fingerprint),
         Some(Err(error)) => report.add_problem(&format!("its request: {error}")),
+    }
+    let requested = external
+        .certificate_signing_request
+        .as_deref()
+        .and_then(|pem| request::verify(pem).ok());
+    let certified = || Some(first(external.certificate.as_deref()?).ok()?.key_hash);
+    if let Some(hash) = requested.map(|it| key_hash(&it.public_key)).or_else(certified) {
+        report.add_detail("newest key", &hash.to_string());
     }
     let effective = effective_account(external).map(|it| it.to_string());
     let account = external.governance_account.clone().or(effective);

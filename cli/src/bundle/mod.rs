@@ -17,8 +17,10 @@ mod diff;
 pub mod export;
 pub mod import;
 pub mod inspect;
+mod new_key;
 mod public_data;
 mod read;
 
 pub use args::{ExportArgs, ImportArgs, InspectArgs};
 pub use diff::FieldChange;
+pub use new_key::Confirmation;

@@ -3,6 +3,7 @@
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
 use althing_planner::exchange::attestation::{self, Baseline, Statement};
+use althing_planner::exchange::confirmed_keys::announced_key;
 use althing_planner::kinds::PlanError;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
@@ -60,12 +61,17 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
         };
     }
     let statement = Statement::agency(name, &agency.spec.consortium, &external);
-    verify_attestation(
-        external.certificate.as_deref(),
-        external.attestation.as_ref(),
-        &statement,
-    )?;
-    Ok(external)
+    let certificate = external.certificate.as_deref();
+    let verified = verify_attestation(certificate, external.attestation.as_ref(), &statement);
+    // An old key that is lost or overwritten cannot sign the request for the new one, and partners do not need it to.
+    if verified.is_err() && announced_key(certificate, external.certificate_signing_request.as_deref()).is_some() {
+        return Ok(ExternalAgency {
+            certificate: None,
+            attestation: None,
+            ..external
+        });
+    }
+    verified.map(|()| external)
 }
 
 /// Returns a node's public data for export, such as its nodeID and address, as signed by its agency. Fails if the node

@@ -60,6 +60,7 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
     validation = Rule::new("!has(self.external) || !(has(self.clientKeys) || has(self.revokedKeys))")
         .message("spec.external excludes spec.clientKeys and spec.revokedKeys: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.tokens)").message("spec.external excludes spec.tokens: it applies only to a local agency"),
+    validation = Rule::new("!has(self.external) || !has(self.caKey)").message("spec.external excludes spec.caKey: confirm a partner's new key with bundle import --new-key"),
     validation = Rule::new("!has(self.external) || !has(self.hsm)").message("spec.external excludes spec.hsm: the agency has no keys here"),
 )]
 #[serde(rename_all = "camelCase")]
@@ -73,6 +74,11 @@ pub struct AgencySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
+    /// The number of the agency's CA key. Defaults to 1. Raising it generates a new key, which replaces the present one
+    /// as soon as the registrar has certified it. Lowering it has no effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 999))]
+    pub ca_key: Option<i64>,
     /// The public data of an agency that is managed outside this namespace, usually imported from the file of manifests
     /// (bundle) that it exports. If this field is set, the operator generates no keys for the agency.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -259,8 +265,15 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub keys: BTreeMap<String, String>,
-    /// The agency's certificate signing request in PEM. If another organisation holds the consortium's root key, send
-    /// the request to it.
+    /// The number of the CA key that `certificate` certifies, for an agency that is managed in this namespace. It is
+    /// omitted for the first key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_key: Option<i64>,
+    /// The number of the CA key that is to replace the present one, while it waits for its certificate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_ca_key: Option<i64>,
+    /// The certificate signing request for the agency's newest CA key, in PEM. If another organisation holds the
+    /// consortium's root key, send the request to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate_signing_request: Option<String>,

@@ -73,6 +73,11 @@ pub struct ConsortiumSpec {
     /// generates for `registrar.managed` is trusted without being listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<Trust>,
+    /// The new CA keys of other agencies that a person here has confirmed. `bundle import --new-key` writes the entries.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
+    pub confirmed_keys: Vec<KeyConfirmation>,
     /// The list of revoked agencies and keys, signed by the consortium's root CA. Entries cannot be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
@@ -184,6 +189,27 @@ pub struct Admission {
     /// SHA-256 of the agency's certificate signing request (DER), 64 hex digits.
     #[schemars(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$"))]
     pub csr_fingerprint: String,
+}
+
+/// The confirmation that another agency has replaced its CA key. Compare the new key's hash with the agency by telephone.
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct KeyConfirmation {
+    /// The name of the Agency in this namespace.
+    #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
+    pub agency: String,
+    /// The hashes of the agency's CA keys from the oldest to the newest, 64 hex digits each. The last key may replace any
+    /// of the others.
+    #[schemars(
+        length(min = 1, max = 64),
+        inner(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$"))
+    )]
+    pub key_hashes: Vec<String>,
+    /// The certificate signing request for the last key, in PEM. The registrar signs it if `spec.registrar.admit` names
+    /// the agency. Other namespaces do not need it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 64, max = 16384))]
+    pub certificate_signing_request: Option<String>,
 }
 
 /// The consortium's root CA certificates that a namespace trusts.

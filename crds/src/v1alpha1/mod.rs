@@ -44,7 +44,7 @@ pub use common::{Attestation, DeletionPolicy, PublicDataSource};
 pub use console::{Console, ConsoleGrant, ConsoleIngress, ConsoleProvider, ConsoleRoute};
 pub use consortium::{
     AcceptedRevocations, Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus,
-    ManagedRegistrar, REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
+    KeyConfirmation, ManagedRegistrar, REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
 };
 pub use encryption::{KeyProvider, NodeEncryption, VaultAuth, VaultKey, VaultKubernetesAuth};
 pub use genesis_account::GenesisAccount;

@@ -47,6 +47,7 @@ around:
     "console.grants[]": *seen
     console.httpRoute: {gateway: public}
     "registrar.admit[]": {agency: agency-b, csrFingerprint: &fingerprint aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
+    "confirmedKeys[]": {agency: agency-b, keyHashes: [*fingerprint]}
     revocations: {sequence: 1}
     trust: {certificates: []}
     "trust.waivers[]": {agency: agency-b, until: "2030-01-01T00:00:00Z"}
@@ -76,8 +77,8 @@ lasting:
   Node: [storage.size, external.nodeId]
 
 unseen:
-  Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore]
-  Agency: [approval, image, suspend]
+  Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore, confirmedKeys, forceRevocations]
+  Agency: [approval, caKey, image, suspend]
   Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil, local.startAtBlock0]
   # rpc.dnsNames changes only certificates, which are not compared. storage.localBlocks applies once the node has an external database.
   Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, storage.engine, storage.localBlocks, storage.maxSize, suspend]
@@ -154,6 +155,9 @@ values:
     backup.target.s3.serverSideEncryption.kmsKeyId: {wrong: nothing}
     backup.target.s3.stsEndpoint: {wrong: "https://nowhere.example"}
     chainId: {usual: 30304, others: 20260}
+    "confirmedKeys[].agency": {wrong: nobody, others: agency-a}
+    "confirmedKeys[].certificateSigningRequest": {wrong: "-----BEGIN CERTIFICATE REQUEST-----\nbm90aGluZyBvZiB0aGUga2luZCwgcmVhbGx5\n-----END CERTIFICATE REQUEST-----\n"}
+    "confirmedKeys[].keyHashes": {wrong: [*fingerprint]}
     cryptography: {usual: SM}
     forceRevocations: {usual: 1, large: 9007199254740991}
     hsm.uri: {wrong: "pkcs11:token=bank"}
@@ -200,6 +204,8 @@ values:
 
   Agency:
     approval: {usual: Manual}
+    # A higher number cannot be taken back, so it has a case of its own.
+    caKey: {usual: 1}
     "tokens.issuers[].url": {usual: "https://login.bank.example", wrong: "http://login.bank.example"}
     "tokens.issuers[].audience": {usual: ledger}
     "tokens.issuers[].caCertificates": {wrong: "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"}

@@ -11,6 +11,7 @@ mod bridge;
 mod bridge_agents;
 mod bundle_gossip;
 mod bundles;
+mod ca_key;
 mod clients;
 mod clock;
 mod command_line;

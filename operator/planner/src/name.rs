@@ -381,6 +381,70 @@ impl TryFrom<String> for ChainKeyName {
     }
 }
 
+/// The name of a CA key that replaces an agency's first one, such as `bank.2`: the agency and the key's number.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct ReplacementKeyName {
+    agency: AgencyName,
+    number: u16,
+    text: String,
+}
+
+impl ReplacementKeyName {
+    /// Creates the name of the agency's key with this number. Returns `None` for a number below 2.
+    pub fn new(agency: &AgencyName, number: u16) -> Option<Self> {
+        (number > 1).then(|| Self {
+            agency: agency.clone(),
+            number,
+            text: format!("{agency}.{number}"),
+        })
+    }
+
+    /// Returns the agency that the key belongs to.
+    pub const fn agency(&self) -> &AgencyName {
+        &self.agency
+    }
+
+    /// Returns the key's number, which is at least 2.
+    pub const fn number(&self) -> u16 {
+        self.number
+    }
+
+    /// Returns the name as a string slice.
+    pub fn as_str(&self) -> &str {
+        &self.text
+    }
+}
+
+impl fmt::Debug for ReplacementKeyName {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:?}", self.text)
+    }
+}
+
+impl TryFrom<String> for ReplacementKeyName {
+    type Error = NameError;
+
+    fn try_from(text: String) -> Result<Self, NameError> {
+        let parsed = text
+            .split_once('.')
+            .and_then(|(agency, number)| Self::new(&AgencyName::new(agency).ok()?, number.parse().ok()?));
+        // Accept only the canonical spelling, because `bank.02` would be a different file name.
+        parsed.filter(|it| it.text == text).ok_or(NameError {
+            kind: "CA key",
+            found: text,
+            accepted: NAME_BYTES_MAX,
+            first: FirstCharacter::Letter,
+        })
+    }
+}
+
+impl From<ReplacementKeyName> for String {
+    fn from(name: ReplacementKeyName) -> Self {
+        name.text
+    }
+}
+
 impl From<ChainKeyName> for String {
     fn from(name: ChainKeyName) -> Self {
         name.text

@@ -22,13 +22,13 @@ use super::stores;
 use super::unreadable::check_readable;
 use super::written::WrittenChildren;
 use crate::apply::WriteError;
-use crate::cache::NamespaceObjects;
+use crate::cache::{Kind, NamespaceObjects};
 use crate::diff::{Admitted, IncompleteNode};
 use crate::key_backup::contents::saved_keys;
 use crate::lower::LiveValues;
 use crate::observe::{ObservationInput, agents, collect_manifests, live_children, observe, proven_images};
 use crate::placement::placement;
-use crate::secrets::key_locations;
+use crate::secrets::{key_locations, replacement_key_locations};
 
 /// The interval for checking whether a namespace is still assigned to another installation of the operator.
 const CLAIM_POLL: Duration = Duration::from_secs(30);
@@ -110,7 +110,12 @@ impl Reconciliation<'_> {
     ) -> Result<ObservedState, WriteError> {
         let context = self.context;
         let namespace = self.namespace.as_str();
-        let locations = key_locations(manifests);
+        let mut locations = key_locations(manifests);
+        let secrets = objects.keys().filter(|(kind, _)| *kind == Kind::Secret);
+        locations.extend(replacement_key_locations(
+            manifests,
+            secrets.map(|(_, name)| name.as_str()),
+        ));
         let contents = context
             .secrets
             .read(&context.writer, namespace, objects, &locations)

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::iter;
 
 use althing_planner::health::status::ObjectRef;
+use althing_planner::kinds::agency::ca_keys;
 use althing_planner::name::AgencyName;
 use althing_planner::plan::Identity;
 use althing_planner::sdk;
@@ -157,8 +158,10 @@ impl LoweringContext<'_> {
             return None;
         }
         let agency = self.agency(identity)?;
-        let issuer = self.identities.get(&Identity::AgencyCa(agency.clone()))?;
-        Some(leaf(issuer.certificate.as_deref()?))
+        let mut newest_first = ca_keys::stored(self.identities, agency).rev();
+        newest_first
+            .find_map(|(_, issuer)| issuer.certificate.as_deref())
+            .map(leaf)
     }
 
     /// Returns the agency of an Agency's or a Node's identity, or `None` for other identities and for missing

@@ -153,6 +153,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         node_id: _,
         started_at: _,
         tls,
+        access_digest,
         groups,
         stores,
         backups,

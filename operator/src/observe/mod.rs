@@ -132,6 +132,8 @@ fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdenti
         entry.is_tls_pair = input.contents.tls_pairs.contains(identity);
     }
     let own = crate::secrets::key_locations(input.manifests).into_keys();
+    // An agency may have later CA keys that its manifest does not name.
+    let own = own.chain(input.contents.keys.keys().cloned());
     // Certificates that the registrar issued for other agencies' requests are stored here too, without a key.
     let agencies = input.manifests.agencies.iter();
     let answered = agencies.filter(|(_, object)| object.spec.external.is_some());

@@ -3,8 +3,9 @@
 
 use althing_cli::bundle::export::{self, GenesisDocuments, signed_groups};
 use althing_cli::bundle::import::{Document, plan_import};
-use althing_cli::bundle::{ExportArgs, ImportArgs};
+use althing_cli::bundle::{Confirmation, ExportArgs, ImportArgs};
 use althing_cli::terminal::output::Format;
+use althing_crds::v1alpha1::Consortium;
 use althing_operator::names;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{GroupName, Namespace};
@@ -12,6 +13,7 @@ use anyhow::{Context, anyhow, bail};
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::{Api, Client};
+use serde_json::json;
 
 use super::balancers;
 use crate::snapshot::{self, describe_api_error};
@@ -91,11 +93,25 @@ pub(super) async fn import(target: &Target, args: &ImportArgs, output: Format) -
         for document in &written {
             dry_run(&client, current.namespace.as_str(), document).await?;
         }
+        for confirmation in plan.confirmations() {
+            confirm(&client, &current, confirmation).await?;
+        }
         for document in &written {
             apply(&client, current.namespace.as_str(), document, false).await?;
         }
     }
     plan.print_result(output)
+}
+
+/// Writes `spec.confirmedKeys` of a Consortium.
+async fn confirm(client: &Client, current: &NamespaceManifests, confirmation: &Confirmation) -> anyhow::Result<()> {
+    let name = &confirmation.consortium;
+    let api: Api<Consortium> = Api::namespaced(client.clone(), current.namespace.as_str());
+    let patch = json!({"spec": {"confirmedKeys": confirmation.entries}});
+    let patched = api.patch(name, &PatchParams::default(), &Patch::Merge(&patch)).await;
+    patched
+        .map(drop)
+        .map_err(|error| anyhow!("Consortium/{name}: {}", describe_api_error(&error)))
 }
 
 /// Reads the namespace's manifests, which are empty if it has no Althing objects.

@@ -16,7 +16,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that can appear in an unhealthy status condition, and `PartlyApplied`.
-const REASONS: [Reason; 74] = [
+const REASONS: [Reason; 76] = [
     Reason::PartlyApplied,
     Reason::UpgradeStopped,
     Reason::Forked,

@@ -160,6 +160,7 @@ async fn import_accepts_the_founding_phrase_of_the_registrar() {
             file: file.clone(),
             joins: vec![],
             phrases: vec![speaker.read("git/phrase.txt").parse().unwrap()],
+            new_keys: vec![],
         };
         assert_eq!(plan_import(&known, &args).unwrap().is_accepted(), is_accepted);
     }

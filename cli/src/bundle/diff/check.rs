@@ -9,13 +9,14 @@ use althing_planner::exchange::attestation::{
     Baseline, FIELD, Statement, check, check_account, check_genesis, check_requests,
 };
 use althing_planner::exchange::claims::{Claims, check_account_unchanged, effective_account};
+use althing_planner::exchange::confirmed_keys::{ConfirmedKeys, accepted_key, under_key};
+use althing_planner::health::status::StatusDetails;
 use althing_planner::kinds::PlanError;
 use althing_planner::kinds::node::external_id;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::pki::inspect::{CertificateInfo, first, verify_issued_by};
 use althing_planner::pki::request;
-use althing_planner::plan::PublicKey;
 use althing_types::NodeId;
 use serde_json::json;
 
@@ -121,14 +122,21 @@ impl Checks<'_> {
         }
         let certified = certificate.as_ref().and_then(|(_, info)| info.governance_account);
         let key = certificate.and_then(|(_, info)| info.key());
-        check_same_key(known, key, &mut found);
+        let status = self.status_of(name.as_str());
+        let point = key.and_then(|key| key.node_id());
+        let confirmed = ConfirmedKeys::of(self.context.known, name.as_str());
+        if point.is_some()
+            && let Err(error) = confirmed.check(status.as_ref().and_then(accepted_key), point)
+        {
+            found.add_error(error);
+        }
         // A mere applicant may apply again with new keys, which then need their own phrase.
         let before = known.and_then(|known| known.spec.external.as_ref());
         let account = before.filter(|it| it.certificate.is_some()).and_then(effective_account);
         if let Err(error) = check_account_unchanged(account, external) {
             found.add_error(error);
         }
-        let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
+        let newest = under_key(status.as_ref(), point).and_then(|status| status.attestation.as_ref());
         // An agency that has no certificate yet cannot attest anything. The registrar authenticates its signing request
         // out of band instead, by comparing the fingerprint.
         let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
@@ -188,7 +196,15 @@ impl Checks<'_> {
         }
         self.known_id(name, external, &mut found);
         let key = first(issuer).ok().and_then(|info| info.key());
-        let newest = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
+        let accepted = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
+        let status = self.status_of(&node.spec.agency);
+        let confirmed = ConfirmedKeys::of(self.context.known, &node.spec.agency);
+        let newest = confirmed.node_baseline(
+            status.as_ref(),
+            key.and_then(|key| key.node_id()),
+            name.as_str(),
+            accepted,
+        );
         let before = Baseline { key, newest };
         let statement = Statement::node(name.as_str(), &node.spec.agency, external);
         let checked = check(FIELD, external.attestation.as_ref(), &statement, before);
@@ -223,6 +239,10 @@ impl Checks<'_> {
             check_same_genesis(known, group, &mut found);
         }
         found.all
+    }
+
+    fn status_of(&self, agency: &str) -> Option<StatusDetails> {
+        Some(self.context.known.agencies.get(agency)?.status.as_ref()?.into())
     }
 
     fn consortium(&self, named: &str, found: &mut Refusals) {
@@ -330,22 +350,6 @@ fn check_same_account(external: &ExternalAgency, certificate: &CertificateInfo, 
     if stated.parse() != Ok(signed) {
         let accepted = format!("{signed}, which the agency's certificate names");
         found.refuse("spec.external.governanceAccount", stated, &accepted);
-    }
-}
-
-/// Records an error in `found` if the namespace already knows this agency with a public key other than `key`.
-fn check_same_key(known: Option<&Agency>, key: Option<PublicKey>, found: &mut Refusals) {
-    let known = known.and_then(|known| known.status.as_ref()?.certificate.as_deref());
-    let known = known.and_then(|pem| first(pem).ok()?.key());
-    if let (Some(known), Some(key)) = (known, key)
-        && known != key
-    {
-        let accepted = format!(
-            "a certificate for the key that this Agency already has here, {}…; either two agencies claim one name, or this bundle is not \
-             the agency's",
-            known.node_id().map(|id| id.short()).unwrap_or_default()
-        );
-        found.refuse("spec.external.certificate", "a certificate for another key", &accepted);
     }
 }
 

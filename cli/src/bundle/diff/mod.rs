@@ -141,7 +141,12 @@ fn of_spec(spec: &impl Serialize) -> BTreeMap<String, Field> {
 }
 
 impl Change {
-    fn between(object: String, before: Option<&BTreeMap<String, Field>>, after: &BTreeMap<String, Field>) -> Self {
+    /// Returns the change of an object from the fields `before`, which are `None` for a new object, to those `after`.
+    pub(super) fn between(
+        object: String,
+        before: Option<&BTreeMap<String, Field>>,
+        after: &BTreeMap<String, Field>,
+    ) -> Self {
         let changed = differences(before.unwrap_or(&BTreeMap::new()), after);
         let outcome = match (before, changed.is_empty()) {
             (None, _) => Outcome::Added,

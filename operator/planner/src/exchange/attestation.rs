@@ -28,6 +28,9 @@ use crate::plan::{Identity, PublicKey};
 const TAG: &str = "althing/attestation/v1";
 /// The field name under which a group's checkpoint (trusted block) appears in a signed statement.
 const CHECKPOINT: &str = "checkpoint";
+/// The highest sequence number that an agency continues from. Only a thief of its key signs a higher one, and following
+/// that could leave the agency and its next key without further numbers.
+const CONTINUED_SEQUENCE_MAX: i64 = i64::MAX / 2;
 /// The path of the manifest field that holds the attestation of an external Agency or Node.
 pub const FIELD: &str = "spec.external.attestation";
 
@@ -458,7 +461,7 @@ impl AttestationPlanner {
     /// after a restore, the object is signed again with a higher sequence number.
     pub fn continue_after(&mut self, object: String, seen: &Attestation) {
         let is_known = |last: &AttestationRecord| last.sequence > seen.sequence || last.attestation() == *seen;
-        if !self.last(&object).is_some_and(is_known) {
+        if seen.sequence <= CONTINUED_SEQUENCE_MAX && !self.last(&object).is_some_and(is_known) {
             let unknown = AttestationRecord {
                 sequence: seen.sequence,
                 data_hash: B256::ZERO,

@@ -108,12 +108,9 @@ impl AttestationOrder {
     /// Returns the governance identity whose key [`Self::sign`] needs as well. There is one if an agency signs the
     /// statement about itself.
     pub fn governance_signer(&self) -> Option<Identity> {
-        match &self.signer {
-            Identity::AgencyCa(agency) if self.unsigned.iter().any(UnsignedStatement::is_about_agency) => {
-                Some(Identity::Governance(agency.clone()))
-            }
-            _ => None,
-        }
+        let (agency, _) = self.signer.as_agency_ca()?;
+        let is_needed = self.unsigned.iter().any(UnsignedStatement::is_about_agency);
+        is_needed.then(|| Identity::Governance(agency.clone()))
     }
 
     /// Signs all statements with `key`, and returns the existing attestations updated with the new ones.

@@ -10,4 +10,5 @@ pub mod attestation;
 pub mod attestation_record;
 pub mod bundle_gossip;
 pub mod claims;
+pub mod confirmed_keys;
 pub(crate) mod signing;

@@ -4,6 +4,7 @@ use althing_types::NodeId;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Context, Outcome, PlanError};
+use crate::exchange::confirmed_keys::ConfirmedKeys;
 use crate::health::status::Reason;
 use crate::pki::{CertificateInfo, Profile, inspect, renewal};
 use crate::plan::{CertificateOrder, Identity, IssueReason};
@@ -85,7 +86,9 @@ pub fn ensure(
     let found = found.and_then(|pem| Certificate::read(pem).ok());
     let certifies_key = |certificate: &Certificate| certificate.info.point() == Some(desired.public_key);
     // If the key was legitimately replaced, ignore the certificate of the old key.
-    let is_replaceable = desired.subject.kind().is_replaceable() || ctx.is_rekeyed_elsewhere(&desired.subject);
+    let is_replaceable = desired.subject.kind().is_replaceable()
+        || ctx.is_rekeyed_elsewhere(&desired.subject)
+        || is_confirmed_partner_key(ctx, desired);
     let found = found.filter(|certificate| certifies_key(certificate) || !is_replaceable);
     if let Some(certificate) = &found
         && !certifies_key(certificate)
@@ -139,6 +142,12 @@ pub fn ensure(
             Err(PlanError::pending(Reason::Progressing, text))
         }
     }
+}
+
+/// Returns whether the certificate is for the key that a person has confirmed as an external agency's new one.
+fn is_confirmed_partner_key(ctx: &Context<'_>, desired: &DesiredCertificate<'_>) -> bool {
+    matches!(&desired.subject, Identity::AgencyCa(agency)
+        if ConfirmedKeys::of(ctx.manifests, agency.as_str()).is_newest(&desired.public_key))
 }
 
 /// Returns the start and end of validity for a certificate issued at `now`. The period is slightly backdated, and lies

@@ -44,7 +44,7 @@ impl Place {
         let object = ObjectRef::from(&self.signer);
         // Nodes come after their agency's CA, so that none can be given its key.
         let is_early = matches!((identity, &object), (Identity::Node(_), ObjectRef::Agency(agency))
-            if public_key(ctx, &Identity::AgencyCa(agency.clone())).is_none());
+            if public_key(ctx, &ctx.agency_ca(agency)).is_none());
         let consortium = match ctx.manifests.consortium_of(&object) {
             Some(consortium) if self.can_be_asked(ctx) && !is_early => consortium,
             _ => {
@@ -146,7 +146,7 @@ pub(super) fn keys_in_use<'a>(ctx: &Context<'a>, signer: &SignerName) -> Vec<(&'
             consortium::chain_keys(key.consortium(), object.spec.registrar.as_ref()).contains(identity)
         }),
         Identity::Agent(agent) => manifests.bridges.contains_key(agent.bridge()),
-        _ => true,
+        _ => !ctx.is_replaced_ca(identity),
     };
     let present = ctx
         .observed

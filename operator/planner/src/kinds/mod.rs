@@ -54,8 +54,10 @@ impl<'a> Context<'a> {
     /// Returns whether the identity is a certificate authority whose key is in a TLS Secret, where an outside issuer
     /// such as cert-manager may replace it. Every other key is generated once (ADR 0092).
     pub fn is_rekeyed_elsewhere(&self, identity: &Identity) -> bool {
-        matches!(identity, Identity::ChainCa(_) | Identity::AgencyCa(_))
-            && self.identity(identity).is_some_and(|found| found.is_tls_pair)
+        matches!(
+            identity,
+            Identity::ChainCa(_) | Identity::AgencyCa(_) | Identity::ReplacementCa(_)
+        ) && self.identity(identity).is_some_and(|found| found.is_tls_pair)
     }
 
     /// Returns the data in the object's most recently written status, or `None` if it has no status.

@@ -70,6 +70,7 @@ impl NamespaceManifests {
         Some(match identity {
             Identity::ChainCa(key) if !key.is_provided() => SignerName::of_consortium(key.consortium()),
             Identity::AgencyCa(agency) | Identity::Governance(agency) => SignerName::of_agency(agency),
+            Identity::ReplacementCa(key) => SignerName::of_agency(key.agency()),
             Identity::Node(node) => SignerName::of_agency(&AgencyName::new(self.agency_name_of(node.as_str())?).ok()?),
             Identity::Agent(agent) => SignerName::of_agency(agent.agency()),
             _ => return None,
@@ -162,7 +163,9 @@ pub(crate) fn validate(ctx: &Context<'_>, signer: &SignerName) -> Outcome<()> {
 fn key_names(signer: &SignerName) -> String {
     match signer.owner() {
         SignerOwner::Agency(name) => {
-            format!("agency-ca/{name}, governance/{name}, node/NODE for a node of this agency, and agent/BRIDGE.{name}")
+            format!(
+                "agency-ca/{name}, agency-ca/{name}.NUMBER, governance/{name}, node/NODE for a node of this agency, and agent/BRIDGE.{name}"
+            )
         }
         SignerOwner::Consortium(name) => format!("chain-ca/{name} for the first chain key, and chain-ca/{name}.NUMBER"),
     }

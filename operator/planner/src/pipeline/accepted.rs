@@ -140,6 +140,7 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
         .is_some_and(|node| node.spec.allow_eviction);
     let agency = manifests.agencies.get(object.name()).map(|it| it.spec.clone());
     let consortium = manifests.consortiums.get(object.name());
+    let confirmed_keys = consortium.map(|it| it.spec.confirmed_keys.clone());
     let recipients = consortium.and_then(|it| Some(it.spec.backup.as_ref()?.recipients.clone()));
     let console = consortium.and_then(|it| it.spec.console.clone());
     let forced = consortium.and_then(|it| it.spec.force_revocations);
@@ -154,9 +155,10 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     if let ObjectRef::Node(name) = object {
         manifests.nodes.get_mut(name)?.spec.allow_eviction = allows_eviction;
     }
-    // Nor must the revocation of a key or a token.
+    // Nor must the revocation of a key or a token, or the replacement of the CA key.
     if let (ObjectRef::Agency(name), Some(written)) = (object, agency) {
         let spec = &mut manifests.agencies.get_mut(name)?.spec;
+        spec.ca_key = written.ca_key;
         spec.client_keys = written.client_keys;
         spec.revoked_keys = written.revoked_keys;
         spec.tokens = written.tokens;
@@ -168,6 +170,10 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     // Nor must taking back a forced revocation, which may have stopped a group.
     if let ObjectRef::Consortium(name) = object {
         manifests.consortiums.get_mut(name)?.spec.force_revocations = forced;
+    }
+    // Nor must the confirmation of a partner's new CA key, which a forged stored spec must not supply either.
+    if let ObjectRef::Consortium(name) = object {
+        manifests.consortiums.get_mut(name)?.spec.confirmed_keys = confirmed_keys?;
     }
     // Recipients can read every key, so they never come from a stored spec, which a writer of ConfigMaps could forge.
     if let ObjectRef::Consortium(name) = object {

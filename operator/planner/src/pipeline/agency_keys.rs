@@ -26,7 +26,7 @@ impl Outcomes {
             if agency.spec.external.is_some() {
                 keys.extend(self.proven_key(ctx, name));
             } else {
-                keys.extend(self.local_key(ctx, name, &Identity::AgencyCa(name.clone())));
+                keys.extend(self.local_key(ctx, name, &ctx.agency_ca(name)));
             }
         }
         all

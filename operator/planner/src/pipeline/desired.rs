@@ -114,7 +114,11 @@ impl Outcomes {
             .agencies
             .iter()
             .filter(|(_, object)| object.spec.external.is_none());
-        let agencies = agencies.flat_map(|(name, _)| ctx.manifests.keys_of_agency(name));
+        let agencies = agencies.flat_map(|(name, _)| {
+            let others = ctx.manifests.keys_of_agency(name);
+            let others = others.filter(|it| it.as_agency_ca().is_none());
+            others.chain([ctx.agency_ca(name)]).chain(ctx.next_agency_ca(name))
+        });
         let nodes = ctx
             .manifests
             .nodes

@@ -44,7 +44,7 @@ impl Cost {
                 group: group.clone(),
                 connected: members.filter(|(id, _)| !after.contains(*id)).count(),
                 all,
-                quorum: recorded.genesis.consensus.fault_model().quorum(all),
+                quorum: recorded.genesis.consensus.kind.fault_model().quorum(all),
             })
         };
         let mut groups: Vec<_> = affected.into_iter().filter_map(remainder).collect();

@@ -264,6 +264,7 @@ pub fn trust_hash<'p>(pems: impl Iterator<Item = &'p str>) -> B256 {
 
 /// Returns the hash by which lists name the key with this curve point. It equals the `key_hash` of its certificate.
 pub fn key_hash(point: &NodeId) -> AgencyKeyHash {
+    // A certificate has the point in the uncompressed form of SEC 1.
     AgencyKeyHash(sha256(&[&[4], point.as_bytes().as_slice()].concat()))
 }
 

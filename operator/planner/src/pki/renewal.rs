@@ -5,7 +5,7 @@ use jiff::{SignedDuration, Timestamp};
 use x509_cert::TbsCertificate;
 use x509_cert::der::oid::AssociatedOid as _;
 use x509_cert::ext::Extension;
-use x509_cert::ext::pkix::AuthorityKeyIdentifier;
+use x509_cert::ext::pkix::{AuthorityKeyIdentifier, SubjectKeyIdentifier};
 
 use super::inspect::{self, CertificateInfo};
 
@@ -41,22 +41,30 @@ pub fn is_due(info: &CertificateInfo, now: Timestamp) -> bool {
 }
 
 /// Returns whether `renewed` equals `present` in everything but its issuer, dates, serial number and signature, and
-/// refers to the key of `issuer`. All three are certificates in PEM. The signature is not verified.
+/// refers to the key of `issuer`. It may certify another key of the same algorithm, so the caller must check its key. All
+/// three are certificates in PEM. The signature is not verified.
 pub fn keeps_contents(present: &str, renewed: &str, issuer: &str) -> bool {
     let [Some(present), Some(renewed)] = [present, renewed].map(inspect::strict) else {
         return false;
     };
     let old = present.tbs_certificate();
     let new = renewed.tbs_certificate();
+    let is_same_key = old.subject_public_key_info() == new.subject_public_key_info();
+    let is_same = |(old, new): (&Extension, &Extension)| {
+        let identifies_key = |it: &Extension| it.extn_id == SubjectKeyIdentifier::OID && !it.critical;
+        old == new || (!is_same_key && identifies_key(old) && identifies_key(new))
+    };
     old.version() == new.version()
         && old.subject() == new.subject()
-        && old.subject_public_key_info() == new.subject_public_key_info()
+        && old.subject_public_key_info().algorithm == new.subject_public_key_info().algorithm
         && old.issuer_unique_id() == new.issuer_unique_id()
         && old.subject_unique_id() == new.subject_unique_id()
         && old.signature() == new.signature()
         && renewed.signature_algorithm() == new.signature()
         && renewed.signature().unused_bits() == 0
-        && subject_extensions(old).eq(subject_extensions(new))
+        && subject_extensions(old).count() == subject_extensions(new).count()
+        && subject_extensions(old).zip(subject_extensions(new)).all(is_same)
+        && new.get_extension::<SubjectKeyIdentifier>().is_ok()
         && refers_to(new, issuer)
 }
 

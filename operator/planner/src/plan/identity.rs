@@ -9,7 +9,7 @@ use althing_types::{Address, NodeId};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, NodeName, SignerName};
+use crate::name::{AgencyName, AgentName, ChainKeyName, ConsortiumName, NodeName, ReplacementKeyName, SignerName};
 use crate::pki::profile::Profile;
 
 /// Names a private key within one namespace by its role and its owner. An identity has one key at a time.
@@ -21,6 +21,9 @@ pub enum Identity {
     ChainCa(ChainKeyName),
     /// An agency's main key. It signs the agency's attestations, and the certificates that its nodes show to peers.
     AgencyCa(AgencyName),
+    /// A later main key of an agency, generated for a raised `spec.caKey`. [`crate::kinds::agency::ca_keys`] selects the
+    /// key that signs.
+    ReplacementCa(ReplacementKeyName),
     /// The key of the account with which an agency votes. It has no certificate.
     Governance(AgencyName),
     /// The TLS client key of the agency's applications.
@@ -48,7 +51,7 @@ pub enum Identity {
 pub enum IdentityKind {
     /// A consortium's root key ([`Identity::ChainCa`]).
     ChainCa,
-    /// The key of an agency's certificate authority ([`Identity::AgencyCa`]).
+    /// The key of an agency's certificate authority ([`Identity::AgencyCa`] or [`Identity::ReplacementCa`]).
     AgencyCa,
     /// The key of an agency's voting account ([`Identity::Governance`]).
     Governance,
@@ -147,7 +150,9 @@ impl Identity {
         let node = || NodeName::new(owner).ok();
         match kind {
             IdentityKind::ChainCa => owner.to_owned().try_into().ok().map(Self::ChainCa),
-            IdentityKind::AgencyCa => agency().map(Self::AgencyCa),
+            IdentityKind::AgencyCa => agency()
+                .map(Self::AgencyCa)
+                .or_else(|| owner.to_owned().try_into().ok().map(Self::ReplacementCa)),
             IdentityKind::Governance => agency().map(Self::Governance),
             IdentityKind::Sdk => agency().map(Self::Sdk),
             IdentityKind::Admin => agency().map(Self::Admin),
@@ -176,11 +181,25 @@ impl Identity {
         Self::ChainCa(ChainKeyName::first(consortium))
     }
 
+    /// Returns the identity of an agency's CA key with this number. The first key has the number 1.
+    pub fn agency_ca(agency: &AgencyName, number: u16) -> Self {
+        ReplacementKeyName::new(agency, number).map_or_else(|| Self::AgencyCa(agency.clone()), Self::ReplacementCa)
+    }
+
+    /// Returns the agency and the key's number if this is an agency's CA key.
+    pub const fn as_agency_ca(&self) -> Option<(&AgencyName, u16)> {
+        match self {
+            Self::AgencyCa(agency) => Some((agency, 1)),
+            Self::ReplacementCa(name) => Some((name.agency(), name.number())),
+            _ => None,
+        }
+    }
+
     /// Returns the identity's role, without its owner.
     pub const fn kind(&self) -> IdentityKind {
         match self {
             Self::ChainCa(_) => IdentityKind::ChainCa,
-            Self::AgencyCa(_) => IdentityKind::AgencyCa,
+            Self::AgencyCa(_) | Self::ReplacementCa(_) => IdentityKind::AgencyCa,
             Self::Governance(_) => IdentityKind::Governance,
             Self::Sdk(_) => IdentityKind::Sdk,
             Self::Admin(_) => IdentityKind::Admin,
@@ -197,6 +216,7 @@ impl Identity {
     pub fn owner(&self) -> &str {
         match self {
             Self::ChainCa(name) => name.as_str(),
+            Self::ReplacementCa(name) => name.as_str(),
             Self::Agent(name) => name.as_str(),
             Self::Signer(name) => name.as_str(),
             Self::AgencyCa(name)

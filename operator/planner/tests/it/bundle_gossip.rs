@@ -20,14 +20,14 @@ use crate::checkpoints::checkpoint;
 use crate::support::{MemoryEdge, edition, encoded_attestation, manifests, node, now};
 
 /// One company. Its documents are in the namespace `default`.
-struct Home {
-    edge: MemoryEdge,
-    documents: Vec<Value>,
+pub(crate) struct Home {
+    pub(crate) edge: MemoryEdge,
+    pub(crate) documents: Vec<Value>,
     now: Timestamp,
 }
 
 impl Home {
-    fn new(draws: u64) -> Self {
+    pub(crate) fn new(draws: u64) -> Self {
         let edge = MemoryEdge {
             draws,
             ..MemoryEdge::default()
@@ -39,7 +39,7 @@ impl Home {
         }
     }
 
-    fn put(&mut self, kind: &str, name: &str, spec: Value) {
+    pub(crate) fn put(&mut self, kind: &str, name: &str, spec: Value) {
         self.documents
             .retain(|it| it["kind"] != kind || it["metadata"]["name"] != name);
         self.documents.push(
@@ -47,7 +47,7 @@ impl Home {
         );
     }
 
-    fn manifests(&self) -> Manifests {
+    pub(crate) fn manifests(&self) -> Manifests {
         let texts: Vec<_> = self.documents.iter().map(Value::to_string).collect();
         manifests(&[SourceFile {
             name: "home".into(),
@@ -56,13 +56,13 @@ impl Home {
     }
 
     /// Twice, because a record is in force from the next plan on.
-    fn settle(&mut self) -> NamespacePlan {
+    pub(crate) fn settle(&mut self) -> NamespacePlan {
         let all = self.manifests();
         self.edge.converge(&all, "default", self.now);
         self.edge.converge(&all, "default", self.now).1
     }
 
-    fn status(&mut self, object: &str) -> ObjectStatus {
+    pub(crate) fn status(&mut self, object: &str) -> ObjectStatus {
         self.settle()
             .statuses
             .into_iter()
@@ -70,7 +70,7 @@ impl Home {
             .unwrap()
     }
 
-    fn bundle(&mut self, agency: &str) -> SignedBundle {
+    pub(crate) fn bundle(&mut self, agency: &str) -> SignedBundle {
         self.settle();
         Record::read(&self.edge.observed.bundles[agency])
             .unwrap()
@@ -78,13 +78,13 @@ impl Home {
             .unwrap()
     }
 
-    fn hear(&mut self, bundle: SignedBundle) {
+    pub(crate) fn hear(&mut self, bundle: SignedBundle) {
         self.edge.observed.received = [(bundle.digest(), Arc::new(bundle))].into();
         self.settle();
     }
 
     /// Puts an agency's stored bundle into the manifests.
-    fn import(&mut self, record: &str) {
+    pub(crate) fn import(&mut self, record: &str) {
         for document in serde_yaml::from_multiple::<Value>(&manifests_of(record).unwrap()).unwrap() {
             let kind = document["kind"].as_str().unwrap();
             let name = document["metadata"]["name"].as_str().unwrap();
@@ -92,7 +92,7 @@ impl Home {
         }
     }
 
-    fn move_to(&mut self, address: &str) {
+    pub(crate) fn move_to(&mut self, address: &str) {
         self.put("Node", "b-0", json!({"agency": "b", "p2p": {"advertise": address}}));
     }
 
@@ -156,7 +156,7 @@ impl Home {
 }
 
 /// A and B after the first contact, with the nodes a-0 and b-0.
-fn acquainted() -> (Home, Home) {
+pub(crate) fn acquainted() -> (Home, Home) {
     let mut a = Home::new(0);
     let mut b = Home::new(1000);
     let consortium =
@@ -200,7 +200,7 @@ fn address(home: &mut Home) -> (String, Option<PublicDataSource>) {
     (status.details.address.unwrap(), status.details.source)
 }
 
-fn exchange(a: &mut Home, b: &mut Home) {
+pub(crate) fn exchange(a: &mut Home, b: &mut Home) {
     let of_a = a.bundle("a");
     let of_b = b.bundle("b");
     a.hear(of_b);

@@ -537,7 +537,7 @@ fn two_agencies_that_claim_one_name_are_told_apart() {
     let claimed = edge.converge(&manifests, "reader", now()).1;
     let (reason, message) = reason_and_message(&claimed, &agency());
     assert_eq!(reason, Reason::KeyMismatch, "{message}");
-    assert!(message.contains("Two agencies claim one name"), "{message}");
+    assert!(message.contains("two agencies claim one name"), "{message}");
     let known = details(&claimed, &agency());
     assert_eq!(
         known.certificate,

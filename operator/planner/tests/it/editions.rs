@@ -49,6 +49,7 @@ struct Round {
     chain: Outcome<PlannedConsortium>,
     agency: Outcome<PlannedAgency>,
     node: Outcome<PlannedNode>,
+    policy: Option<althing_types::access::AccessPolicy>,
     orders: Orders,
 }
 
@@ -82,14 +83,20 @@ impl Fixture {
         let valid = agency::validate(name, object).unwrap();
         let agency = agency::plan(&ctx, &valid, &chains, &mut BTreeMap::new(), &mut orders);
         let agencies = BTreeMap::from([(name.clone(), agency.clone())]);
+        let account = agency.as_ref().ok().map(|it| it.governance_account);
+        let access = agency::clients::plan(&ctx, (name, &object.spec), account, true, &mut orders);
         let (name, object) = self.manifests.nodes.iter().next().unwrap();
         let valid = node::validate(name, object).unwrap();
-        let node = node::identity(&ctx, &valid, &mut orders)
-            .and_then(|id| node::plan(&ctx, &valid, id, &agencies, &mut orders));
+        let node = node::identity(&ctx, &valid, &mut orders).and_then(|id| {
+            let authority = access.authority.as_ref().map_err(Clone::clone);
+            let listener = node::listener::plan(&ctx, name, &valid.agency, authority, &mut orders);
+            node::plan(&ctx, &valid, id, &agencies, Some(&listener), &mut orders)
+        });
         Round {
             chain,
             agency,
             node,
+            policy: access.policy,
             orders,
         }
     }
@@ -204,6 +211,7 @@ fn node_folder_and_config_ini_use_edition_file_names() {
         let node = round.node.unwrap();
         let chain = round.chain.unwrap();
         let own = node.own.clone().unwrap();
+        let policy = round.policy.unwrap();
         let made = node_files(
             &node,
             &own,
@@ -211,12 +219,13 @@ fn node_folder_and_config_ini_use_edition_file_names() {
             Default::default(),
             &[],
             &[],
-            None,
+            &policy,
         )
         .unwrap();
         let mut paths: Vec<_> = made.files.iter().map(|file| file.at.path.as_str()).collect();
         // Those for clients are the subject of clients.rs.
-        paths.retain(|path| path.starts_with("conf/") && !path.contains("channel.") && !path.contains("origin_cert/"));
+        let is_for_clients = |path: &str| ["channel.", "origin_cert/", "access."].iter().any(|it| path.contains(it));
+        paths.retain(|path| path.starts_with("conf/") && !is_for_clients(path));
         assert_eq!(paths, names.map(|name| format!("conf/{name}")));
         let config = made.files.iter().find(|file| file.at.path == "config.ini").unwrap();
         let FileContent::Text(text) = &config.content else {

@@ -11,6 +11,7 @@ mod backups;
 mod bridges;
 mod bundle_gossip;
 mod bundles;
+mod ca_keys;
 mod checkpoints;
 mod clients;
 mod cluster;

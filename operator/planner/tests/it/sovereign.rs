@@ -220,12 +220,11 @@ fn revocation_list_is_signed_and_refused_when_altered() {
         reason(&plan, &consortium)
     };
     assert_eq!(taken(&signed), Reason::Done);
-    let changes: [fn(&mut Revocations); 6] = [
+    let changes: [fn(&mut Revocations); 5] = [
         |list| list.sequence += 1,
         |list| list.node_ids.clear(),
         |list| list.key_hashes.push("cd".repeat(32)),
         |list| list.accounts[0] = format!("0x{}", "cd".repeat(20)),
-        |list| list.force = true,
         |list| list.signature = Some("0".repeat(128)),
     ];
     for change in changes {

@@ -309,6 +309,10 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 unknown_agencies: vec![],
                 completed_restore: None,
                 key_backup: None,
+                ca_key: None,
+                next_ca_key: None,
+                access: None,
+                access_digest: None,
                 store: Some(althing_crds::v1alpha1::NodeStoreStatus {
                     engine: None,
                     phase: althing_crds::v1alpha1::StorePhase::MovingOut,

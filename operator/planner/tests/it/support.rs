@@ -36,6 +36,8 @@ pub(crate) struct MemoryEdge {
     pub observed: Observed,
     pub files: BTreeMap<FileRef, File>,
     pub draws: u64,
+    /// The URIs of the keys that were ordered from an HSM. The keys themselves are made like all others.
+    pub hsm_labels: Vec<String>,
     pub start_as: Option<ProcessState>,
     /// Whether nodes stand where a cluster would place them.
     pub in_cluster: bool,
@@ -92,6 +94,7 @@ impl MemoryEdge {
         );
         let key = PrivateKey::generate(order.kind, &mut self.entropy()).map_err(failed)?;
         self.identity(&order.identity).key = KeyState::Present(key.public());
+        self.hsm_labels.extend(order.hsm.as_ref().map(|it| it.uri.to_string()));
         self.keys.insert(order.identity.clone(), key);
         Ok(())
     }

@@ -1,7 +1,7 @@
 //! The signed form in which an agency's bundle (its certificates, addresses and other public data) is gossiped between
 //! nodes. Nodes verify the signature, in `node/replication/src/bundles`, but do not parse the body.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{B512, keccak256};
 use althing_crds::v1alpha1::{ExternalAgency, ExternalNode};
@@ -51,6 +51,10 @@ pub struct Contents {
     /// sending agency's namespace runs that CA.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub issued: BTreeMap<AgencyName, String>,
+    /// The hashes of the CA keys that the sending agency accepts for its partners. They only tell an agency which partners
+    /// have yet to confirm its new key.
+    #[serde(default, rename = "knownKeys", skip_serializing_if = "BTreeSet::is_empty")]
+    pub known_keys: BTreeSet<String>,
 }
 
 /// Why the contents of a signed bundle of public agency data cannot be used.

@@ -13,7 +13,6 @@ use crate::kinds::node::NodeForm;
 use crate::kinds::{Context, PlanError};
 use crate::name::AgencyName;
 use crate::pipeline::outcomes::Outcomes;
-use crate::plan::Identity;
 
 impl Outcomes {
     pub(super) fn sign_applicants(&self, ctx: &Context<'_>, orders: &mut Orders, signed: &mut Signatures) {
@@ -32,7 +31,7 @@ impl Outcomes {
         signed: &mut Signatures,
     ) -> Option<()> {
         let spec = &ctx.manifests.agencies.get(name)?.spec;
-        let identity = Identity::AgencyCa(name.clone());
+        let identity = ctx.agency_ca(name);
         // An agency whose `spec.certificate` was taken out must not tell its partners that it has none.
         let found = ctx.identity(&identity);
         let found = found.filter(|it| spec.external.is_none() && it.certificate.is_none())?;

@@ -2,7 +2,7 @@
 //! only if the consortium has an external agency.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B512;
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, Group, SignedGenesis};
@@ -146,7 +146,7 @@ fn contents(
         .filter_map(|of_group| of_group.get(name).cloned());
     let public_data = ExternalAgency {
         certificate: Some(agency.certificate.pem.clone()),
-        certificate_signing_request: ctx.identity(&Identity::AgencyCa(name.clone()))?.request.clone(),
+        certificate_signing_request: ctx.agency_request(name).cloned(),
         governance_account: Some(agency.governance_account.to_string()),
         governance_proof: record.governance_proof.clone(),
         trust: record.trust.clone(),
@@ -160,6 +160,7 @@ fn contents(
         public_data,
         nodes: nodes.collect(),
         issued: issued(ctx, outcomes, agency),
+        known_keys: known_keys(outcomes, agency),
     })
 }
 
@@ -214,4 +215,11 @@ fn issued(ctx: &Context<'_>, outcomes: &Outcomes, own: &PlannedAgency) -> BTreeM
     partners
         .filter_map(|it| Some((it.name.clone(), certificate(it)?)))
         .collect()
+}
+
+/// Returns the hashes of the CA keys that this namespace accepts for the external agencies of `own`'s consortium.
+fn known_keys(outcomes: &Outcomes, own: &PlannedAgency) -> BTreeSet<String> {
+    let partners = outcomes.agencies.values().flatten();
+    let partners = partners.filter(|it| !it.is_own && it.consortium == own.consortium);
+    partners.map(|it| it.certificate.info.key_hash.to_string()).collect()
 }

@@ -107,7 +107,7 @@ impl Outcomes {
         let mut signed = Signatures::default();
         let own = self.agencies.values().flatten().filter(|agency| agency.is_own);
         for agency in own {
-            let mut signing = signing_of(ctx, Identity::AgencyCa(agency.name.clone()));
+            let mut signing = signing_of(ctx, ctx.agency_ca(&agency.name));
             bundle::continue_after(&agency.name, echoes, &mut signing);
             sign_agency(ctx, agency, &mut signing, &mut signed);
             for node in self.nodes.values().flatten().filter(|node| node.agency == agency.name) {
@@ -122,9 +122,7 @@ impl Outcomes {
             let checkpoints = bundle::has_partner(ctx, agency).then_some(checkpoints);
             self.sign_groups(ctx, &signer, checkpoints, &mut signing, &mut signed);
             bundle::sign(ctx, self, agency, &mut signing, &mut signed);
-            let can_sign = agency
-                .certificate
-                .has_key(ctx, &Identity::AgencyCa(agency.name.clone()));
+            let can_sign = agency.certificate.has_key(ctx, &ctx.agency_ca(&agency.name));
             if can_sign {
                 orders.attestations.extend(signing.order());
             }
@@ -221,10 +219,9 @@ fn sign_revocations(
 }
 
 fn sign_agency(ctx: &Context<'_>, agency: &PlannedAgency, signing: &mut AttestationPlanner, signed: &mut Signatures) {
-    let identity = ctx.identity(&Identity::AgencyCa(agency.name.clone()));
     let mut external = ExternalAgency {
         certificate: Some(agency.certificate.pem.clone()),
-        certificate_signing_request: identity.and_then(|found| found.request.clone()),
+        certificate_signing_request: ctx.agency_request(&agency.name).cloned(),
         governance_account: Some(agency.governance_account.to_string()),
         governance_proof: None,
         trust: None,

@@ -6,6 +6,7 @@ mod alarms;
 mod backup;
 mod bridge;
 pub(crate) mod bundle_gossip;
+mod ca_key;
 mod group;
 mod node;
 mod signer;
@@ -19,6 +20,7 @@ use std::iter;
 use jiff::Timestamp;
 
 use crate::backup::restore;
+use crate::exchange::confirmed_keys::{accepted_key, under_key};
 use crate::exchange::signing::Signatures;
 use crate::governance::VotePlan;
 use crate::health::status::{
@@ -38,7 +40,7 @@ use crate::pipeline::outcomes::Outcomes;
 use crate::pipeline::revocations::RevocationsByConsortium;
 use crate::pipeline::runtimes::NodeRuntimes;
 use crate::pki::{renewal, request};
-use crate::plan::{Identity, Step};
+use crate::plan::Step;
 use crate::restarts::Disruption;
 use crate::restarts::NamespaceSnapshot;
 
@@ -75,7 +77,7 @@ impl StatusContext<'_> {
             .collect();
         let agencies = outcomes.agencies.iter().map(|(name, agency)| {
             let mut status = self.agency(name, agency);
-            status.details.node_sequences = self.node_sequences(&status.object, &nodes);
+            status.details.node_sequences = self.node_sequences(&status, &nodes);
             status
         });
         let agencies: Vec<_> = agencies.collect();
@@ -89,10 +91,13 @@ impl StatusContext<'_> {
             .collect()
     }
 
-    fn node_sequences(&self, agency: &ObjectRef, nodes: &[ObjectStatus]) -> BTreeMap<String, i64> {
+    /// Returns the sequence numbers of an external agency's Nodes that were accepted under the CA key in its new status.
+    fn node_sequences(&self, of_agency: &ObjectStatus, nodes: &[ObjectStatus]) -> BTreeMap<String, i64> {
+        let agency = &of_agency.object;
         let accepted = nodes.iter().filter_map(|status| {
             let spec = &self.ctx.manifests.nodes.get(status.object.name())?.spec;
-            if spec.external.is_none() || spec.agency != agency.name() {
+            let is_accepted = self.outcomes.nodes.get(status.object.name())?.is_ok();
+            if spec.external.is_none() || spec.agency != agency.name() || !is_accepted {
                 return None;
             }
             Some((
@@ -100,7 +105,8 @@ impl StatusContext<'_> {
                 status.details.attestation.as_ref()?.sequence,
             ))
         });
-        let mut sequences = self.last_details(agency).node_sequences;
+        let before = under_key(self.ctx.status_details(agency), accepted_key(&of_agency.details));
+        let mut sequences = before.map(|it| it.node_sequences.clone()).unwrap_or_default();
         sequences.extend(accepted);
         sequences.into_iter().take(NODE_SEQUENCES_MAX).collect()
     }
@@ -264,8 +270,9 @@ impl StatusContext<'_> {
         if let Some(account) = self.outcomes.accounts.get(name) {
             details.governance_account = Some(*account);
         }
-        let observed = self.ctx.identity(&Identity::AgencyCa(name.clone()));
-        if let Some(pem) = observed.and_then(|observed| observed.request.as_ref()) {
+        let next_ca = self.ctx.next_agency_ca(name);
+        details.next_ca_key = next_ca.and_then(|it| Some(it.as_agency_ca()?.1.into()));
+        if let Some(pem) = self.ctx.agency_request(name) {
             details.csr_fingerprint = request::verify(pem).ok().map(|request| request.fingerprint);
             details.certificate_signing_request = Some(pem.clone());
         }
@@ -286,6 +293,7 @@ impl StatusContext<'_> {
                 let (valid, end) = self.certificates(&all);
                 found.push(valid);
                 details.certificate = Some(agency.certificate.pem.clone());
+                details.ca_key = Some(i64::from(self.ctx.ca_number(name))).filter(|number| *number > 1);
                 details.certificate_not_after = end;
                 if !agency.is_own {
                     details.governance_proof.clone_from(&agency.governance_proof);
@@ -305,6 +313,9 @@ impl StatusContext<'_> {
         if let (Some(access), Some(declared)) = (access, self.ctx.manifests.agencies.get(name))
             && let Some(note) = unlisted_tokens_note(&access.record, &declared.spec)
         {
+            status.add_note(&note);
+        }
+        for note in agency.iter().flat_map(|agency| self.ca_key_notes(agency)) {
             status.add_note(&note);
         }
         status

@@ -362,6 +362,12 @@ pub struct StatusDetails {
     /// Node, it is the one last accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
+    /// The number of the CA key in a local Agency's `certificate`, or `None` for its first key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ca_key: Option<i64>,
+    /// The number of the CA key that is to replace a local Agency's present one, if there is a replacement.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_ca_key: Option<i64>,
     /// The state of the key backups that a Consortium declares. The edge fills it in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_backup: Option<althing_crds::v1alpha1::KeyBackupStatus>,

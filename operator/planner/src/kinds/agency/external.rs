@@ -9,13 +9,14 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::ExternalAgency;
 use althing_types::Address;
 
-use super::ValidatedAgency;
 use super::plan::{
     Orders, PlannedAgency, agency_profile, check_not_evading_revocation, check_under_chain, kept_certificate,
     within_dates,
 };
+use super::{ValidatedAgency, replacement};
 use crate::exchange::attestation::{self, Baseline, Statement};
 use crate::exchange::claims::{Claims, check_account_unchanged};
+use crate::exchange::confirmed_keys::{ConfirmedKeys, accepted_key, under_key};
 use crate::health::status::{ObjectRef, Reason, StatusDetails};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
 use crate::kinds::consortium::PlannedConsortium;
@@ -63,15 +64,27 @@ pub(super) fn external(
         let admitted = chain.consortium.admitted.get(&agency.name);
         chain.issuer.is_some() && admitted == Some(&request.fingerprint)
     };
-    let certificate = match (form.certificate, form.request) {
-        (declared, Some((request, pem))) if declared.is_none() || is_admitted(request) => {
-            sign_request(ctx, agency, chain, request, pem, orders)?
+    let confirmed = replacement::certify_confirmed_key(ctx, agency, chain, form, orders);
+    let refusal = confirmed.clone().and_then(Result::err);
+    let certificate = match (form.certificate, form.request, confirmed) {
+        (None, _, Some(issued)) => issued?,
+        (Some(declared), _, Some(Ok(issued))) if issued.info.key() == declared.info.key() => issued,
+        (declared, Some((request, pem)), None) if declared.is_none() || is_admitted(request) => {
+            match sign_request(ctx, agency, chain, request, pem, orders) {
+                // A reverted manifest may have the request of a key that has been replaced since.
+                Err(PlanError::Stalled(cause)) if cause.reason == Reason::KeyMismatch => {
+                    let planned = in_force(ctx, agency, chain, PlanError::Stalled(cause))?;
+                    accounts.insert(agency.name.clone(), planned.governance_account);
+                    return Ok(planned);
+                }
+                issued => issued?,
+            }
         }
-        (Some(certificate), _) => {
+        (Some(certificate), _, _) => {
             check_under_chain("spec.external.certificate", certificate, chain)?;
             within_dates(ctx, "spec.external.certificate", certificate)?
         }
-        (None, _) => {
+        (None, _, None) => {
             return Err(PlanError::field(
                 "spec.external",
                 "neither",
@@ -80,7 +93,10 @@ pub(super) fn external(
         }
     };
     let planned = match accepted(ctx, agency, certificate, form.governance_account) {
-        Ok(planned) => planned,
+        Ok(planned) => PlannedAgency {
+            replacement: refusal,
+            ..planned
+        },
         Err(error) => in_force(ctx, agency, chain, error)?,
     };
     accounts.insert(agency.name.clone(), planned.governance_account);
@@ -126,11 +142,12 @@ fn accepted(
         genesis: external.map(|external| external.genesis.clone()).unwrap_or_default(),
         requests: external.map(|external| external.requests.clone()).unwrap_or_default(),
         held: None,
+        replacement: None,
     })
 }
 
 /// Verifies all attestations (signatures over public data) in an Agency's `spec.external`, and that the agency's key
-/// has not changed since it was last accepted.
+/// is the last accepted one or its confirmed successor.
 fn check_attested(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
@@ -139,18 +156,10 @@ fn check_attested(
 ) -> Outcome<()> {
     let known = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
     let key = certificate.info.key();
-    let known_key = known.and_then(known_certificate).and_then(|it| it.info.key());
-    if let Some(known) = known_key.filter(|known| Some(*known) != key) {
-        let text = format!(
-            "Agency/{}: spec.external.certificate: found a certificate for another key; accepted: a certificate for the key that is already \
-             known for this agency, {}…. Two agencies claim one name, or this bundle is not from the agency",
-            agency.name,
-            known.node_id().map(|id| id.short()).unwrap_or_default()
-        );
-        return Err(PlanError::stalled(Reason::KeyMismatch, text));
-    }
+    let confirmed = ConfirmedKeys::of(ctx.manifests, agency.name.as_str());
+    confirmed.check(known.and_then(accepted_key), certificate.info.public_key)?;
     // A first signing request needs no attestation, because the registrar has confirmed its fingerprint.
-    let newest = known.and_then(|details| details.attestation.as_ref());
+    let newest = under_key(known, certificate.info.public_key).and_then(|details| details.attestation.as_ref());
     let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
     if !is_first {
         let before = Baseline { key, newest };
@@ -203,12 +212,41 @@ pub(super) fn in_force(
         genesis: vec![],
         requests: vec![],
         held: Some(error),
+        replacement: None,
     })
 }
 
 /// Returns the certificate issued for an external agency's signing request, and adds it to the plan when needed. Waits
 /// until `spec.registrar.admit` lists the request's fingerprint.
 fn sign_request(
+    ctx: &Context<'_>,
+    agency: &ValidatedAgency,
+    chain: &PlannedConsortium,
+    request: &Request,
+    pem: &str,
+    orders: &mut Orders,
+) -> Outcome<Certificate> {
+    match chain.consortium.admitted.get(&agency.name) {
+        // Without the chain key, `certify` keeps the stored certificate or says why there is none.
+        _ if chain.issuer.is_none() => {}
+        Some(fingerprint) if *fingerprint == request.fingerprint => {}
+        admitted => {
+            let found = admitted.map_or_else(
+                || "nobody".to_owned(),
+                |fingerprint| format!("fingerprint {fingerprint}"),
+            );
+            let text = format!(
+                "spec.registrar.admit of Consortium {} admits {found}; the request of {} has fingerprint {}: confirm it over another channel, then admit it",
+                chain.consortium.name, agency.name, request.fingerprint
+            );
+            return Err(PlanError::pending(Reason::AwaitingCertificate, text));
+        }
+    }
+    certify(ctx, agency, chain, request, pem, orders)
+}
+
+/// Returns the certificate for a signing request that a person has approved, and adds it to the plan when needed.
+pub(super) fn certify(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
     chain: &PlannedConsortium,
@@ -223,20 +261,6 @@ fn sign_request(
         let text = "spec.external has a request and no certificate yet; this namespace is not the registrar and cannot issue one";
         return Err(PlanError::pending(Reason::AwaitingCertificate, text));
     };
-    match chain.consortium.admitted.get(&agency.name) {
-        Some(fingerprint) if *fingerprint == request.fingerprint => {}
-        admitted => {
-            let found = admitted.map_or_else(
-                || "nobody".to_owned(),
-                |fingerprint| format!("fingerprint {fingerprint}"),
-            );
-            let text = format!(
-                "spec.registrar.admit of Consortium {} admits {found}; the request of {} has fingerprint {}: confirm it over another channel, then admit it",
-                chain.consortium.name, agency.name, request.fingerprint
-            );
-            return Err(PlanError::pending(Reason::AwaitingCertificate, text));
-        }
-    }
     if request.common_name != agency.name.as_str() {
         let found = format!("a request of {:?}", request.common_name);
         let accepted = format!("one of {}", agency.name);

@@ -10,7 +10,7 @@ use althing_crds::v1alpha1::{Attestation, SignedGenesis, SignedRequests};
 use althing_types::{Address, NodeId};
 
 use super::external::{ExternalForm, external, in_force};
-use super::{AgencyForm, ValidatedAgency};
+use super::{AgencyForm, ValidatedAgency, replacement};
 use crate::exchange::attestation_record::AttestationOrder;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
@@ -55,6 +55,8 @@ pub struct PlannedAgency {
     /// A problem that is reported on the Agency but does not block its nodes. For example, the manifest
     /// was refused and the last accepted data applies.
     pub held: Option<PlanError>,
+    /// What the certificate for the agency's next CA key waits for. The present key goes on signing meanwhile.
+    pub replacement: Option<PlanError>,
 }
 
 /// Plans one agency, and adds the keys and certificates that it needs to `orders`. Fails with a `PlanError` until the
@@ -74,14 +76,18 @@ pub fn plan(
             let keys = own_keys(ctx, agency, orders)?;
             accounts.insert(agency.name.clone(), keys.governance_account);
             let chain = chain_of(agency, chains)?;
-            let (certificate, keyless) = match own_certificate(ctx, agency, chain, &keys, answer.as_ref(), orders) {
-                Ok(certificate) => (certificate, None),
-                // A wrong or new key stops the agency from signing, but its nodes are still managed (ADR 0092).
-                Err(error) => match kept_certificate(ctx, agency, chain) {
-                    Ok(kept) if !kept.has_key(ctx, &Identity::AgencyCa(agency.name.clone())) => (kept, Some(error)),
-                    _ => return Err(error),
-                },
-            };
+            let replacement =
+                replacement::plan_next_key(ctx, agency, chain, keys.governance_account, answer.as_ref(), orders);
+            let answer = replacement::answer_for(ctx, &keys.agency.identity, answer.as_ref());
+            let (certificate, keyless) =
+                match own_certificate(ctx, agency, chain, &keys.agency, answer.as_ref(), orders) {
+                    Ok(certificate) => (certificate, None),
+                    // A wrong or new key stops the agency from signing, but its nodes are still managed (ADR 0092).
+                    Err(error) => match kept_certificate(ctx, agency, chain) {
+                        Ok(kept) if !kept.has_key(ctx, &keys.agency.identity) => (kept, Some(error)),
+                        _ => return Err(error),
+                    },
+                };
             let waits = answer
                 .as_ref()
                 .and_then(|answer| awaits_trust(ctx, chain, &certificate, answer));
@@ -96,6 +102,7 @@ pub fn plan(
                 genesis: vec![],
                 requests: vec![],
                 held: keyless.or(waits),
+                replacement,
             })
         }
         AgencyForm::External {
@@ -139,8 +146,16 @@ fn chain_of<'a>(
     }
 }
 
+/// One of a local agency's CA keys, and the governance account that its certificate names.
+pub(super) struct CaKey {
+    pub(super) identity: Identity,
+    /// The public key, or why it is unavailable.
+    pub(super) public_key: Outcome<NodeId>,
+    pub(super) account: Address,
+}
+
 struct OwnKeys {
-    agency: Outcome<NodeId>,
+    agency: CaKey,
     governance_account: Address,
 }
 
@@ -157,14 +172,17 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     let identity = |identity: Identity, evidence: KeyEvidence<NodeId>, orders: &mut Orders| {
         key::identity(ctx, &identity, edition(), &evidence, &mut orders.keys)
     };
+    let ca_identity = ctx.agency_ca(&agency.name);
+    // For one plan after a replacement, the status still has the certificate of the previous key.
+    let is_recorded = ctx.recorded_ca_number(&agency.name) == Some(ctx.ca_number(&agency.name));
     let certified = KeyEvidence {
         found: node_evidence(ctx, agency),
         recorded: match recorded_key {
-            Some(key) if !ctx.is_rekeyed_elsewhere(&Identity::AgencyCa(name())) => Some(key),
+            Some(key) if is_recorded && !ctx.is_rekeyed_elsewhere(&ca_identity) => Some(key),
             _ => None,
         },
     };
-    let ca = identity(Identity::AgencyCa(name()), certified, orders);
+    let ca = identity(ca_identity.clone(), certified, orders);
     let is_there = |identity: Identity| {
         ctx.identity(&identity)
             .is_some_and(|found| found.key.public().is_some())
@@ -184,9 +202,14 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     let governance = key::account(ctx, &Identity::Governance(name()), edition(), &seated, &mut orders.keys);
     // If several keys have problems, report that of the agency's main key.
     let first = |error| ca.clone().err().unwrap_or(error);
+    let governance_account = governance.map_err(first)?;
     Ok(OwnKeys {
-        governance_account: governance.map_err(first)?,
-        agency: ca,
+        governance_account,
+        agency: CaKey {
+            identity: ca_identity,
+            public_key: ca,
+            account: governance_account,
+        },
     })
 }
 
@@ -229,29 +252,30 @@ fn seat_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> 
         .map(|(name, _)| format!("the genesis of Group {name} names its account"))
 }
 
-fn own_certificate(
+/// Returns the certificate of one of a local agency's CA keys, and plans whatever is needed to obtain it.
+pub(super) fn own_certificate(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
     chain: &PlannedConsortium,
-    keys: &OwnKeys,
+    ca: &CaKey,
     answer: Option<&Certificate>,
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
-    let subject = Identity::AgencyCa(agency.name.clone());
-    let public_key = keys.agency.clone()?;
+    let subject = ca.identity.clone();
+    let public_key = ca.public_key.clone()?;
     let Some(issuer) = &chain.issuer else {
         return match chain.consortium.registrar {
             Some(_) => kept_certificate(ctx, agency, chain),
-            None => certificate_from_elsewhere(ctx, agency, chain, keys, answer, orders),
+            None => certificate_from_elsewhere(ctx, agency, chain, ca, answer, orders),
         };
     };
-    check_not_evading_revocation(ctx, &subject, public_key, keys.governance_account, chain)?;
+    check_not_evading_revocation(ctx, &subject, public_key, ca.account, chain)?;
     let desired = DesiredCertificate {
         subject,
         public_key,
         issuer: issuer.clone(),
         issuer_certificate: Some(&chain.issuing),
-        profile: agency_profile(agency, keys.governance_account),
+        profile: agency_profile(agency, ca.account),
         common_name: agency.name.to_string(),
         dns_names: vec![],
         validity: Role::Agency.validity(),
@@ -293,7 +317,7 @@ pub(super) fn kept_certificate(
     agency: &ValidatedAgency,
     chain: &PlannedConsortium,
 ) -> Outcome<Certificate> {
-    let found = ctx.identity(&Identity::AgencyCa(agency.name.clone()));
+    let found = ctx.identity(&ctx.agency_ca(&agency.name));
     let found = found
         .and_then(|found| found.certificate.as_deref())
         .and_then(|pem| Certificate::read(pem).ok());
@@ -323,14 +347,14 @@ fn certificate_from_elsewhere(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
     chain: &PlannedConsortium,
-    keys: &OwnKeys,
+    ca: &CaKey,
     answer: Option<&Certificate>,
     orders: &mut Orders,
 ) -> Outcome<Certificate> {
-    let identity = Identity::AgencyCa(agency.name.clone());
-    let key = keys.agency.clone()?;
+    let identity = ca.identity.clone();
+    let key = ca.public_key.clone()?;
     let made = ctx.identity(&identity).and_then(|observed| observed.request.as_deref());
-    let fits = |request: &Request| request.public_key == key && request.governance_account == keys.governance_account;
+    let fits = |request: &Request| request.public_key == key && request.governance_account == ca.account;
     let is_fitting = |pem: &&str| request::verify(pem).is_ok_and(|request| fits(&request));
     if made.filter(is_fitting).is_none() {
         let status = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
@@ -339,11 +363,14 @@ fn certificate_from_elsewhere(
             identity: identity.clone(),
             common_name: agency.name.to_string(),
             organization: agency.consortium.to_string(),
-            governance_account: keys.governance_account,
+            governance_account: ca.account,
             published: published.filter(is_fitting).map(str::to_owned),
         });
     }
     let Some(answer) = answer else {
+        if identity != ctx.agency_ca(&agency.name) {
+            return Err(replacement::awaits_registrar(&key));
+        }
         let text = "status.certificateSigningRequest waits for the registrar to sign it. If you ran `join`, send the registrar the \
             application file and run `accept` on the welcome file that you get back; otherwise put the signed certificate into \
             spec.certificate";
@@ -352,9 +379,7 @@ fn certificate_from_elsewhere(
     let field = "spec.certificate";
     check_under_chain(field, answer, chain)?;
     if answer.info.public_key != Some(key) && ctx.is_rekeyed_elsewhere(&identity) {
-        let text = "the agency's Secret has a new key: status.certificateSigningRequest waits for the registrar to sign it; put the signed \
-            certificate into spec.certificate";
-        return Err(PlanError::pending(Reason::AwaitingCertificate, text));
+        return Err(replacement::awaits_registrar(&key));
     }
     if answer.info.public_key != Some(key) {
         return Err(PlanError::field(
@@ -365,7 +390,7 @@ fn certificate_from_elsewhere(
     }
     // A certificate authority may omit the account. The agency's signature over its bundle then vouches for it.
     let named = answer.info.governance_account;
-    if named.is_some_and(|account| account != keys.governance_account) {
+    if named.is_some_and(|account| account != ca.account) {
         return Err(PlanError::field(
             field,
             "another governance account",
@@ -399,7 +424,7 @@ fn certificate_from_elsewhere(
 /// Returns a reason to keep the still valid certificate `present` instead of switching to `answer`, if `answer` was
 /// issued under another root CA certificate that some nodes do not trust yet. Those nodes would refuse this agency's
 /// nodes at their next connection.
-fn awaits_trust(
+pub(super) fn awaits_trust(
     ctx: &Context<'_>,
     chain: &PlannedConsortium,
     present: &Certificate,

@@ -140,7 +140,7 @@ fn own_certificates(
 fn handed_out(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificate> {
     let agencies = ctx.manifests.agencies.iter();
     let agencies = agencies.filter(|(_, agency)| agency.spec.consortium == consortium.name.as_str());
-    let holders = agencies.map(|(name, _)| Identity::AgencyCa(name.clone()));
+    let holders = agencies.map(|(name, _)| ctx.agency_ca(name));
     let mut holders = holders.chain([
         chain_ca(consortium, 1),
         Identity::provided_chain_ca(consortium.name.clone()),
@@ -290,7 +290,7 @@ fn chain_key(
     };
     let agencies = ctx.manifests.agencies.iter().find(|(name, agency)| {
         agency.spec.consortium == consortium.name.as_str()
-            && certificate_of(ctx, &Identity::AgencyCa((*name).clone())).is_some_and(|pem| !is_under_another(pem))
+            && certificate_of(ctx, &ctx.agency_ca(name)).is_some_and(|pem| !is_under_another(pem))
     });
     let evidence = KeyEvidence {
         found: agencies.map(|(name, _)| format!("Agency {name} has a certificate that this key signed")),

@@ -32,7 +32,7 @@ use crate::kinds::node::external_id;
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{inspect, trust_hash};
-use crate::plan::{Identity, ProcessState};
+use crate::plan::ProcessState;
 
 /// The maximum number of replaced root CA certificates that stay trusted. It is one less than the maximum length of
 /// `spec.registrar.managed.keys`.
@@ -202,7 +202,7 @@ impl<'a> Members<'a> {
         let waived = |agency: &AgencyName| consortium.waivers.get(agency).is_some_and(|until| ctx.now < *until);
         for (name, agency) in agencies.filter(|(name, _)| !waived(name)) {
             let external = agency.spec.external.as_ref();
-            let issued = ctx.identity(&Identity::AgencyCa(name.clone()));
+            let issued = ctx.identity(&ctx.agency_ca(name));
             let issued = issued.and_then(|issued| issued.certificate.as_deref());
             let stated = external.and_then(|external| external.certificate.as_deref());
             let certificate = stated.or(issued).and_then(|pem| Certificate::read(pem).ok());

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::plan::agency_of;
 use super::{NodeForm, ValidatedNode};
 use crate::exchange::attestation::{self, Baseline, Statement};
+use crate::exchange::confirmed_keys::{ConfirmedKeys, under_key};
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::agency::PlannedAgency;
 use crate::kinds::{Context, Outcome, PlanError, edition};
@@ -63,16 +64,19 @@ fn check(
         })?;
     }
     let known = ctx.status_details(&ObjectRef::Node(node.name.clone()));
+    let accepted = known.and_then(|details| details.attestation.as_ref());
+    let of_agency = ctx.status_details(&ObjectRef::Agency(node.agency.clone()));
+    let agency_key = agency.certificate.info.public_key;
+    let confirmed = ConfirmedKeys::of(ctx.manifests, node.agency.as_str());
     let before = Baseline {
         key: agency.certificate.info.key(),
-        newest: known.and_then(|details| details.attestation.as_ref()),
+        newest: confirmed.node_baseline(of_agency, agency_key, node.name.as_str(), accepted),
     };
     let statement = Statement::node(node.name.as_str(), node.agency.as_str(), external);
     attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
     // A Node's status is deleted with it, so the Agency's status keeps the sequence number to prevent the replay of an
     // old manifest.
-    let of_agency = ctx.status_details(&ObjectRef::Agency(node.agency.clone()));
-    let newest = of_agency.and_then(|details| details.node_sequences.get(node.name.as_str()));
+    let newest = under_key(of_agency, agency_key).and_then(|details| details.node_sequences.get(node.name.as_str()));
     match external.attestation.as_ref().zip(newest) {
         Some((found, newest)) if found.sequence < *newest => {
             let text = format!(

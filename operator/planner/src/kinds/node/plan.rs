@@ -145,7 +145,7 @@ pub fn plan(
     };
     let endpoint = endpoint(ctx, &node.name)?.clone();
     let by_agency = Issuer {
-        identity: Identity::AgencyCa(node.agency.clone()),
+        identity: ctx.agency_ca(&node.agency),
         certificate: &agency.certificate,
     };
     let subject = Identity::Node(node.name.clone());

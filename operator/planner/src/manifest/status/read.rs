@@ -49,6 +49,8 @@ impl From<&AgencyStatus> for StatusDetails {
             access_digest: parsed(status.access_digest.as_ref()),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
             certificate_signing_request: status.certificate_signing_request.clone(),
+            ca_key: status.ca_key,
+            next_ca_key: status.next_ca_key,
             csr_fingerprint: status.csr_fingerprint.clone(),
             trust: status.trust.clone(),
             governance_proof: status.governance_proof.clone(),

@@ -10,14 +10,16 @@ use super::{is_agency, is_node, pinned_key, renewals, root_of};
 use crate::exchange::attestation::{self, Baseline, FIELD, Statement};
 use crate::exchange::bundle_gossip::{BundleError, Contents, Record, SignedBundle};
 use crate::exchange::claims::Claims;
+use crate::exchange::confirmed_keys::ConfirmedKeys;
 use crate::health::status::NotReadyCause;
+use crate::kinds::agency::ca_keys;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::consortium::PlannedConsortium;
 use crate::kinds::{Context, PlanError};
 use crate::name::{AgencyName, ConsortiumName, NodeName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
-use crate::plan::{Identity, PublicKey};
+use crate::plan::PublicKey;
 
 /// The maximum number of agencies without a manifest whose gossiped public data is kept, for users to approve. Those
 /// with the newest certificates are preferred.
@@ -73,16 +75,18 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
     for (bundle, certificate) in &received {
         let Some(key) = certificate.info.key() else { continue };
         // An outside authority may have rewritten the subject, so a declared agency is found by its key.
-        let declared = keys
-            .iter()
-            .find(|(known, _)| *known == key)
-            .map(|(_, name)| (*name).clone());
+        let declared = keys.iter().find(|(known, _)| *known == key).map(|(_, name)| *name);
+        let declared = declared.or_else(|| confirmed_owner(ctx, key)).cloned();
         let Some(name) = declared
             .clone()
             .or_else(|| AgencyName::new(certificate.info.common_name.as_str()).ok())
         else {
             continue;
         };
+        // Nodes hold the last bundle of a replaced key until that key is revoked.
+        if is_replaced(ctx, &name, key) {
+            continue;
+        }
         let arrival = Arrival {
             ctx,
             name: &name,
@@ -117,8 +121,22 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
 fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
     match &ctx.manifests.agencies.get(name)?.spec.external {
         Some(external) => pinned_key(external),
-        None => ctx.identity(&Identity::AgencyCa(name.clone()))?.key.public().copied(),
+        None => ctx.identity(&ctx.agency_ca(name))?.key.public().copied(),
     }
+}
+
+/// Returns the external agency for which a person has confirmed `key` as the new CA key.
+fn confirmed_owner<'a>(ctx: &Context<'a>, key: PublicKey) -> Option<&'a AgencyName> {
+    let key = key.node_id()?;
+    let mut agencies = ctx.manifests.agencies.keys();
+    agencies.find(|name| ConfirmedKeys::of(ctx.manifests, name.as_str()).is_newest(&key))
+}
+
+/// Returns whether `key` is an earlier CA key of a local agency, or of an external one whose new key is confirmed.
+fn is_replaced(ctx: &Context<'_>, name: &AgencyName, key: PublicKey) -> bool {
+    let confirmed = ConfirmedKeys::of(ctx.manifests, name.as_str());
+    let number = ca_keys::number_of(&ctx.observed.identities, name, key.node_id());
+    key.node_id().is_some_and(|key| confirmed.is_replaced(&key)) || number.is_some_and(|it| it < ctx.ca_number(name))
 }
 
 /// Why a received bundle of public agency data is not stored.
@@ -126,7 +144,9 @@ fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
 enum Rejection {
     #[error(transparent)]
     Bundle(#[from] BundleError),
-    #[error("it is not signed by the key that is already known for this agency")]
+    #[error(
+        "it is not signed by the key that is already known for this agency (a new key must be confirmed with `bundle import --new-key`)"
+    )]
     OtherKey,
     #[error("the agency is revoked")]
     Revoked,
@@ -202,6 +222,8 @@ impl Arrival<'_> {
         }
         let before = before.map(|(_, contents)| contents);
         self.check_public_data(&contents, before.as_ref())?;
+        // What another key has signed is not kept.
+        let record = record.filter(|_| before.is_some());
         let mut nodes = record.map(|it| it.nodes.clone()).unwrap_or_default();
         nodes.extend(before.into_iter().flat_map(|it| it.nodes));
         let is_declared = |node: &str| {

@@ -1,7 +1,7 @@
 //! Processes the bundles (signed public data of other agencies) that nodes receive from their peers. `admit` decides
 //! which bundles are stored, and `overlay` applies the stored data in the next plan.
 //!
-//! Gossip does not extend trust. Only the key in an agency's manifest can sign for that agency, and only objects that
+//! Gossip does not extend trust. Only the key in an agency's manifest, or its confirmed successor, can sign for that agency, and only objects that
 //! have a manifest are updated.
 
 mod admit;

@@ -10,7 +10,9 @@ use althing_types::NodeId;
 use super::{is_agency, is_node, pinned_key};
 use crate::exchange::bundle_gossip::{GROUPS_MAX, Record};
 use crate::exchange::claims::effective_account;
+use crate::exchange::confirmed_keys::ConfirmedKeys;
 use crate::health::status::ObjectRef;
+use crate::kinds::agency::ca_keys;
 use crate::kinds::node::external_id;
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
@@ -56,12 +58,14 @@ struct Overlay<'a, 'o> {
 }
 
 impl Overlay<'_, '_> {
-    /// Replaces a local agency's `spec.certificate` with a newer gossiped certificate for the same key. An agency's
-    /// first certificate is never taken from peers.
+    /// Replaces a local agency's `spec.certificate` with a newer gossiped certificate for the same or a later key. An
+    /// agency's first certificate is never taken from peers.
     fn own_certificate(&mut self, name: &AgencyName, written: Option<&str>, record: Record) -> Option<()> {
         let written = inspect::first(written?).ok()?;
         let stored = inspect::first(record.certificate.as_deref()?).ok()?;
-        if stored.key() == written.key() && stored.not_before > written.not_before {
+        let number = |key| ca_keys::number_of(&self.observed.identities, name, key);
+        let is_renewal = stored.key() == written.key() && stored.not_before > written.not_before;
+        if is_renewal || number(stored.public_key) > number(written.public_key) {
             self.manifests.to_mut().agencies.get_mut(name)?.spec.certificate = record.certificate;
             self.result.objects.insert(ObjectRef::Agency(name.clone()));
         }
@@ -69,11 +73,21 @@ impl Overlay<'_, '_> {
     }
 
     fn partner(&mut self, name: &AgencyName, written: &ExternalAgency, record: Record) -> Option<()> {
-        let contents = record.bundle?.open(&pinned_key(written)?).ok()?;
+        let bundle = record.bundle?;
+        let pinned = pinned_key(written)?;
+        let signer = inspect::first(&bundle.certificate).ok()?.key()?;
+        let confirmed = ConfirmedKeys::of(&self.manifests, name.as_str());
+        // The data of a confirmed new key replaces that of the old key, whatever the sequence numbers.
+        let has_new_key = confirmed.are_in_order(&pinned.node_id()?, &signer.node_id()?);
+        let contents = bundle.open(if has_new_key { &signer } else { &pinned }).ok()?;
         if contents.agency != *name {
             return None;
         }
-        let newest = merged(written, contents.public_data);
+        let newest = if has_new_key {
+            contents.public_data
+        } else {
+            merged(written, contents.public_data)
+        };
         let object = ObjectRef::Agency(name.clone());
         if effective_account(written) != effective_account(&newest) {
             let why =
@@ -88,18 +102,19 @@ impl Overlay<'_, '_> {
         let mut nodes = record.nodes;
         nodes.extend(contents.nodes);
         for (node, external) in nodes {
-            self.node(name, node, external);
+            self.node(name, node, external, has_new_key);
         }
         Some(())
     }
 
-    fn node(&mut self, agency: &AgencyName, name: NodeName, stored: ExternalNode) -> Option<()> {
+    fn node(&mut self, agency: &AgencyName, name: NodeName, stored: ExternalNode, has_new_key: bool) -> Option<()> {
         let spec = &self.manifests.nodes.get(&name)?.spec;
         if spec.agency != agency.as_str() {
             return None;
         }
         let written = spec.external.as_ref()?;
-        if sequence(stored.attestation.as_ref()) <= sequence(written.attestation.as_ref()) || !is_node(&stored) {
+        let is_newer = has_new_key || sequence(stored.attestation.as_ref()) > sequence(written.attestation.as_ref());
+        if !is_newer || !is_node(&stored) {
             return None;
         }
         let id = external_id(&stored)?;

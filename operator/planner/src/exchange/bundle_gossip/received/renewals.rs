@@ -1,4 +1,4 @@
-//! Adopts the renewed certificates of local agencies that arrive in gossiped bundles.
+//! Adopts the certificates of local agencies that arrive in gossiped bundles: renewals, and those for a new CA key.
 //!
 //! Nobody reviews these certificates, and the registrar chooses their contents. A renewal is therefore adopted only if
 //! it serves wherever the present certificate does. Otherwise the registrar could disconnect all nodes at any time.
@@ -7,6 +7,7 @@ use super::admit::Arrivals;
 use super::{is_short, root_of};
 use crate::exchange::bundle_gossip::{Contents, Record};
 use crate::kinds::Context;
+use crate::kinds::agency::ca_keys;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::consortium::PlannedConsortium;
 use crate::pipeline::outcomes::Outcomes;
@@ -40,16 +41,18 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
         let (Some(Ok(present)), Some(Ok(chain))) = (present, chain) else {
             continue;
         };
+        let number = |it: &Certificate| ca_keys::number_of(&ctx.observed.identities, name, it.info.public_key);
+        let version = |it: &Certificate| (number(it), it.info.not_before);
         let newest = offers
             .iter()
             .filter(|(of, _)| of == name)
             .filter_map(|(_, pem)| Certificate::read(pem).ok())
             // The sender controls any text around the certificate, and that text would reach the nodes' files.
             .filter(|it| is_short(&it.pem) && it.pem.matches("-----BEGIN").count() == 1)
-            .filter(|it| it.info.key() == present.info.key())
-            .filter(|it| it.info.not_before > present.info.not_before && it.info.is_valid_at(ctx.now))
+            .filter(|it| it.info.key() == present.info.key() || number(it).is_some())
+            .filter(|it| version(it) > version(&present) && it.info.is_valid_at(ctx.now))
             .filter_map(|it| Some((root_of(chain, &it)?, it)))
-            .max_by_key(|(_, it)| it.info.not_before);
+            .max_by_key(|(_, it)| version(it));
         let Some((root, offered)) = newest else { continue };
         if let Err(refusal) = check(chain, &present, &offered, root) {
             arrivals.refused_renewals.insert(name.clone(), refusal);

@@ -1,0 +1,117 @@
+//! Says in an Agency's status what the replacement of its CA key waits for, and from whom.
+
+use althing_types::AgencyKeyHash;
+
+use super::StatusContext;
+use crate::exchange::bundle_gossip::{Contents, Record};
+use crate::exchange::confirmed_keys::{ConfirmedKeys, announced_key};
+use crate::health::status::abridge_list;
+use crate::kinds::PlanError;
+use crate::kinds::agency::{PlannedAgency, ca_keys};
+use crate::name::AgencyName;
+use crate::pki::{CertificateInfo, inspect};
+
+impl StatusContext<'_> {
+    /// Returns the notes about a replacement of the agency's CA key. There are none once it is complete.
+    pub(super) fn ca_key_notes(&self, agency: &PlannedAgency) -> Vec<String> {
+        if let Some(PlanError::Pending(cause) | PlanError::Stalled(cause)) = &agency.replacement {
+            return vec![format!("the present CA key stays in use: {}", cause.message)];
+        }
+        if agency.is_own {
+            self.after_replacement(agency)
+        } else {
+            Vec::from_iter(self.partner_note(agency))
+        }
+    }
+
+    /// Describes who still depends on a local agency's earlier keys, or else which of them are not revoked yet.
+    fn after_replacement(&self, agency: &PlannedAgency) -> Vec<String> {
+        let present = self.ctx.ca_number(&agency.name);
+        let stored = ca_keys::stored(&self.ctx.observed.identities, &agency.name);
+        let earlier: Vec<_> = stored
+            .filter(|(number, _)| *number < present)
+            .filter_map(|(_, found)| inspect::first(found.certificate.as_deref()?).ok())
+            .collect();
+        if earlier.is_empty() {
+            return vec![];
+        }
+        let mut notes = vec![];
+        let nodes = self.nodes_under(&earlier);
+        if !nodes.is_empty() {
+            notes.push(format!(
+                "the certificates of the replaced CA key are still in use at {}",
+                abridge_list(nodes.iter()).join(", ")
+            ));
+        }
+        let partners = self.partners_accepting(&earlier);
+        if !partners.is_empty() {
+            notes.push(format!(
+                "the new CA key {} waits for its confirmation by {}. Send them the output of `bundle export`, and read this hash out \
+                 to them for `bundle import --new-key`",
+                agency.certificate.info.key_hash,
+                abridge_list(partners.iter()).join(", ")
+            ));
+        }
+        let chain = self
+            .outcomes
+            .chains
+            .get(&agency.consortium)
+            .and_then(|it| it.as_ref().ok());
+        let is_revoked =
+            |key: &AgencyKeyHash| chain.is_some_and(|it| it.consortium.revocations.key_hashes.contains(key));
+        let valid = earlier.iter().filter(|it| it.is_valid_at(self.ctx.now));
+        let valid: Vec<_> = valid.map(|it| it.key_hash).filter(|key| !is_revoked(key)).collect();
+        if notes.is_empty() && !valid.is_empty() {
+            notes.push(format!(
+                "peers accept the replaced CA key until the registrar adds {} to spec.revocations.keyHashes",
+                abridge_list(valid.iter()).join(", ")
+            ));
+        }
+        notes
+    }
+
+    /// Lists the local nodes that report a certificate under one of these agency certificates.
+    fn nodes_under(&self, issuers: &[CertificateInfo]) -> Vec<String> {
+        let reports = self.ctx.observed.tls.iter();
+        let outdated = reports.filter(|(_, tls)| {
+            let issuer = tls.certificates.and_then(|it| it.issuer);
+            issuer.is_some() && issuers.iter().any(|it| it.fingerprint.parse().ok() == issuer)
+        });
+        outdated.map(|(node, _)| format!("Node {node}")).collect()
+    }
+
+    /// Lists the external agencies whose newest bundle says that they accept the key in one of these certificates.
+    fn partners_accepting(&self, certificates: &[CertificateInfo]) -> Vec<&AgencyName> {
+        let known_keys = |name: &AgencyName| {
+            let bundle = Record::read(self.ctx.observed.bundles.get(name)?)?.bundle?;
+            Some(serde_json::from_str::<Contents>(&bundle.body).ok()?.known_keys)
+        };
+        let partners = self.outcomes.agencies.values().flatten().filter(|it| !it.is_own);
+        let outdated = partners.map(|it| &it.name).filter(|name| {
+            let known = known_keys(name).unwrap_or_default();
+            certificates.iter().any(|it| known.contains(&it.key_hash.to_string()))
+        });
+        outdated.collect()
+    }
+
+    /// Describes an external agency's new key that is announced but not confirmed, or confirmed but not in use. The
+    /// hash of an unconfirmed key is not shown, because it must come from the agency by telephone.
+    fn partner_note(&self, agency: &PlannedAgency) -> Option<String> {
+        let name = &agency.name;
+        let confirmed = ConfirmedKeys::of(self.ctx.manifests, name.as_str());
+        if confirmed.is_replaced(&agency.certificate.info.public_key?) {
+            return Some(format!(
+                "its new CA key is confirmed, and waits until {name} has the registrar's certificate and sends a bundle signed by that key"
+            ));
+        }
+        let external = self.ctx.manifests.agencies.get(name)?.spec.external.as_ref()?;
+        announced_key(
+            external.certificate.as_deref(),
+            external.certificate_signing_request.as_deref(),
+        )?;
+        Some(format!(
+            "it announces a new CA key, which waits for your confirmation. Ask {name} for a bundle, have it read out the key's hash, and \
+             give both to `bundle import --new-key`"
+        ))
+    }
+}
