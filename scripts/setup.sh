@@ -14,6 +14,7 @@
 #   scripts/setup.sh java      a JDK, and FISCO's current Java SDK with those compilers
 #   scripts/setup.sh faketime  the library with which tests move a program's clock
 #   scripts/setup.sh softhsm   SoftHSM, a hardware security module in software
+#   scripts/setup.sh pkcs11-tool  OpenSC's program, which changes the PIN of a token
 #   scripts/setup.sh postgres  the PostgreSQL that tests start as a store
 #   scripts/setup.sh cluster   the programs of the Kubernetes cluster that the end-to-end suite starts
 #   scripts/setup.sh helm4     the current Helm
@@ -390,6 +391,7 @@ for part in "$@"; do
     fake-gcs) step 'fake-gcs-server (the first time takes some minutes)' fake_gcs ;;
     faketime) step 'libfaketime' debian_packages faketime ;;
     softhsm) step 'SoftHSM' debian_packages softhsm2 ;;
+    pkcs11-tool) step "OpenSC's pkcs11-tool" debian_packages opensc ;;
     node) step 'Node.js' toolchains node ;;
     web3py) step 'Python packages (web3.py)' python_packages ;;
     ethclient) step "Go modules (go-ethereum's ethclient)" go_client ;;

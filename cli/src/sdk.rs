@@ -49,6 +49,7 @@ pub struct SdkFolder {
     peers: Vec<String>,
     /// The public key of the SDK certificate, as 128 hex digits.
     public_key: String,
+    key_hash: althing_types::AgencyKeyHash,
     not_after: jiff::Timestamp,
 }
 
@@ -88,6 +89,7 @@ impl SdkFolder {
             credentials: found,
             peers,
             public_key: public_key.to_string(),
+            key_hash: info.key_hash,
             not_after: info.not_after,
         })
     }
@@ -153,19 +155,22 @@ impl SdkFolder {
             agency,
             peers,
             public_key,
+            key_hash,
             not_after,
             ..
         } = self;
         let config = format!("{path}/{}", sdk::CONFIG);
         match format {
             Format::Json => output::json(&json!({
-                "agency": agency, "config": config, "peers": peers, "publicKey": public_key, "notAfter": not_after,
+                "agency": agency, "config": config, "peers": peers, "publicKey": public_key, "keyHash": key_hash,
+                "notAfter": not_after,
             })),
             Format::Table => output::text(&format!(
                 "{destination} has the SDK files of {agency}, with a private key.\n\
                  nodes       {}\n\
                  valid until {}; run this command again before then\n\
-                 public key  {public_key} (for sdk_allowlist)\n\n\
+                 public key  {public_key} (for sdk_allowlist)\n\
+                 key hash    {key_hash} (for spec.clientKeys and spec.revokedKeys)\n\n\
                  {steps}A new application in Java: BcosSDK.build({}).getClient(GROUP_NUMBER)\n\
                  An existing one keeps its own config.toml, because this one has no [account], [[amop]] or [threadPool].\n\
                  Give it ca.crt, sdk.crt and sdk.key in place of its old ones, and set peers = {}\n",
@@ -207,6 +212,7 @@ mod tests {
                 .collect(),
             peers: vec![text.to_owned()],
             public_key: String::new(),
+            key_hash: althing_types::AgencyKeyHash::default(),
             not_after: jiff::Timestamp::UNIX_EPOCH,
         }
     }

@@ -439,7 +439,7 @@ mod tests {
         let backend = FakeBackend {
             respond: Box::new(|node, _| match node.as_str() {
                 "node-1" => Ok(json!({"jsonrpc": "2.0", "id": 1, "result": "id"})),
-                _ => bail!("connection refused"),
+                _ => anyhow::bail!("connection refused"),
             }),
             ..FakeBackend::default()
         };

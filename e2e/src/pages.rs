@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 
 use crate::consortium::stop_all;
-use crate::{binary, ports, repository, run};
+use crate::{Member, binary, ports, repository, run};
 
 /// Delimits a code block.
 const FENCE: &str = "```";
@@ -150,6 +150,17 @@ impl Shell {
         std::fs::set_permissions(&path, std::os::unix::fs::PermissionsExt::from_mode(0o755))?;
         self.machines.push(state);
         Ok(())
+    }
+
+    /// Returns the folder of the namespace `default` in the state directory of a machine.
+    pub fn namespace_of(&self, machine: &str) -> PathBuf {
+        self.folder.path().join(format!("state-{machine}/default"))
+    }
+
+    /// Returns a node of a machine.
+    pub fn member(&self, machine: &str, node: &str) -> anyhow::Result<Member> {
+        let namespace = self.namespace_of(machine);
+        Member::read(&namespace, &namespace.join(format!("processes/{node}.json")))
     }
 
     /// Where the commands are typed.

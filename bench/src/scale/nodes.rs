@@ -87,11 +87,10 @@ async fn read(client: &Client, pod: &Pod) -> anyhow::Result<Node> {
     let all = ListParams::default().match_any();
     let own = all.clone().labels(&format!("{OF_NODES},{OWNER}={name}"));
     let secrets = Api::<Secret>::namespaced(client.clone(), &namespace).list(&own).await?;
-    // The Secrets of the channel have the same file names.
-    let own_identity = secrets
-        .into_iter()
-        .filter(|secret| !secret.name_any().contains("-channel"));
-    let files = own_identity.filter_map(|secret| secret.data).flatten();
+    // The node's other Secrets have the same file names.
+    let of_listener = [format!("{name}-tls"), format!("{name}-tls-key")];
+    let of_listener = secrets.into_iter().filter(|it| of_listener.contains(&it.name_any()));
+    let files = of_listener.filter_map(|secret| secret.data).flatten();
     let files = files.map(|(file, bytes)| (file, bytes.0)).collect();
     let configs = Api::<ConfigMap>::namespaced(client.clone(), &namespace)
         .list(&own)

@@ -86,6 +86,31 @@ spec:
                 minLength: 64
                 nullable: true
                 type: string
+              clientKeys:
+                description: |-
+                  Further client keys that the agency's nodes accept, such as an old key during an overlap, or the keys of
+                  certificates that the agency issues itself. A change needs no restart.
+                nullable: true
+                properties:
+                  administrators:
+                    description: The keys of certificates that may administer the agency's nodes.
+                    items:
+                      maxLength: 64
+                      minLength: 64
+                      pattern: ^[0-9a-f]{64}$
+                      type: string
+                    maxItems: 16
+                    type: array
+                  applications:
+                    description: The keys of certificates that may read and send transactions.
+                    items:
+                      maxLength: 64
+                      minLength: 64
+                      pattern: ^[0-9a-f]{64}$
+                      type: string
+                    maxItems: 128
+                    type: array
+                type: object
               consortium:
                 description: The name of the Consortium in this namespace. Immutable.
                 maxLength: 40
@@ -234,6 +259,17 @@ spec:
                 minLength: 1
                 nullable: true
                 type: string
+              revokedKeys:
+                description: |-
+                  The hashes of keys that must never be used again, as in `status.access.keys`. The nodes refuse such a key, and if
+                  the operator has generated it, the operator replaces it. Removing an entry does not readmit its key.
+                items:
+                  maxLength: 64
+                  minLength: 64
+                  pattern: ^[0-9a-f]{64}$
+                  type: string
+                maxItems: 512
+                type: array
               suspend:
                 description: >-
                   Stops all nodes of the agency and keeps their keys and data, as if each Node
@@ -501,6 +537,15 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
+                  sequence:
+                    description: |-
+                      An entry that is removed from `revoked` stays in force until this number is raised, so that reverting the manifest
+                      readmits nobody. Defaults to 0.
+                    format: int64
+                    maximum: 1000000.0
+                    minimum: 0.0
+                    nullable: true
+                    type: integer
                   serviceAccounts:
                     description: |-
                       The ServiceAccounts of this cluster whose projected tokens the nodes accept. The audience of such a token must be
@@ -560,6 +605,8 @@ spec:
               rule: "!has(self.external) || !(has(self.image) || has(self.suspend))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
+            - message: "spec.external excludes spec.clientKeys and spec.revokedKeys: they apply only to a local agency"
+              rule: "!has(self.external) || !(has(self.clientKeys) || has(self.revokedKeys))"
             - message: "spec.external excludes spec.tokens: it applies only to a local agency"
               rule: "!has(self.external) || !has(self.tokens)"
             - message: "spec.external excludes spec.caKey: confirm a partner's new key with bundle import --new-key"
@@ -570,6 +617,54 @@ spec:
             description: The observed state of an agency.
             nullable: true
             properties:
+              access:
+                description: >-
+                  The keys that the agency uses with its clients, and the keys and tokens that it
+                  has revoked.
+                nullable: true
+                properties:
+                  keys:
+                    additionalProperties:
+                      type: string
+                    description: >-
+                      The hash of each key that `spec.revokedKeys` can replace, by the key's name,
+                      such as `admin/bank`.
+                    maxProperties: 4
+                    type: object
+                  listedKeys:
+                    description: The keys in `spec.clientKeys` that the nodes accept.
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 144
+                    type: array
+                  revokedKeys:
+                    description: The hashes of the keys that have been revoked or replaced, oldest first.
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 1024
+                    type: array
+                  revokedTokens:
+                    description: The revoked tokens, including those that `spec.tokens.revoked` no longer lists.
+                    items:
+                      maxLength: 400
+                      type: string
+                    maxItems: 512
+                    type: array
+                  tokenSequence:
+                    default: 0
+                    description: The highest value that `spec.tokens.sequence` has had.
+                    format: int64
+                    type: integer
+                type: object
+              accessDigest:
+                description: >-
+                  The digest of the access policy that the agency's nodes should enforce. Each
+                  node reports the digest of its own.
+                maxLength: 66
+                nullable: true
+                type: string
               attestation:
                 description: |-
                   The agency's signature over its public data. For an agency that is managed elsewhere, the latest signature that
@@ -589,7 +684,7 @@ spec:
               caKey:
                 description: |-
                   The number of the CA key that `certificate` certifies, for an agency that is managed in this namespace. It is
-                  omitted for the first key, and is below `spec.caKey` while a new key waits for its certificate.
+                  omitted for the first key.
                 format: int64
                 nullable: true
                 type: integer
@@ -600,7 +695,7 @@ spec:
                 type: string
               certificateNotAfter:
                 description: |-
-                  The expiry time of the agency certificate or of the agency's separate CA for clients (`clientAuthority`),
+                  The expiry time of the agency certificate or of the agency's CA for clients (`clientAuthority`),
                   whichever is earlier.
                 format: date-time
                 nullable: true
@@ -614,16 +709,15 @@ spec:
                 type: string
               clientAuthority:
                 description: |-
-                  The PEM certificate of the agency's separate P-256 CA for clients. Clients verify the agency's nodes against it,
-                  and it issues the certificates of applications and administrators. Set only with `SM` cryptography, for an
-                  agency that is managed in this namespace.
+                  The PEM certificate of the agency's CA for clients. Clients verify the agency's nodes against it, and it issues the
+                  certificates of applications and administrators. Set only for an agency that is managed in this namespace.
                 maxLength: 16384
                 nullable: true
                 type: string
               conditions:
-                description: >-
-                  The conditions of the agency. Their types are Ready, Reconciling, Stalled,
-                  CertificatesValid and Suspended.
+                description: |-
+                  The conditions of the agency. Their types are Ready, Reconciling, Stalled, CertificatesValid, InSync and
+                  Suspended.
                 items:
                   description: >-
                     Condition contains details for one aspect of the current state of this API
@@ -704,6 +798,13 @@ spec:
                 description: "With `spec.hsm`, where each key is, by its name: a PKCS#11 URI, or `file` for a key in a Secret."
                 maxProperties: 256
                 type: object
+              nextCaKey:
+                description: >-
+                  The number of the CA key that is to replace the present one, while it waits for
+                  its certificate.
+                format: int64
+                nullable: true
+                type: integer
               nodeSequences:
                 additionalProperties:
                   format: int64

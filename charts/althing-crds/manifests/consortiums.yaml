@@ -561,7 +561,7 @@ spec:
                 default: Standard
                 description: |-
                   The set of cryptographic algorithms: `Standard` (P-256, secp256k1, Keccak-256) or `SM` (the Chinese standards
-                  SM2, SM3 and SM4). With `SM`, clients still use standard TLS, for which each agency has a separate P-256 CA.
+                  SM2, SM3 and SM4). With `SM`, clients still use standard TLS.
                   Immutable.
                 enum:
                 - Standard
@@ -737,7 +737,7 @@ spec:
                   accounts:
                     description: |-
                       Revoked agencies, by governance account (`status.governanceAccount` of the Agency), `0x` and 40 hex digits each.
-                      An entry covers all nodes and clients of the agency, under every CA key that it has ever had.
+                      An entry covers all nodes of the agency, under every CA key that it has ever had.
                     items:
                       maxLength: 42
                       minLength: 42
@@ -747,7 +747,7 @@ spec:
                     type: array
                   keyHashes:
                     description: |-
-                      The hashes of revoked CA keys (`status.keyHash` of the Agency) or client keys, 64 hex digits each. An entry covers
+                      The hashes of revoked CA keys (`status.keyHash` of the Agency), 64 hex digits each. An entry covers
                       one key and the certificates issued under it. To expel an agency, use `accounts`.
                     items:
                       maxLength: 64
@@ -757,7 +757,7 @@ spec:
                     maxItems: 256
                     type: array
                   nodeIds:
-                    description: Revoked nodeIDs or public keys of clients, 128 hex digits each.
+                    description: Revoked nodeIDs, 128 hex digits each.
                     items:
                       maxLength: 128
                       minLength: 128
@@ -959,8 +959,7 @@ spec:
                     default: []
                     description: |-
                       The trusted root CA certificates in PEM, in addition to that of `spec.registrar`. There are several during a
-                      rollover. Nodes trust only the first certificate of each entry. Its issuers may follow it, and are added to the
-                      `ca.crt` of applications.
+                      rollover. Nodes trust only the first certificate of each entry.
                     items:
                       maxLength: 16384
                       minLength: 64
@@ -1189,7 +1188,7 @@ spec:
                   accounts:
                     description: |-
                       Revoked agencies, by governance account (`status.governanceAccount` of the Agency), `0x` and 40 hex digits each.
-                      An entry covers all nodes and clients of the agency, under every CA key that it has ever had.
+                      An entry covers all nodes of the agency, under every CA key that it has ever had.
                     items:
                       maxLength: 42
                       minLength: 42
@@ -1199,7 +1198,7 @@ spec:
                     type: array
                   keyHashes:
                     description: |-
-                      The hashes of revoked CA keys (`status.keyHash` of the Agency) or client keys, 64 hex digits each. An entry covers
+                      The hashes of revoked CA keys (`status.keyHash` of the Agency), 64 hex digits each. An entry covers
                       one key and the certificates issued under it. To expel an agency, use `accounts`.
                     items:
                       maxLength: 64
@@ -1209,7 +1208,7 @@ spec:
                     maxItems: 256
                     type: array
                   nodeIds:
-                    description: Revoked nodeIDs or public keys of clients, 128 hex digits each.
+                    description: Revoked nodeIDs, 128 hex digits each.
                     items:
                       maxLength: 128
                       minLength: 128
@@ -1237,7 +1236,7 @@ spec:
                 type: object
               trusted:
                 description: |-
-                  All trusted root CA certificates in PEM, the issuing one first. Each is followed by its issuers, if it has any.
+                  All trusted root CA certificates in PEM, the issuing one first.
                   Other namespaces copy the entries into `spec.trust.certificates`.
                 items:
                   maxLength: 16384

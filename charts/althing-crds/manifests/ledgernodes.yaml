@@ -930,8 +930,8 @@ spec:
                   type: string
                 description: |-
                   Settings for the node's `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The
-                  allowed keys are `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit`, `flow_control.*` and
-                  `network_security.check_cert_issuer`. Changing any but the last causes a rolling restart.
+                  allowed keys are `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit` and `flow_control.*`. A change
+                  causes a rolling restart.
                 maxProperties: 64
                 type: object
               storage:

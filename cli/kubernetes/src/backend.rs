@@ -12,7 +12,6 @@ use althing_cli::describe_error;
 use althing_cli::doctor::Finding;
 use althing_cli::status::{Gap, NamespaceStatus, Observation, Platform, Unreachable};
 use althing_client::http::Connection;
-use althing_operator::lower::leaf;
 use althing_operator::node_client::{AdminCredentials, tls_over};
 use althing_operator::{names, secrets};
 use althing_planner::backup::target;

@@ -113,6 +113,7 @@ const CLUSTER: &[&str] = &[
     "token create -n trade explorer --as agency-a",
     "token revoke -n trade subject/explorer --as agency-a -f git",
     "store verify -n trade node-0",
+    "lock-out -n trade agency-a --yes -f git",
     "bridge deploy -n trade --key deployer.key --as agency-a",
     "bridge deposit -n trade 1.5 --key user.key",
     "bridge withdraw -n trade 1.5 --key user.key",

@@ -72,13 +72,13 @@ around:
 
 lasting:
   Consortium: [revocations, registrar.managed.keys]
-  Agency: [external.governanceAccount]
+  Agency: [external.governanceAccount, clientKeys, revokedKeys, tokens.revoked, tokens.sequence]
   Group: [agreed, genesis.hash]
   Node: [storage.size, external.nodeId]
 
 unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore, confirmedKeys, forceRevocations]
-  Agency: [approval, caKey, image, suspend]
+  Agency: [approval, caKey, image, suspend, tokens.sequence]
   Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil, local.startAtBlock0]
   # rpc.dnsNames changes only certificates, which are not compared. storage.localBlocks applies once the node has an external database.
   Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, storage.engine, storage.localBlocks, storage.maxSize, suspend]
@@ -206,6 +206,10 @@ values:
     approval: {usual: Manual}
     # A higher number cannot be taken back, so it has a case of its own.
     caKey: {usual: 1}
+    clientKeys.administrators: {usual: [dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd]}
+    clientKeys.applications: {usual: [eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee]}
+    revokedKeys: {usual: [*fingerprint]}
+    tokens.sequence: {usual: 1}
     "tokens.issuers[].url": {usual: "https://login.bank.example", wrong: "http://login.bank.example"}
     "tokens.issuers[].audience": {usual: ledger}
     "tokens.issuers[].caCertificates": {wrong: "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"}

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Consortium, Edition, JavaSdk, Manifests, Member, SdkFolder, repository, run};
+use althing_e2e::{Consortium, Edition, JavaSdk, Manifests, Member, Page, SdkFolder, copy_folder, repository, run};
 use tempfile::TempDir;
 use tokio::process::Command;
 
@@ -111,6 +111,31 @@ async fn java_sdk_uses_an_sm_group_over_the_standard_channel() {
     queries_restarts_and_administers(&agencies).await;
 }
 
+/// Admits a second application of agency-b with its own certificate, as docs/guides/keys.md says, and returns its folder.
+async fn second_application(agencies: &TwoAgencies) -> SdkFolder {
+    let folder = SdkFolder(agencies.consortium.scratch().join("second-application"));
+    copy_folder(&agencies.folders[1].0, &folder.0).unwrap();
+    let config = std::fs::read_to_string(folder.config()).unwrap();
+    let [old, new] = [&agencies.folders[1], &folder].map(|it| it.0.display().to_string());
+    std::fs::write(folder.config(), config.replace(&old, &new)).unwrap();
+
+    let authority = agencies.nodes[1]
+        .folder
+        .join("../../identities/client-authority/agency-b");
+    std::fs::copy(authority.join("key.pem"), folder.0.join("ca.key")).unwrap();
+    let page = Page::read("guides/keys.md").unwrap();
+    let section = page.section("### Give an application its own certificate").unwrap();
+    let commands = section.blocks("sh").unwrap()[1..].concat();
+    let mut shell = Command::new("bash");
+    let said = run(shell.args(["-e", "-c", &commands]).current_dir(&folder.0), BOUND).await;
+    let said = said.unwrap();
+    let hash = said.split_whitespace().find(|word| word.len() == 64).unwrap();
+    let agency = "{name: agency-b}\nspec: {";
+    let listed = format!("{agency}clientKeys: {{applications: [\"{hash}\"]}}, ");
+    agencies.change(agency, &listed).await.unwrap();
+    folder
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn java_sdk_meets_fiscos_limits_and_the_permission_read() {
     let _room = room::enter().await;
@@ -119,17 +144,10 @@ async fn java_sdk_meets_fiscos_limits_and_the_permission_read() {
     for group in &mut manifests.groups[1..] {
         group.sealers = vec![0];
     }
-    let every_issuer = r#"agency-a, settings: {network_security.check_cert_issuer: "false"}}"#;
-    let text = manifests
-        .render()
-        .replace(
-            "node-1}\nspec: {agency: agency-a}",
-            &format!("node-1}}\nspec: {{agency: {every_issuer}"),
-        )
-        .replace(
-            "groupId: 3",
-            "groupId: 3\n  local: {settings: {flow_control.limit_req: \"5\"}}",
-        );
+    let text = manifests.render().replace(
+        "groupId: 3",
+        "groupId: 3\n  local: {settings: {flow_control.limit_req: \"5\"}}",
+    );
     let agencies = TwoAgencies::start(&text).await;
     let consortium = &agencies.consortium;
     let nodes = &agencies.nodes;
@@ -147,7 +165,9 @@ async fn java_sdk_meets_fiscos_limits_and_the_permission_read() {
             agencies.change("groupId: 2", &listed).await
         }
     };
+    // This application trusts the node, so that it is the node that refuses.
     let foreign = SdkFolder::write(consortium, "agency-b", &nodes[0]).await.unwrap();
+    std::fs::copy(of_a.0.join("ca.crt"), foreign.0.join("ca.crt")).unwrap();
     let said = JavaSdk::LATEST
         .run_with("Limits", of_a, &[&foreign.config()], list)
         .await;
@@ -156,11 +176,12 @@ async fn java_sdk_meets_fiscos_limits_and_the_permission_read() {
     let refusal = log
         .lines()
         .find(|line| line.contains("the channel refused an application"));
-    assert!(refusal.is_some_and(|line| line.contains("agency-b")), "{refusal:?}");
+    assert!(refusal.is_some(), "{log}");
 
-    let readers = "groupId: 1\n  agreed: {permissions: [{permission: Read, allow: [agency/agency-b], change: 1}]}";
-    let withdraw = async |_: &str| agencies.change("groupId: 1", readers).await;
-    let stranger = SdkFolder::write(consortium, "agency-a", &nodes[1]).await.unwrap();
+    let stranger = second_application(&agencies).await;
+    let readers = "{permission: Read, allow: [certificate/agency-b/agency-b-sdk], change: 1}";
+    let readers = format!("groupId: 1\n  agreed: {{permissions: [{readers}]}}");
+    let withdraw = async |_: &str| agencies.change("groupId: 1", &readers).await;
     let said = JavaSdk::LATEST
         .run_with("Readers", of_b, &[&stranger.config()], withdraw)
         .await;

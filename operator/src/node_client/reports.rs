@@ -183,6 +183,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         ..group.clone()
     };
     (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
+        && old.access_digest == *access_digest
         && old.stores == *stores
         && old.backups == *backups
         && old.encryption == *encryption

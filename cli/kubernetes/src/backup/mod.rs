@@ -344,6 +344,12 @@ async fn restore_objects(store: &Store, archive: &Archive, options: &RestoreArgs
             "the old nodes must be off, in every cluster, and their disks must never start again. Two copies of a sealer can fork the ledger",
         );
         let is_newest = options.file.is_none() && options.backup.is_none();
+        if !is_newest {
+            output::warning(
+                "your nodes will accept the client keys and tokens that were valid at the time of this backup, unless the manifests revoke \
+                 them. If a key has been replaced or stolen since, run `kubectl althing lock-out AGENCY` after the restore",
+            );
+        }
         store.begin_restore(is_newest && is_awaited).await?;
     }
     let mut replaced = vec![];

@@ -4,7 +4,7 @@ import java.util.concurrent.BlockingQueue;
 import org.fisco.bcos.sdk.BcosSDK;
 import org.fisco.bcos.sdk.model.TransactionReceipt;
 
-/** The permission read is withdrawn from all but this folder's agency. The argument is the config.toml of another agency for the same node. */
+/** The permission read is withdrawn from all but this folder's certificate. The argument is the config.toml of another application for the same node. */
 public final class Readers {
     private static final String REFUSAL = "permission read";
 

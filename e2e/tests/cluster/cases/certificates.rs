@@ -47,11 +47,16 @@ async fn certificate_info(case: &Case, secret: &str, file: &str) -> anyhow::Resu
     Ok(inspect::first(&text(case, secret, file).await?)?)
 }
 
-/// The certificate that a port of a node shows, to whoever trusts the chain.
+/// Returns the name of the Secret with the certificate of a node's port.
+fn secret_of(node: &str, port: u16) -> String {
+    format!("{node}-{}", if port == RPC { "tls" } else { "certificate" })
+}
+
+/// The certificate that a port of a node shows, to whoever trusts its authority.
 #[expect(deprecated, reason = "ring stays the provider of our connections")]
 async fn shown(case: &Case, node: &str, port: u16) -> anyhow::Result<CertificateDer<'static>> {
     let mut roots = RootCertStore::empty();
-    let trust = text(case, &format!("{node}-certificate"), "ca.crt").await?;
+    let trust = text(case, &secret_of(node, port), "ca.crt").await?;
     for certificate in CertificateDer::pem_slice_iter(trust.as_bytes()) {
         roots.add(certificate?)?;
     }
@@ -81,7 +86,7 @@ async fn takes_up(case: &Case, node: &str) -> anyhow::Result<()> {
     for port in [RPC, P2P] {
         let what = format!("port {port} of {node} to show its newest certificate");
         case.eventually(&what, TAKEN_UP, || async {
-            let held = text(case, &format!("{node}-certificate"), "node.crt").await?;
+            let held = text(case, &secret_of(node, port), "node.crt").await?;
             let mut held = CertificateDer::pem_slice_iter(held.as_bytes());
             let held = held.next().context("a certificate")??;
             ensure!(shown(case, node, port).await? == held, "it shows another one");
@@ -92,10 +97,15 @@ async fn takes_up(case: &Case, node: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Of a node's own certificate and that of its channel, the one that ends first.
+/// Of a node's own certificate and those for its clients, the one that ends first.
 async fn earlier(case: &Case, node: &str, own: &CertificateInfo) -> anyhow::Result<CertificateInfo> {
-    let channel = certificate_info(case, &format!("{node}-channel"), "node.crt").await?;
-    Ok(std::cmp::min_by_key(own.clone(), channel, |it| it.not_after))
+    let mut first = own.clone();
+    for secret in [format!("{node}-tls"), format!("{node}-channel")] {
+        first = std::cmp::min_by_key(first, certificate_info(case, &secret, "node.crt").await?, |it| {
+            it.not_after
+        });
+    }
+    Ok(first)
 }
 
 /// The object is Ready, and its status comes to say when its certificate ends.
@@ -122,6 +132,8 @@ pub(crate) async fn a_lost_certificate_is_issued_again_under_the_same_key(case: 
     let first = certificate_info(&case, "node-0-certificate", "node.crt").await?;
     says_the_end(&case, &node, &earlier(&case, "node-0", &first).await?).await?;
     let agency = certificate_info(&case, "agency-a-ca", "tls.crt").await?;
+    let clients = certificate_info(&case, "agency-a-clients", "tls.crt").await?;
+    let agency = std::cmp::min_by_key(agency, clients, |it| it.not_after);
     says_the_end(&case, &Object::agency(&case, "agency-a"), &agency).await?;
     let chain = certificate_info(&case, "trade-chain", "tls.crt").await?;
     says_the_end(&case, &Object::of(&case, "consortiums", "trade"), &chain).await?;
@@ -145,7 +157,9 @@ pub(crate) async fn a_lost_certificate_is_issued_again_under_the_same_key(case: 
 
 /// The Secrets with certificates of the agency, and the file in each.
 fn leaves(nodes: &[String]) -> BTreeMap<String, &'static str> {
-    let nodes = nodes.iter().map(|node| (format!("{node}-certificate"), "node.crt"));
+    let nodes = nodes
+        .iter()
+        .flat_map(|node| [RPC, P2P].map(|port| (secret_of(node, port), "node.crt")));
     let others = ["agency-a-sdk", "agency-a-admin"].map(|name| (name.to_owned(), "tls.crt"));
     nodes.chain(others).collect()
 }
@@ -162,14 +176,26 @@ pub(super) async fn age(case: &Case, nodes: &[String]) -> anyhow::Result<BTreeMa
         &text(case, "agency-a-ca-key", "key.pem").await?,
         &chain.aged(&agency, THREE_YEARS)?,
     )?;
+    let key = text(case, "agency-a-clients-key", "key.pem").await?;
+    let clients = text(case, "agency-a-clients", "tls.crt").await?;
+    let clients = Authority::of(&key, &Authority::of(&key, &clients)?.aged(&clients, THREE_YEARS)?)?;
     let mut aged = BTreeMap::new();
-    let written = agency.certificate.clone() + &chain.certificate;
-    put(case, "agency-a-ca", "tls.crt", &written).await?;
-    aged.insert("agency-a-ca".to_owned(), inspect::first(&written)?);
+    for (secret, written) in [
+        ("agency-a-ca", agency.certificate.clone() + &chain.certificate),
+        ("agency-a-clients", clients.certificate.clone()),
+    ] {
+        put(case, secret, "tls.crt", &written).await?;
+        aged.insert(secret.to_owned(), inspect::first(&written)?);
+    }
     for (secret, file) in leaves(nodes) {
-        let leaf = agency.aged(&text(case, &secret, file).await?, NINE_MONTHS)?;
-        put(case, &secret, file, &(leaf.clone() + &agency.certificate)).await?;
-        aged.insert(secret, inspect::first(&leaf)?);
+        let present = text(case, &secret, file).await?;
+        let written = if secret.ends_with("-certificate") {
+            agency.aged(&present, NINE_MONTHS)? + &agency.certificate
+        } else {
+            clients.aged(&present, NINE_MONTHS)?
+        };
+        put(case, &secret, file, &written).await?;
+        aged.insert(secret, inspect::first(&written)?);
     }
     Ok(aged)
 }

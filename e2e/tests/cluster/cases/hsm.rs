@@ -26,7 +26,7 @@ const NODES: [&str; 4] = ["bank-0", "carrier-0", "exporter-0", "importer-0"];
 const PAUSE: Duration = Duration::from_secs(20);
 
 /// Starts the sample with SoftHSM's tokens. Only the objects named in `with_hsm` keep their `spec.hsm`.
-async fn start(case: &Case, with_hsm: &[&str]) -> anyhow::Result<Operator> {
+pub(super) async fn start(case: &Case, with_hsm: &[&str]) -> anyhow::Result<Operator> {
     // As in a default installation, the signer's image is not among those that are allowed for nodes.
     let options = Options {
         environment: vec![(
@@ -74,7 +74,7 @@ fn hsm(token: &str) -> Value {
 }
 
 /// Returns the folder of a claim's volume on this machine.
-async fn volume(case: &Case, claim: &str) -> anyhow::Result<PathBuf> {
+pub(super) async fn volume(case: &Case, claim: &str) -> anyhow::Result<PathBuf> {
     let claim = case
         .get(&format!("persistentvolumeclaim/{claim}"))
         .await?
@@ -287,9 +287,7 @@ async fn succeed(case: &Case, reader: &Reader) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub(crate) async fn a_node_returns_after_its_signer_is_killed_frozen_or_given_a_new_key(
-    case: Case,
-) -> anyhow::Result<()> {
+pub(crate) async fn a_node_returns_after_its_signer_is_killed_or_frozen(case: Case) -> anyhow::Result<()> {
     if case.target().cluster().is_none() {
         return Ok(());
     }
@@ -326,18 +324,6 @@ pub(crate) async fn a_node_returns_after_its_signer_is_killed_frozen_or_given_a_
     ledger.advance(CONVERGED).await?;
     votes().await?;
 
-    let reference = async || anyhow::Ok(case.get("secret/bank-0-key").await?.context("the reference")?["data"].take());
-    let old = reference().await?;
-    let commands = Page::read(PAGE)?.section("## Lock out an intruder")?.commands()?;
-    Reader::of(&case)?.types(&commands).await?;
-    case.eventually("a new reference", CONVERGED, || async {
-        ensure!(reference().await? != old, "it is the old one");
-        Ok(())
-    })
-    .await?;
-    case.kubectl(&["rollout", "status", "--timeout=120s", "statefulset/bank-signer"])
-        .await?;
-    votes().await?;
     watchdog.finish(CONVERGED).await?;
     ensure!(pods(&case).await?.remove("bank-0-0") == before, "bank-0 was restarted");
     Ok(())

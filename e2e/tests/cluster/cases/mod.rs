@@ -4,6 +4,7 @@ mod agencies;
 mod api_faults;
 mod authority;
 mod backups;
+mod break_in;
 mod bridge;
 mod canary;
 mod cert_manager;
@@ -143,7 +144,8 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(bridge::applied_bridge_carries_a_deposit_and_a_withdrawal),
         case!(hsm::a_consortium_in_hsms_works_and_its_keys_are_found_nowhere),
         case!(hsm::running_agencies_move_their_keys_into_hsms),
-        case!(hsm::a_node_returns_after_its_signer_is_killed_frozen_or_given_a_new_key),
+        case!(hsm::a_node_returns_after_its_signer_is_killed_or_frozen),
+        case!(break_in::intruder_is_locked_out_under_load_with_an_hsm_and_the_shared_console),
         case!(drift::drift_is_repaired_soon_and_without_a_restart),
         case!(rollout::a_changed_image_rolls_one_node_at_a_time),
         case!(rollout::the_leader_is_restarted_last),

@@ -23,28 +23,28 @@ use super::consortium::{CONVERGENCE, Running};
 const PAUSE: Duration = Duration::from_secs(10);
 const RPC: u16 = 8545;
 
-/// A session of an agency's applications with a node of this or another namespace, under the certificates that there are now.
+/// A session of an agency's applications with one of its nodes, under the certificates that there are now.
 #[expect(deprecated, reason = "ring stays the provider of our connections")]
-pub(super) async fn session((client, agency): (&Case, &str), (server, node): (&Case, &str)) -> anyhow::Result<Session> {
+pub(super) async fn session(case: &Case, agency: &str, node: &str) -> anyhow::Result<Session> {
     let mut roots = RootCertStore::empty();
-    let trust = text(client, &format!("{agency}-sdk"), "ca.crt").await?;
+    let trust = text(case, &format!("{agency}-sdk"), "ca.crt").await?;
     for certificate in CertificateDer::pem_slice_iter(trust.as_bytes()) {
         roots.add(certificate?)?;
     }
-    let chain = text(client, &format!("{agency}-sdk"), "tls.crt").await?;
+    let chain = text(case, &format!("{agency}-sdk"), "tls.crt").await?;
     let chain: Vec<_> = CertificateDer::pem_slice_iter(chain.as_bytes()).collect::<Result<_, _>>()?;
-    let key = text(client, &format!("{agency}-sdk-key"), "sdk.key").await?;
+    let key = text(case, &format!("{agency}-sdk-key"), "sdk.key").await?;
     let key = PrivateKeyDer::from_pem_slice(key.as_bytes())?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
         .with_root_certificates(roots)
         .with_client_auth_cert(chain, key)?;
-    let pod = server.api::<Pod>().get(&format!("{node}-0")).await?;
+    let pod = case.api::<Pod>().get(&format!("{node}-0")).await?;
     let address = pod.status.and_then(|status| status.pod_ip).context("an address")?;
     let address: IpAddr = address.parse()?;
     let stream = TcpStream::connect(SocketAddr::new(address, RPC)).await?;
-    let host = format!("{node}.{}.svc", server.namespace());
+    let host = format!("{node}.{}.svc", case.namespace());
     let name = ServerName::try_from(host.clone())?;
     let stream = TlsConnector::from(Arc::new(config)).connect(name, stream).await?;
     Session::begin(stream, &host, 1).await
@@ -101,7 +101,7 @@ pub(crate) async fn a_chain_key_rolls_over_without_a_lost_session_or_transaction
     let before = footprints(&case).await?;
     let mut sessions = vec![];
     for node in ["node-0", "node-1", "node-2", "node-3"] {
-        sessions.push(session((&case, "agency-a"), (&case, node)).await?);
+        sessions.push(session(&case, "agency-a", node).await?);
     }
     let watchdog = Watchdog::start(&scene.running.ledger).await?;
 
@@ -123,10 +123,7 @@ pub(crate) async fn a_chain_key_rolls_over_without_a_lost_session_or_transaction
         session.request_height().await?;
     }
     // A new client is admitted with the current certificates.
-    session((&case, "agency-a"), (&case, "node-0"))
-        .await?
-        .request_height()
-        .await?;
+    session(&case, "agency-a", "node-0").await?.request_height().await?;
     scene.running.is_whole().await?;
     ensure!(footprints(&case).await? == before, "a pod or a StatefulSet was touched");
     watchdog.finish(PAUSE).await?;

@@ -177,16 +177,16 @@ async fn says(case: &Case, text: &str) -> anyhow::Result<()> {
 }
 
 /// The provider, and the proxy before the console (`login.mjs`).
-struct Login {
+pub(super) struct Login {
     process: Child,
-    origin: String,
-    issuer: String,
+    pub(super) origin: String,
+    pub(super) issuer: String,
     certificate: String,
     _folder: TempDir,
 }
 
 impl Login {
-    async fn start(case: &Case) -> anyhow::Result<Self> {
+    pub(super) async fn start(case: &Case) -> anyhow::Result<Self> {
         let cluster = case
             .target()
             .cluster()
@@ -224,7 +224,7 @@ impl Login {
     }
 
     /// Returns the `spec.console` that uses this provider.
-    fn console(&self) -> Value {
+    pub(super) fn console(&self) -> Value {
         json!({
             "url": self.origin,
             "rpcUrl": "https://rpc.example",
@@ -244,7 +244,7 @@ impl Login {
         })
     }
 
-    async fn forward_to(&mut self, address: &Value) -> anyhow::Result<()> {
+    pub(super) async fn forward_to(&mut self, address: &Value) -> anyhow::Result<()> {
         let line = format!("{}\n", address.as_str().context("the Service's address")?);
         let input = self.process.stdin.as_mut().context("the proxy's input")?;
         Ok(input.write_all(line.as_bytes()).await?)

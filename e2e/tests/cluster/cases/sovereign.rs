@@ -66,10 +66,6 @@ impl Home {
             .lines()
             .filter(|line| line.contains("kubectl -n quickstart create role"))
             .collect();
-        let suffix = match self.edition {
-            Edition::Standard => "certificate",
-            Edition::Sm => "tls",
-        };
         let names = |suffix: &str| {
             let names: Vec<_> = self.nodes.iter().map(|node| format!("{node}-{suffix}")).collect();
             names.join(" --resource-name ")
@@ -78,7 +74,7 @@ impl Home {
         let script = commands
             .join("\n")
             .replace("bank-governance", &format!("{}-governance", self.agency))
-            .replace("bank-0-certificate", &names(suffix))
+            .replace("bank-0-tls", &names("tls"))
             .replace("bank-0-0", &names("0"))
             .replace("-n quickstart", &format!("-n {namespace}"))
             .replace("--user alice", &format!("--serviceaccount {namespace}:default"));

@@ -6,7 +6,7 @@ use althing_e2e::operator::Operator;
 use anyhow::ensure;
 use serde_json::json;
 
-use super::consortium::{CONVERGENCE, RESOURCES, whole};
+use super::consortium::{CONVERGENCE, RESOURCES, allow_delete, whole};
 use super::kubectl::Plugin;
 
 const QUESTION: &str = r#"{"jsonrpc":"2.0","id":1,"method":"eth_blockNumber"}"#;
@@ -66,10 +66,16 @@ pub(crate) async fn pod_reads_with_its_projected_token(case: Case) -> anyhow::Re
 
     let pod = ["get", "pod/node-0-0", "--output=jsonpath={.metadata.uid}"];
     let before = case.kubectl(&pod).await?;
+    // Without the manifest of its group, the node cannot be planned, and keeps the files that it has.
+    allow_delete(&case, "ledgergroup/group-1").await?;
+    case.delete("ledgergroup/group-1").await?;
     let patch = json!({"spec": {"tokens": {"revoked": ["subject/explorer"]}}}).to_string();
     case.kubectl(&["patch", "agency/agency-a", "--type=merge", "--patch", &patch])
         .await?;
     gets(Some("/tokens/created"), "is revoked").await?;
+    gets(Some("/tokens/projected"), "result").await?;
+    case.kubectl(&["wait", "agency/agency-a", "--for=condition=InSync", "--timeout=60s"])
+        .await?;
     ensure!(
         case.kubectl(&pod).await? == before,
         "the revocation has restarted the node"

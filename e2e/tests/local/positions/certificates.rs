@@ -17,13 +17,25 @@ struct Pair {
     certificate: String,
 }
 
-/// The folder in which `althing up` keeps a consortium's keys and certificates.
-pub(super) struct Identities(PathBuf);
+/// The keys and certificates of a namespace of `althing up`.
+pub(super) struct Identities {
+    folder: PathBuf,
+    /// The folder whose client authorities the nodes use now.
+    current: PathBuf,
+}
 
 impl Identities {
-    /// Returns the folder of a namespace, given by its folder in a state directory.
+    /// Returns the identities of a namespace, given by its folder in a state directory.
     pub(super) fn of(namespace: &Path) -> Self {
-        Self(namespace.join("identities"))
+        Self::copied(namespace, namespace)
+    }
+
+    /// Returns the identities in an earlier `copy` of the folder `namespace`.
+    pub(super) fn copied(copy: &Path, namespace: &Path) -> Self {
+        Self {
+            folder: copy.join("identities"),
+            current: namespace.join("identities"),
+        }
     }
 
     /// Returns the key and certificate of an identity, such as `sdk/bank`, for use by a client.
@@ -47,7 +59,7 @@ impl Identities {
     }
 
     fn pair(&self, identity: &str) -> Pair {
-        let read = |file: &str| std::fs::read_to_string(self.0.join(identity).join(file)).unwrap();
+        let read = |file: &str| std::fs::read_to_string(self.folder.join(identity).join(file)).unwrap();
         Pair {
             key: PrivateKey::from_pem(KeyPurpose::Identity, &read("key.pem")).unwrap(),
             certificate: read("certificate.pem"),
@@ -57,13 +69,13 @@ impl Identities {
     /// Returns the TLS configuration of a client that presents `leaf`, followed by `issuers`.
     ///
     /// An attacker has no reason to verify a node, but the test must not mistake its own refusal for the node's. The client
-    /// therefore trusts every client authority that the folder has now. It uses TLS 1.2, in which a node refuses a
+    /// therefore trusts every client authority that the namespace has now. It uses TLS 1.2, in which a node refuses a
     /// certificate before the handshake ends.
     #[expect(deprecated, reason = "ring stays the provider of our connections")]
     fn config(&self, leaf: &Pair, issuers: &[&String]) -> Arc<ClientConfig> {
         let der = |pem: &String| CertificateDer::from_pem_slice(pem.as_bytes()).unwrap();
         let mut roots = RootCertStore::empty();
-        for authority in std::fs::read_dir(self.0.join("client-authority")).unwrap() {
+        for authority in std::fs::read_dir(self.current.join("client-authority")).unwrap() {
             let file = authority.unwrap().path().join("certificate.pem");
             roots.add(CertificateDer::from_pem_file(file).unwrap()).unwrap();
         }

@@ -2,7 +2,7 @@
 //!
 //! Each client has one quota of lines for its calls and another for its transactions, so that reading cannot hide sending. The
 //! lines beyond a quota are counted, and the counts are logged once a minute. The number of clients with a quota is bounded too,
-//! separately for each [`Origin`], because anybody can have many addresses and any member can issue many certificates.
+//! separately for each [`Origin`], because anybody can have many addresses and an issuer can have many subjects.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -25,8 +25,6 @@ pub(super) enum Origin {
     Anonymous,
     /// The client has a certificate of the node's own agency, or the admin token.
     OwnAgency,
-    /// The client has a certificate of another agency.
-    OtherAgencies,
     /// The client has a token from this issuer.
     Issuer(Arc<str>),
 }
@@ -35,7 +33,6 @@ impl Origin {
     pub(super) fn of(access: &Access) -> Self {
         match access {
             Access::Bearer(bearer) => Self::Issuer(Arc::clone(&bearer.issuer)),
-            Access::Authenticated(client) if !client.read().own_agency => Self::OtherAgencies,
             Access::Authenticated(_) | Access::AdminToken => Self::OwnAgency,
             Access::Loopback | Access::WebPage | Access::Plain | Access::Anonymous => Self::Anonymous,
         }
@@ -46,7 +43,6 @@ impl Origin {
         match self {
             Self::Anonymous => "others without a credential".to_owned(),
             Self::OwnAgency => "others with a certificate of this agency".to_owned(),
-            Self::OtherAgencies => "others with a certificate of another agency".to_owned(),
             Self::Issuer(issuer) => format!("others with a token of {issuer}"),
         }
     }

@@ -29,8 +29,8 @@ const TAG: &str = "althing/attestation/v1";
 /// The field name under which a group's checkpoint (trusted block) appears in a signed statement.
 const CHECKPOINT: &str = "checkpoint";
 /// The highest sequence number that an agency continues from. Only a thief of its key signs a higher one, and following
-/// that could leave the agency and its next key without further numbers.
-const CONTINUED_SEQUENCE_MAX: i64 = i64::MAX / 2;
+/// that could leave the agency and its next key without further numbers, which end below 2^53.
+const CONTINUED_SEQUENCE_MAX: i64 = 1 << 52;
 /// The path of the manifest field that holds the attestation of an external Agency or Node.
 pub const FIELD: &str = "spec.external.attestation";
 

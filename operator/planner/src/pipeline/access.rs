@@ -30,7 +30,8 @@ impl Outcomes {
     pub(super) fn client_files_of_held_nodes(&self, ctx: &Context<'_>, desired: &Desired) -> Vec<File> {
         let is_held = |node: &&NodeName| desired.processes.iter().all(|process| process.node != **node);
         let files = ctx.observed.configs.keys().filter(is_held).filter_map(|node| {
-            let policy = self.access_policy(ctx.manifests.agency_name_of(node.as_str())?)?;
+            let object = ctx.manifests.nodes.get(node).filter(|it| it.spec.external.is_none())?;
+            let policy = self.access_policy(&object.spec.agency)?;
             let listener = self.listeners.get(node).and_then(|it| it.as_ref().ok());
             Some(client_files(node, &ctx.placement.get(node)?.folders, policy, listener))
         });

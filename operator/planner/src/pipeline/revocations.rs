@@ -45,7 +45,7 @@ pub(crate) struct EnforcedRevocations {
 
 impl EnforcedRevocations {
     /// Returns the blacklist for the nodes of an agency. It omits the waiting entries that cover this agency itself,
-    /// because the operator needs the agency's own client certificate to watch its sealers and to cast its votes.
+    /// so that its nodes stay connected to each other until the committee has voted.
     pub(crate) fn blacklist_for(&self, agency: &AgencyName) -> Blacklist {
         let mut list = self.blacklist.clone();
         if let Some(own) = self.agencies.get(agency) {

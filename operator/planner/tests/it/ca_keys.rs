@@ -167,12 +167,13 @@ fn partner_accepts_a_certified_key_only_after_confirming_it() {
 
 #[test]
 fn sequence_numbers_of_a_thief_do_not_block_the_new_key() {
-    for sequence in [1_000, i64::MAX] {
+    for sequence in [1_000, 1 << 52, (1 << 53) - 1] {
         let (mut a, mut b) = acquainted();
         let stolen = b.stolen_bundle(sequence);
         a.hear(stolen.clone());
         b.hear(stolen.clone());
-        assert_eq!(a.status("Node/b-0").details.address.unwrap(), "thief:1");
+        let address = a.status("Node/b-0").details.address.unwrap();
+        assert_eq!(address, "thief:1", "{sequence}: {}", a.notes("Agency/b"));
         replace(&mut a, &mut b);
         for address in ["second:1", "third:1"] {
             b.move_to(address);

@@ -157,12 +157,12 @@ fn refusal<T: std::fmt::Debug>(outcome: Outcome<T>) -> (Reason, String) {
 
 #[test]
 fn keys_use_edition_curve_and_client_keys_use_p_256() {
-    for (edition, identity, account, count) in [
-        (Cryptography::Standard, KeyKind::P256, KeyKind::Secp256k1, 6),
-        (Cryptography::Sm, KeyKind::Sm2, KeyKind::Sm2Account, 7),
+    for (edition, identity, account) in [
+        (Cryptography::Standard, KeyKind::P256, KeyKind::Secp256k1),
+        (Cryptography::Sm, KeyKind::Sm2, KeyKind::Sm2Account),
     ] {
         let orders = Fixture::new(edition).round().orders;
-        assert_eq!(orders.keys.len(), count);
+        assert_eq!(orders.keys.len(), 7);
         for order in orders.keys {
             let expected = match order.identity {
                 Identity::Governance(_) => account,
@@ -224,7 +224,11 @@ fn node_folder_and_config_ini_use_edition_file_names() {
         .unwrap();
         let mut paths: Vec<_> = made.files.iter().map(|file| file.at.path.as_str()).collect();
         // Those for clients are the subject of clients.rs.
-        let is_for_clients = |path: &str| ["channel.", "origin_cert/", "access."].iter().any(|it| path.contains(it));
+        let is_for_clients = |path: &str| {
+            ["channel.", "origin_cert/", "access."]
+                .iter()
+                .any(|it| path.contains(it))
+        };
         paths.retain(|path| path.starts_with("conf/") && !is_for_clients(path));
         assert_eq!(paths, names.map(|name| format!("conf/{name}")));
         let config = made.files.iter().find(|file| file.at.path == "config.ini").unwrap();

@@ -24,10 +24,10 @@ fn keys_and_genesis_are_used_only_after_their_backups() {
     back_up(&mut edge);
     let (steps, plan) = edge.converge(&all, "trade", now());
     assert!(edge.keys.contains_key(&Identity::Node(node("node-0"))));
-    assert!(
-        steps.iter().all(|it| it == "--" || it.starts_with("make key")),
-        "{steps:?}"
-    );
+    // The keys between nodes and clients need no backup.
+    let is_harmless =
+        |step: &String| step == "--" || step.starts_with("make key") || step.contains("by client-authority/");
+    assert!(steps.iter().all(is_harmless), "{steps:?}");
     for details in plan.statuses.iter().map(|it| &it.details) {
         assert!(details.node_id.is_none() && details.governance_account.is_none() && details.certificate.is_none());
     }

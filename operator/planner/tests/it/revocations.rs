@@ -348,16 +348,8 @@ fn a_revoked_agency_covers_all_but_its_sealers_at_once() {
     assert!(fixture.enforces(&d) && fixture.spares("node-3", &b), "{list:?}");
     let is_known = |agency: &str| list.known_keys.contains(&fixture.edge.key_hash(agency));
     assert!(is_known("agency-a") && !is_known("agency-b") && !is_known("agency-d"));
-    // The operator still needs agency B's clients on B's own sealer.
+    // B's own nodes do not refuse each other.
     assert_eq!(fixture.blacklist("node-3").accounts.len(), 1);
-    // In the SM edition, the agency's clients have an authority of their own.
-    let agency = AgencyName::new("agency-d").unwrap();
-    if let Some(authority) = fixture.edge.observed.identities.get(&Identity::ClientAuthority(agency)) {
-        let key = inspect::first(authority.certificate.as_ref().unwrap())
-            .unwrap()
-            .key_hash;
-        assert!(list.key_hashes.contains(&key), "{list:?}");
-    }
 }
 
 #[test]

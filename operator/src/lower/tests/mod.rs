@@ -222,10 +222,7 @@ fn a_renewed_certificate_touches_its_secret_and_nothing_else() {
 
 #[test]
 fn issued_certificate_equals_lowered_certificate() {
-    for (edition, expected) in [
-        (Cryptography::Standard, 1 + 4 * 3 + 6 * 2),
-        (Cryptography::Sm, 1 + 4 * 4 + 6 * 3),
-    ] {
+    for edition in [Cryptography::Standard, Cryptography::Sm] {
         let fixture = Fixture::in_edition(edition);
         let lowering = fixture.lowering();
         let mut compared = 0;
@@ -239,7 +236,7 @@ fn issued_certificate_equals_lowered_certificate() {
             assert_eq!(made, lowered, "{identity}");
             compared += 1;
         }
-        assert_eq!(compared, expected);
+        assert_eq!(compared, 1 + 4 * 4 + 6 * 3);
     }
 }
 
@@ -293,8 +290,9 @@ fn certificate_secret_starts_with_leaf_and_trusts_chain() {
     ));
     let sdk = file("agency-a-sdk", "tls.crt");
     assert_eq!(leaf(&sdk), found(Identity::Sdk(agency())).trim());
-    assert!(sdk.contains(found(Identity::AgencyCa(agency())).trim()));
-    assert_eq!(leaf(&file("agency-a-sdk", "ca.crt")), chain.trim());
+    assert!(file("node-0-certificate", "node.crt").contains(found(Identity::AgencyCa(agency())).trim()));
+    let authority = found(Identity::ClientAuthority(agency()));
+    assert_eq!(file("agency-a-sdk", "ca.crt").trim(), authority.trim());
     assert_eq!(leaf(&file("node-0-certificate", "ca.crt")), chain.trim());
     assert_eq!(leaf("no certificate"), "no certificate");
 }
@@ -632,7 +630,11 @@ fn children_carry_the_files_of_the_plan_and_no_others() {
                 .cloned()
                 .collect::<Vec<_>>()
         };
-        for file in ["node.key", "channel.crt", "channel.key"] {
+        let of_listener = ["origin_cert/ca.crt", "origin_cert/node.crt", "origin_cert/node.key"];
+        for file in ["node.key", "channel.crt", "channel.key"]
+            .into_iter()
+            .chain(of_listener)
+        {
             assert!(wanted.remove(file), "{file} has a Secret of its own");
         }
         let rendered: BTreeSet<String> = keys(&config).into_iter().chain(keys(&certificate)).collect();

@@ -67,7 +67,15 @@ pub(super) fn external(
     let confirmed = replacement::certify_confirmed_key(ctx, agency, chain, form, orders);
     let refusal = confirmed.clone().and_then(Result::err);
     let certificate = match (form.certificate, form.request, confirmed) {
-        (None, _, Some(issued)) => issued?,
+        // The manifest may still describe the old key, by its signing request alone.
+        (None, request, Some(issued)) => {
+            let known = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
+            let requested = request.map(|(request, _)| request.public_key);
+            let is_replaced = |key| ConfirmedKeys::of(ctx.manifests, agency.name.as_str()).is_replaced(&key);
+            let old = known.and_then(known_certificate);
+            let old = old.filter(|it| it.info.public_key == requested && requested.is_some_and(is_replaced));
+            old.map_or(issued, Ok)?
+        }
         (Some(declared), _, Some(Ok(issued))) if issued.info.key() == declared.info.key() => issued,
         (declared, Some((request, pem)), None) if declared.is_none() || is_admitted(request) => {
             match sign_request(ctx, agency, chain, request, pem, orders) {

@@ -31,12 +31,14 @@ pub fn plan(
     authority: Outcome<&Certificate>,
     orders: &mut Orders,
 ) -> Outcome<Listener> {
+    // No key is generated without the authority, so that a restore of several lost keys finds none in its way.
+    let authority = authority?;
     let mut certify = |subject: Identity| {
         let edition = edition::of_agency(ctx, agency.as_str());
         let key = key::identity(ctx, &subject, edition, &KeyEvidence::default(), &mut orders.keys)?;
         let issuer = Issuer {
             identity: Identity::ClientAuthority(agency.clone()),
-            certificate: authority.clone()?,
+            certificate: authority,
         };
         if let Some(replacement) = replacement(ctx, &subject, issuer.certificate) {
             orders.replacements.push(replacement);
@@ -48,7 +50,7 @@ pub fn plan(
     Ok(Listener {
         certificate: certificate?,
         channel: channel?,
-        authority: authority?.clone(),
+        authority: authority.clone(),
     })
 }
 
