@@ -158,6 +158,11 @@ pub trait Backend: Send + Sync {
         Box::pin(async {})
     }
 
+    /// Applies the manifest of one Agency from `folder`, and none of the folder's other changes.
+    fn apply_agency<'a>(&'a self, folder: &'a Path, agency: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        self.apply(folder, std::slice::from_ref(agency), false)
+    }
+
     /// Applies the manifests in `folder`, which `objects` holds in parsed form.
     /// With `until_blocks`, a platform without a running operator also waits for the groups' first blocks.
     fn apply<'a>(

@@ -3,7 +3,7 @@
 //!
 //! The order of its steps matters:
 //!
-//! 1. It revokes the keys that the agency can replace alone, including that of its HSM's signer, and waits until every
+//! 1. It revokes the keys that the agency can replace alone, including those of the HSMs' signers, and waits until every
 //!    running node has confirmed that.
 //! 2. It voids the votes that were signed until now. Any earlier, the intruder could have the signer sign new ones.
 //! 3. It starts the replacement of the CA key. Any earlier, the intruder could have the signer use the new key too.
@@ -34,6 +34,12 @@ use crate::vote::void_earlier_votes;
 /// How long voiding the votes is retried. A signer with a new key may need some of that time to log in to its HSM.
 const VOTES_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The annotation on an Agency that says whether its last lock-out is [`STARTED`] or [`COMPLETE`]. It is written together
+/// with the revoked keys, so `--resume` cannot mistake an earlier revocation for a lock-out.
+const STAGE: &[&str] = &["metadata", "annotations", "althing.dev/lock-out"];
+const STARTED: &str = "started";
+const COMPLETE: &str = "complete";
+
 /// The arguments of `lock-out`.
 #[derive(Debug, Args)]
 pub struct LockOutArgs {
@@ -62,7 +68,7 @@ struct Report {
     needs_partners: Vec<String>,
 }
 
-/// Runs `lock-out`. Returns false if the votes could not be voided in some group.
+/// Runs `lock-out`. Returns false if the votes could not be voided in some group, or the CA key is not being replaced.
 ///
 /// # Errors
 ///
@@ -95,18 +101,22 @@ pub async fn run<F: Args>(
         "this revokes all client keys and tokens of {name} for good, and its applications are refused until they get new ones. To go \
          ahead, add --yes"
     );
+    ensure!(
+        !args.resume || manifest.annotations.get(STAGE[2]).is_some_and(|it| it == STARTED),
+        "nothing was done, because the manifest of Agency {name} shows no unfinished lock-out. To start one, give --yes in place of --resume"
+    );
     let mut report = Report::default();
     let mut stolen = manifest.spec.revoked_keys.clone();
     if !args.resume {
         stolen = keys_to_revoke(record, &manifest);
-        let mut fields = vec![(["revokedKeys"].as_slice(), json!(stolen))];
+        let mut fields = vec![(STAGE, json!(STARTED)), (&["spec", "revokedKeys"], json!(stolen))];
         if manifest.spec.client_keys.is_some() {
-            fields.push((&["clientKeys"], json!({})));
+            fields.push((&["spec", "clientKeys"], json!({})));
         }
         let written = manifest.change(&*backend, &fields).await;
-        report.written.extend(written.context(format!(
-            "the lock-out is NOT complete. Once the manifest is applied, {resume}"
-        ))?);
+        report
+            .written
+            .extend(written.context("the lock-out is NOT complete. Correct the following, and repeat this command")?);
         if common.no_apply {
             report.next.push(format!(
                 "Nothing is locked out yet. Have the manifest applied, and then {resume}."
@@ -114,10 +124,6 @@ pub async fn run<F: Args>(
             return report.show(format).map(|()| true);
         }
     }
-    ensure!(
-        !stolen.is_empty(),
-        "Agency {name} has revoked no key, so there is nothing to resume; give --yes in place of --resume"
-    );
 
     let timeout = Duration::from_secs(common.timeout);
     let is_replaced = |record: &AccessRecord| {
@@ -132,30 +138,37 @@ pub async fn run<F: Args>(
         "The nodes of {name} refuse all its earlier certificates, and all tokens that it has issued. {}",
         confirmed_by(&nodes)
     ));
-    if agency.spec.hsm.is_some() {
+    if applied.signers_beside(&name).next().is_some() {
         report
             .done
-            .push("The signer refuses all earlier key references.".to_owned());
+            .push("All earlier references to keys in an HSM are invalid.".to_owned());
     }
     report.confirmed_by = Some(nodes);
 
     let are_votes_void = void_votes(&StatusClient::new(Arc::clone(&backend)), &name, &mut report).await;
 
-    let ca_key = unused_ca_key(agency, &manifest);
-    let written = manifest.change(&*backend, &[(&["caKey"], json!(ca_key))]).await;
-    report
-        .written
-        .extend(written.context("the intruder is locked out of your nodes, but the CA key is not being replaced yet")?);
-    if common.no_apply {
-        report
-            .next
-            .push("Have the manifest applied again, which generates a new CA key.".to_owned());
+    let fields = [
+        (STAGE, json!(COMPLETE)),
+        (&["spec", "caKey"], json!(unused_ca_key(agency))),
+    ];
+    let written = manifest.change(&*backend, &fields).await;
+    let is_complete = are_votes_void && written.is_ok();
+    match written {
+        Ok(files) => {
+            report.written.extend(files);
+            let apply = "Have the manifest applied again, which generates a new CA key.";
+            report.next.extend(common.no_apply.then(|| apply.to_owned()));
+        }
+        Err(error) => report.next.push(format!(
+            "The CA key is not being replaced yet: {}. Correct that, and apply the manifest with a raised spec.caKey.",
+            crate::describe_error(&error)
+        )),
     }
     report
         .next
         .extend(own_steps(agency, &name, backend.platform(), &command));
     report.needs_partners = partner_steps(&applied, agency, &name);
-    report.show(format).map(|()| are_votes_void)
+    report.show(format).map(|()| is_complete)
 }
 
 /// Returns the new value of `spec.revokedKeys`: its present entries, and every key that is in use or that the folder lists.
@@ -170,9 +183,8 @@ fn keys_to_revoke(record: &AccessRecord, manifest: &AgencyManifest) -> Vec<Strin
 
 /// Returns a number above those of all the agency's CA keys. The intruder may know any stored key, even one that has no
 /// certificate yet.
-fn unused_ca_key(agency: &Agency, manifest: &AgencyManifest) -> i64 {
-    let stored = agency.status.iter().flat_map(|it| [it.ca_key, it.next_ca_key]);
-    let numbers = stored.chain([agency.spec.ca_key, manifest.spec.ca_key]);
+fn unused_ca_key(agency: &Agency) -> i64 {
+    let numbers = agency.status.iter().flat_map(|it| [it.ca_key, it.next_ca_key]);
     numbers.flatten().max().unwrap_or(1) + 1
 }
 
@@ -257,7 +269,7 @@ fn partner_steps(applied: &NamespaceManifests, agency: &Agency, name: &AgencyNam
     if !copied.is_empty() {
         steps.push(format!(
             "The keys of {}: with a copy, the intruder can connect as such a node and fetch its groups' blocks, until a vote has replaced \
-             the node.",
+             the node. Your own nodes refuse one that is no sealer as soon as you list it in their spec.p2p.deny.",
             copied.join(", ")
         ));
     }

@@ -1,11 +1,13 @@
 //! The steps that `token revoke` and `lock-out` share: editing an Agency's manifest, applying it, and waiting until every
 //! running node has confirmed the result.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use althing_crds::v1alpha1::{AccessRecord, AgencySpec};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef};
+use althing_planner::kinds::agency::clients::unconfirmed_nodes;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, NodeName};
 use anyhow::{Context, bail, ensure};
@@ -27,6 +29,8 @@ pub(crate) struct AgencyManifest {
     pub(crate) name: AgencyName,
     /// The spec as the folder has it.
     pub(crate) spec: AgencySpec,
+    /// The annotations as the folder has them.
+    pub(crate) annotations: BTreeMap<String, String>,
     dir: PathBuf,
     folder: Folder,
     applies: bool,
@@ -42,19 +46,17 @@ impl AgencyManifest {
     ) -> anyhow::Result<Self> {
         let dir = common.folder(backend.source());
         let folder = Folder::load(&dir, applied.namespace.clone())?;
-        let mut manifests = folder.manifests()?;
+        let mut manifests = folder.agencies()?;
         ensure!(
             !manifests.agencies.is_empty(),
             "{} has no Agency; give -f the folder that has your manifests",
             dir.display()
         );
         let name = AgencyName::new(own_agency(&manifests, wanted)?)?;
+        let agency = manifests.agencies.remove(&name).context("the Agency has disappeared")?;
         Ok(Self {
-            spec: manifests
-                .agencies
-                .remove(&name)
-                .context("the Agency has disappeared")?
-                .spec,
+            spec: agency.spec,
+            annotations: agency.metadata.annotations.unwrap_or_default(),
             name,
             dir,
             folder,
@@ -62,7 +64,7 @@ impl AgencyManifest {
         })
     }
 
-    /// Sets the `fields`, each given by its path below `spec`, and applies the Agency unless `--no-apply` was given.
+    /// Sets the `fields`, each given by its path, and applies the Agency unless `--no-apply` was given.
     /// Returns the files that have changed.
     pub(crate) async fn change(
         &mut self,
@@ -71,18 +73,14 @@ impl AgencyManifest {
     ) -> anyhow::Result<Vec<PathBuf>> {
         let mut edited = self.folder.clone();
         for (path, value) in fields {
-            edited.set(
-                ("Agency", self.name.as_str()),
-                &[&["spec"], *path].concat(),
-                value.clone(),
-            )?;
+            edited.set(("Agency", self.name.as_str()), path, value.clone())?;
         }
-        edited.manifests().context("nothing was changed")?;
+        edited.agencies().context("nothing was changed")?;
         let written = edited.save(&self.folder, &self.dir)?;
         self.folder = edited;
         if self.applies {
             let agency = self.folder.get("Agency", self.name.as_str())?;
-            backend.apply(&self.dir, &[agency], false).await?;
+            backend.apply_agency(&self.dir, &agency).await?;
         }
         Ok(written)
     }
@@ -123,32 +121,32 @@ fn confirmation(
 ) -> Confirmation {
     let object = ObjectRef::Agency(agency.clone());
     let status = observation.statuses.iter().find(|it| it.object == object);
-    let Some(status) = status.filter(|it| it.details.access.as_ref().is_some_and(&is_recorded)) else {
+    let status = status.filter(|it| it.details.access.as_ref().is_some_and(&is_recorded));
+    let Some((status, digest)) = status.and_then(|it| Some((it, it.details.access_digest?))) else {
         return Confirmation::NotRecorded;
     };
-    let mut confirmed = vec![];
-    let mut unconfirmed = vec![];
-    for (name, _) in observation
+    let own = observation
         .nodes
         .iter()
-        .filter(|(_, it)| it.agency.as_ref() == Some(agency))
-    {
-        match observation.answers.get(name).map(|answer| &answer.report) {
-            // A node reads its files when it starts.
-            None | Some(Err(Unreachable::Stopped(_))) => {}
-            Some(Err(unreachable)) => unconfirmed.push((name.clone(), unreachable.message().to_owned())),
-            Some(Ok(report)) if report.access_digest == status.details.access_digest => confirmed.push(name.clone()),
-            Some(Ok(_)) => unconfirmed.push((name.clone(), "it has not loaded the new file access.json".to_owned())),
-        }
-    }
+        .filter(|(_, it)| it.agency.as_ref() == Some(agency));
+    let answers = own.filter_map(|(name, _)| Some((name, &observation.answers.get(name)?.report)));
+    // A stopped node reads its files when it starts.
+    let running: BTreeMap<_, _> = answers
+        .filter(|(_, it)| !matches!(it, Err(Unreachable::Stopped(_))))
+        .collect();
+    let unconfirmed = unconfirmed_nodes(digest, running.iter().map(|(name, it)| (*name, it.as_ref().ok())));
     if !unconfirmed.is_empty() {
-        return Confirmation::Unconfirmed(unconfirmed);
+        let with_reason = |node: &NodeName| match running[node] {
+            Err(unreachable) => (node.clone(), unreachable.message().to_owned()),
+            Ok(_) => (node.clone(), "it has not loaded the new file access.json".to_owned()),
+        };
+        return Confirmation::Unconfirmed(unconfirmed.into_iter().map(with_reason).collect());
     }
     match status.condition(ConditionType::InSync) {
         Some(condition) if condition.status == ConditionStatus::False => {
             Confirmation::Reported(condition.message.clone())
         }
-        _ => Confirmation::Confirmed(confirmed),
+        _ => Confirmation::Confirmed(running.into_keys().cloned().collect()),
     }
 }
 

@@ -211,7 +211,7 @@ pub async fn revoke<F: Args>(
     let known = [&declared, revoked(&applied, agency.as_str())].concat();
     let list = with_revocation(&known, &revocation, Timestamp::now());
     let written = manifest
-        .change(backend, &[(&["tokens", "revoked"], json!(list))])
+        .change(backend, &[(&["spec", "tokens", "revoked"], json!(list))])
         .await?;
     doubt.iter().for_each(|doubt| output::line_to_stderr(doubt));
     let mut confirmed = None;

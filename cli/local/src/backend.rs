@@ -167,13 +167,17 @@ impl Backend for LocalBackend {
 
     fn applied(&self) -> Pending<'_, NamespaceManifests> {
         Box::pin(async move {
-            let Some(source) = crate::state::last_source(&self.local, &self.namespace).filter(|it| it.exists()) else {
-                return Ok(NamespaceManifests::new(self.namespace.clone()));
-            };
-            let found = up::read(&source)?.namespaces.remove(&self.namespace);
+            let found = up::last_applied(&self.local, &self.namespace)?;
             let mut found = found.unwrap_or_else(|| NamespaceManifests::new(self.namespace.clone()));
             status::attach(&mut found, &self.local.statuses(&self.namespace)?);
             Ok(found)
+        })
+    }
+
+    fn apply_agency<'a>(&'a self, _: &'a Path, agency: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async move {
+            let (settings, timeout) = self.apply.as_ref().context("this command cannot apply manifests")?;
+            up::apply_agency(settings, &self.namespace, agency, *timeout).await
         })
     }
 

@@ -145,6 +145,13 @@ impl Folder {
         parse(&self.objects(), "the folder", &self.namespace)
     }
 
+    /// Parses only the Agencies, so that a mistake in another object does not matter.
+    pub(crate) fn agencies(&self) -> anyhow::Result<NamespaceManifests> {
+        let mut objects = self.objects();
+        objects.retain(|it| it["kind"] == "Agency");
+        parse(&objects, "the folder", &self.namespace)
+    }
+
     fn find(&self, kind: &str, name: &str) -> anyhow::Result<(String, Range<usize>, Value)> {
         let found = self
             .located()

@@ -27,7 +27,7 @@ pub struct ClientKeys {
 pub struct AccessRecord {
     /// The hash of each key that `spec.revokedKeys` can replace, by the key's name, such as `admin/bank`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(extend("maxProperties" = 4))]
+    #[schemars(extend("maxProperties" = 5))]
     pub keys: BTreeMap<String, String>,
     /// The keys in `spec.clientKeys` that the nodes accept.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

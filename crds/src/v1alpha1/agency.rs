@@ -74,7 +74,7 @@ pub struct AgencySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
-    /// The number of the agency's CA key. Defaults to 1. Raising it generates a new key, which replaces the present one
+    /// The number of the agency's CA key. Defaults to 1. Raising it by one generates a new key, which replaces the present one
     /// as soon as the registrar has certified it. Lowering it has no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 999))]

@@ -96,8 +96,7 @@ pub enum PermissionError {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Grantee {
     Everybody,
-    /// Every client of the agency with this governance account. Each node's configuration lists the CA keys that belong
-    /// to the account (ADR 0100).
+    /// Every client of the agency with this governance account. A node's clients all belong to its own agency.
     Agency(Address),
     /// The client certificates with this common name from the agency with this governance account. The agency is needed
     /// because each agency names its certificates freely.
@@ -255,12 +254,12 @@ impl Grantees {
         self.0.contains(&Grantee::Everybody)
     }
 
-    /// Returns whether the set lists the agency with the governance account `issuer`, or its certificate named `client`.
+    /// Returns whether the set lists the agency with this governance `account`, or its certificate named `client`.
     /// The caller must have verified the certificate. `Everybody` does not count as a match.
-    pub fn name_client(&self, issuer: Address, client: &str) -> bool {
+    pub fn name_client(&self, account: Address, client: &str) -> bool {
         self.0.iter().any(|grantee| match grantee {
-            Grantee::Agency(agency) => *agency == issuer,
-            Grantee::Certificate { agency, name } => *agency == issuer && name == client,
+            Grantee::Agency(agency) => *agency == account,
+            Grantee::Certificate { agency, name } => *agency == account && name == client,
             _ => false,
         })
     }

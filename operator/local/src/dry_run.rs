@@ -75,6 +75,7 @@ pub fn dry_run(
             break;
         }
         edge.keep_accepted(namespace, &plan.desired.accepted)?;
+        edge.keep_access(&plan)?;
         for step in &steps {
             edge.apply(namespace, step, Timestamp::now())?;
         }

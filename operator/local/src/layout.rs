@@ -17,9 +17,10 @@
 //!     agents/<bridge>.<agency>/   agent.json, agent.key, urls, process.json (all 0600), log/, and links <node>.token
 //!     signers/<kind>.<owner>/     signer.key, hsm/pin, token, process.json (all 0600), log/
 //!     accepted.json               the last accepted spec of each object
+//!     access.json                 each agency's record of client keys and revocations
 //!     bundles.json                the newest gossiped bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last
-//!     source.digest               the digest of their texts at that time
+//!     applied.json                their documents at that time, including Secrets (0600)
 //!     statuses.json               the statuses written last
 //! ```
 //!
@@ -190,9 +191,14 @@ impl Layout {
         self.namespace(namespace).join("source")
     }
 
-    /// Returns the path of the file with the digest of the manifests that `althing up` last read.
-    pub fn source_digest(&self, namespace: &Namespace) -> PathBuf {
-        self.namespace(namespace).join("source.digest")
+    /// Returns the path of the file with the manifests that `althing up` last applied.
+    pub fn applied(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("applied.json")
+    }
+
+    /// Returns the path of the file with each local agency's record of client keys and revocations.
+    pub fn access(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("access.json")
     }
 
     /// Returns the path of the file with the objects' most recent statuses.

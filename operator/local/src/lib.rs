@@ -324,6 +324,15 @@ impl LocalEdge {
     }
 }
 
+/// Stores the manifests that have been applied, for [`LocalView::applied`]. Fails if the file cannot be written.
+pub fn store_applied(
+    layout: &Layout,
+    namespace: &Namespace,
+    documents: &[serde_json::Value],
+) -> Result<(), LocalError> {
+    durable::write_json(&layout.applied(namespace), &documents, Mode::Private)
+}
+
 impl Observe for LocalEdge {
     type Error = LocalError;
 
@@ -453,6 +462,16 @@ impl Apply for LocalEdge {
         }
         let pairs: Vec<_> = specs.iter().collect();
         durable::write_json(&self.layout().accepted(namespace), &pairs, Mode::Public)
+    }
+
+    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<(), LocalError> {
+        let before = observe::access(self.layout(), &plan.namespace)?;
+        let mut records = before.clone();
+        records.extend(plan.desired.access.clone());
+        if records == before {
+            return Ok(());
+        }
+        durable::write_json(&self.layout().access(&plan.namespace), &records, Mode::Public)
     }
 
     fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>) -> Result<(), LocalError> {

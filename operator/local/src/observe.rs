@@ -13,6 +13,7 @@ use zeroize::Zeroizing;
 use super::layout::Layout;
 use super::supervise::Supervisor;
 use super::{LocalError, durable, keys, record};
+use althing_crds::v1alpha1::AccessRecord;
 use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::kinds::certificate::Certificate;
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
@@ -59,6 +60,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         bundles: bundles(layout, namespace)?,
         runs,
         accepted: accepted(layout, namespace)?,
+        access: access(layout, namespace)?,
         statuses,
         ..Observed::default()
     })
@@ -89,6 +91,10 @@ fn add_trusted(identities: &mut BTreeMap<Identity, ObservedIdentity>, statuses: 
 pub(super) fn accepted(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<ObjectRef, String>, LocalError> {
     let pairs: Option<Vec<(ObjectRef, String)>> = durable::read_json(&layout.accepted(namespace))?;
     Ok(pairs.into_iter().flatten().collect())
+}
+
+pub(super) fn access(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<AgencyName, AccessRecord>, LocalError> {
+    Ok(durable::read_json(&layout.access(namespace))?.unwrap_or_default())
 }
 
 pub(super) fn bundles(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<AgencyName, String>, LocalError> {

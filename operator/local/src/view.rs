@@ -139,6 +139,11 @@ impl LocalView {
         super::observe::accepted(self.layout(), namespace)
     }
 
+    /// Returns the manifests that `althing up` last applied, as parsed documents. There are none before its first run.
+    pub fn applied(&self, namespace: &Namespace) -> Result<Vec<serde_json::Value>, LocalError> {
+        Ok(super::durable::read_json(&self.layout().applied(namespace))?.unwrap_or_default())
+    }
+
     /// Returns the most recently written statuses of a namespace's objects.
     pub fn statuses(&self, namespace: &Namespace) -> Result<Vec<ObjectStatus>, LocalError> {
         Ok(durable::read_json(&self.layout().statuses(namespace))?.unwrap_or_default())

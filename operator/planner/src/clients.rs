@@ -5,7 +5,7 @@
 //! nor another agency can therefore pose as one of these nodes (ADR 0028).
 
 use crate::manifest::NamespaceManifests;
-use crate::name::{AgencyName, AgentName, BridgeName, NodeName};
+use crate::name::{AgencyName, AgentName, BridgeName, NodeName, SignerName, SignerOwner};
 use crate::plan::Identity;
 
 /// The names of the TLS files of a node's client ports, relative to its configuration folder.
@@ -28,6 +28,18 @@ impl NamespaceManifests {
         let always = [Identity::AgencyCa, Identity::Governance, Identity::Sdk, Identity::Admin];
         let always = always.map(|kind| kind(agency.clone()));
         always.into_iter().chain([Identity::ClientAuthority(agency.clone())])
+    }
+
+    /// Lists the signers whose keys a local agency can revoke: its own, and that of a chain key in the same namespace.
+    /// Whoever has read the agency's Secrets has read that key too.
+    pub fn signers_beside(&self, agency: &AgencyName) -> impl Iterator<Item = SignerName> {
+        let consortium = self.agencies.get(agency).map(|it| it.spec.consortium.as_str());
+        self.signers()
+            .map(|(signer, _)| signer)
+            .filter(move |signer| match signer.owner() {
+                SignerOwner::Agency(owner) => *owner == *agency,
+                SignerOwner::Consortium(owner) => Some(owner.as_str()) == consortium,
+            })
     }
 
     /// Lists the identities for which a local node needs a private key.

@@ -1,13 +1,16 @@
-//! Applies manifests as `up` does, but as a step of a command that creates or joins a consortium, and that reports the
-//! outcome itself.
+//! Applies manifests as `up` does, but as a step of another command, which reports the outcome itself.
 
 use std::path::Path;
 use std::time::Duration;
 
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
+use althing_planner::name::Namespace;
+use anyhow::Context;
+use serde_json::Value;
 
-use super::{clock, converge, engines, manifests, source, wait};
+use super::manifests::Declaration;
+use super::{clock, converge, engines, source, wait};
 
 /// Applies the manifests at `path` and, if `until_blocks` is set, waits for each group's first blocks. Callers leave it
 /// unset when a group's quorum may depend on an agency that has not joined yet.
@@ -18,7 +21,40 @@ pub(crate) async fn apply(
     timeout: Duration,
 ) -> anyhow::Result<()> {
     let view = LocalView::new(&settings.state);
-    let mut declaration = manifests::Declaration::read(path, &view)?;
+    apply_declaration(settings, Declaration::read(path, &view)?, until_blocks, timeout).await
+}
+
+/// Applies the manifests that were applied last, with the spec and the annotations of `agency` in place of that Agency's.
+/// Other edits in the user's folder therefore neither take effect nor get in the way.
+pub(crate) async fn apply_agency(
+    settings: &LocalSettings,
+    namespace: &Namespace,
+    agency: &Value,
+    timeout: Duration,
+) -> anyhow::Result<()> {
+    let view = LocalView::new(&settings.state);
+    let mut documents = view.applied(namespace)?;
+    let name = &agency["metadata"]["name"];
+    let is_same = |it: &&mut Value| it["kind"] == "Agency" && it["metadata"]["name"] == *name;
+    let applied = documents.iter_mut().find(is_same);
+    let applied = applied
+        .with_context(|| format!("the Agency {name} is not among the applied manifests; run althing up first"))?;
+    applied["spec"] = agency["spec"].clone();
+    if let Some(annotations) = agency["metadata"].get("annotations") {
+        applied["metadata"]["annotations"] = annotations.clone();
+    }
+    let path = crate::state::required_source(&view)?;
+    let declaration = Declaration::of(&path, source::as_files(&documents), &view)?;
+    apply_declaration(settings, declaration, false, timeout).await
+}
+
+async fn apply_declaration(
+    settings: &LocalSettings,
+    mut declaration: Declaration,
+    until_blocks: bool,
+    timeout: Duration,
+) -> anyhow::Result<()> {
+    let view = LocalView::new(&settings.state);
     engines::check(settings, &declaration)?;
     declaration.keep_stopped(&view)?;
     let manifests = &declaration.all;

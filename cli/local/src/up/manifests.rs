@@ -42,7 +42,7 @@ fn read_files(path: &Path) -> anyhow::Result<Vec<SourceFile>> {
     files.iter().map(|file| source(file)).collect()
 }
 
-fn parse(path: &Path, files: &[SourceFile]) -> anyhow::Result<Manifests> {
+pub(super) fn parse(path: &Path, files: &[SourceFile]) -> anyhow::Result<Manifests> {
     let manifests = manifest::read(files, &Namespace::new(DEFAULT_NAMESPACE)?).map_err(|errors| {
         let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
         anyhow!(
@@ -85,7 +85,11 @@ impl Declaration {
     /// `up` stops every node that its manifests do not declare. Passing only an additional file, as one would to `kubectl
     /// apply`, would therefore stop all nodes.
     pub(super) fn read(path: &Path, view: &LocalView) -> anyhow::Result<Self> {
-        let files = read_files(path)?;
+        Self::of(path, read_files(path)?, view)
+    }
+
+    /// Does the same for `files` that have been read from `path` already.
+    pub(super) fn of(path: &Path, files: Vec<SourceFile>, view: &LocalView) -> anyhow::Result<Self> {
         let all = parse(path, &files)?;
         let manifests = all.namespaces.values().find(|it| !it.consortiums.is_empty()).with_context(|| {
             format!(

@@ -1,42 +1,59 @@
-//! Remembers the path of the manifests that `up` was last given, so that later commands work without `-f`.
+//! Remembers the manifests that `up` was last given, and their path, so that later commands work without `-f`.
 
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
 
-use alloy_primitives::Keccak256;
 use althing_local_edge::LocalView;
+use althing_planner::manifest::{NamespaceManifests, SourceFile};
+use althing_planner::name::Namespace;
 use anyhow::Context;
+use serde_json::Value;
 
-use super::manifests::Declaration;
+use super::manifests::{Declaration, parse};
 
-/// Records the path and the digest of the manifests, if their namespace exists in the state directory.
+/// Records the path and the content of the manifests, if their namespace exists in the state directory.
 pub(super) fn record(view: &LocalView, declaration: &Declaration) -> anyhow::Result<()> {
     let Declaration { path, namespace, .. } = declaration;
     let layout = view.layout();
+    if !layout.namespace(namespace).is_dir() {
+        return Ok(());
+    }
     let path = std::path::absolute(path).with_context(|| format!("find {}", path.display()))?;
-    for (file, content) in [
-        (layout.source(namespace), path.as_os_str().as_bytes()),
-        (layout.source_digest(namespace), digest(declaration).as_bytes()),
-    ] {
-        if layout.namespace(namespace).is_dir() && !fs::read(&file).is_ok_and(|found| found == content) {
-            fs::write(&file, content).with_context(|| format!("write {}", file.display()))?;
-        }
+    let file = layout.source(namespace);
+    if !fs::read(&file).is_ok_and(|found| found == path.as_os_str().as_bytes()) {
+        fs::write(&file, path.as_os_str().as_bytes()).with_context(|| format!("write {}", file.display()))?;
+    }
+    if !is_applied(view, declaration) {
+        althing_local_edge::store_applied(layout, namespace, &documents(declaration))?;
     }
     Ok(())
 }
 
-/// Returns whether the manifests have the same content as at the last `up`.
+/// Returns whether the manifests have the same content as at the last `up`. A changed comment does not count.
 pub(super) fn is_applied(view: &LocalView, declaration: &Declaration) -> bool {
-    fs::read_to_string(view.layout().source_digest(&declaration.namespace))
-        .is_ok_and(|found| found == digest(declaration))
+    view.applied(&declaration.namespace)
+        .is_ok_and(|found| found == documents(declaration))
 }
 
-fn digest(declaration: &Declaration) -> String {
-    let mut hasher = Keccak256::new();
-    // The parsed documents are hashed, so that a changed comment does not count.
-    for file in &declaration.files {
-        let documents = serde_yaml::from_multiple::<serde_json::Value>(&file.text).unwrap_or_default();
-        documents.iter().for_each(|it| hasher.update(it.to_string()));
-    }
-    hasher.finalize().to_string()
+/// Returns the objects that were applied last, or `None` before the first `up`.
+pub(crate) fn last_applied(view: &LocalView, namespace: &Namespace) -> anyhow::Result<Option<NamespaceManifests>> {
+    let files = as_files(&view.applied(namespace)?);
+    Ok(parse(&view.layout().applied(namespace), &files)?
+        .namespaces
+        .remove(namespace))
+}
+
+/// Returns one file for each of the applied `documents`, so that none exceeds the size of a manifest file.
+pub(super) fn as_files(documents: &[Value]) -> Vec<SourceFile> {
+    let file = |document: &Value| SourceFile {
+        name: "the applied manifests".to_owned(),
+        text: document.to_string(),
+    };
+    documents.iter().map(file).collect()
+}
+
+fn documents(declaration: &Declaration) -> Vec<Value> {
+    let of_file = |file: &SourceFile| serde_yaml::from_multiple::<Value>(&file.text).unwrap_or_default();
+    let all = declaration.files.iter().flat_map(of_file);
+    all.filter(|document| !document.is_null()).collect()
 }

@@ -185,7 +185,9 @@ async fn intruder_keeps_nothing_after_the_page_on_break_ins() {
     let loot = scene.break_in().await;
     let expected = ["a token", "admin/bank", "an admin token", "own", "sdk/bank"].map(str::to_owned);
     let is_inside = || async { scene.usable(&loot).await == BTreeSet::from(expected.clone()) };
-    until("exactly these credentials to work", PATIENCE, is_inside).await.unwrap();
+    until("exactly these credentials to work", PATIENCE, is_inside)
+        .await
+        .unwrap();
 
     let key = std::fs::read_to_string(loot.copy.join("identities/governance/bank/key.pem")).unwrap();
     let chain_id = scene.rpc().quantity("eth_chainId", json!([])).await.unwrap();
@@ -205,6 +207,11 @@ async fn intruder_keeps_nothing_after_the_page_on_break_ins() {
     let held: Vec<_> = (0..4).map(|blocks| vote(1 + blocks, ahead(blocks))).collect();
 
     scene.run("registrar down").await;
+    // A mistake in another manifest must not get in the way, and nothing counts as a lock-out before the real one.
+    let mistakes = "sed -i 's/agency: bank/agency: nobody/' manifests/nodes.yaml; grep -q nobody manifests/nodes.yaml
+        bank token revoke subject/somebody -f manifests
+        if bank lock-out bank --resume -f manifests; then exit 1; fi";
+    scene.run(mistakes).await;
     scene.follow("## Keep the evidence").await;
     let start = Instant::now();
     let said = scene.follow("## Lock the intruder out").await;
@@ -231,7 +238,9 @@ async fn intruder_keeps_nothing_after_the_page_on_break_ins() {
     let state = scene.desk.namespace_of("bank");
     scene
         .run(&format!(
-            "sed -i '/revokedKeys/d; /^ *- \"\\?[0-9a-f]\\{{64\\}}/d' manifests/agency.yaml
+            "sed -i 's/agency: nobody/agency: bank/' manifests/nodes.yaml
+            sed -i '/revokedKeys/d; /^ *- \"\\?[0-9a-f]\\{{64\\}}/d' manifests/agency.yaml
+            mv manifests/agency.yaml .; bank up --timeout 5 || true; mv agency.yaml manifests
             cp -r loot/identities/{{admin,sdk,client-authority}} {}/identities
             bank up
             registrar up

@@ -21,8 +21,8 @@ pub struct NodeConfig {
     pub blacklist: Blacklist,
     /// `[certificate_whitelist]`: when not empty, only these nodes are admitted.
     pub whitelist: BTreeSet<NodeId>,
-    /// `[agencies]`: the CA keys of each agency, by which the node recognises the clients that a read permission names,
-    /// and tells agencies apart when it counts the copies of old blocks.
+    /// `[agencies]`: the CA keys of each agency, by which the node tells its peers' agencies apart
+    /// when it counts the copies of old blocks.
     pub agency_keys: BTreeSet<AgencyKey>,
     /// The folders of the groups' configuration files and ledgers (`[group]`).
     pub groups: GroupPaths,

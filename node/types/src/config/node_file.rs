@@ -110,8 +110,7 @@ fn sections(file: &mut FileVisitor<'_>, c: &mut NodeConfig, tls: &mut TlsKeys) -
                 "a governance account, a colon and the 64 hex digits of a key hash",
                 AgencyKey::parse,
             ),
-            "The CA keys of each agency, by which the node recognises the client certificates that the [read \
-             permission](../spec/governance.md#read) names, and tells agencies apart for `retention.copies`.",
+            "The CA keys of each agency, by which the node tells its peers' agencies apart for `retention.copies`.",
         )
     })?;
     file.section(&["group"], |s| groups(s, &mut c.groups))?;

@@ -78,6 +78,10 @@ pub trait Apply: Observe {
     /// Stores each object's last accepted spec, to be read back as [`Observed::accepted`].
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 
+    /// Stores the plan's records of client keys and revocations, to be read back as [`Observed::access`]. The record of an
+    /// agency that the plan lacks must stay, because its manifest may return.
+    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<(), Self::Error>;
+
     /// Stores each agency's gossiped bundle of public data, to be read back as [`Observed::bundles`]. The bundles take
     /// effect in the next round.
     fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>)
@@ -136,6 +140,7 @@ pub fn round<E: Edge>(
     plan.steps.retain(|step| edge.is_wanted(step));
     // Store the specs first, because files derived from them stay behind if a later step fails.
     edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;
+    edge.keep_access(&plan)?;
     let records = plan
         .desired
         .bundles

@@ -133,53 +133,44 @@ fn errors(outcomes: &Outcomes) -> impl Iterator<Item = (ObjectRef, Option<PlanEr
 /// Replaces an object's spec with its last accepted one. Returns `None`, and changes nothing, if the stored spec is
 /// missing or invalid.
 fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &ObjectRef) -> Option<()> {
-    let written = manifests.nodes.get(object.name()).map(|node| node.spec.deletion_policy);
-    let allows_eviction = manifests
-        .nodes
-        .get(object.name())
-        .is_some_and(|node| node.spec.allow_eviction);
+    let node = manifests.nodes.get(object.name()).map(|it| it.spec.clone());
     let agency = manifests.agencies.get(object.name()).map(|it| it.spec.clone());
-    let consortium = manifests.consortiums.get(object.name());
-    let confirmed_keys = consortium.map(|it| it.spec.confirmed_keys.clone());
-    let recipients = consortium.and_then(|it| Some(it.spec.backup.as_ref()?.recipients.clone()));
-    let console = consortium.and_then(|it| it.spec.console.clone());
-    let forced = consortium.and_then(|it| it.spec.force_revocations);
+    let consortium = manifests.consortiums.get(object.name()).map(|it| it.spec.clone());
     manifests
         .get_mut(object)?
         .restore_spec(observed.accepted.get(object)?)?;
-    // A request to retain the key and the ledger applies even if the rest of the manifest is invalid.
-    if let (ObjectRef::Node(name), Some(written @ (None | Some(DeletionPolicy::Retain)))) = (object, written) {
-        manifests.nodes.get_mut(name)?.spec.deletion_policy = written;
-    }
-    // A drain must not depend on the rest of the manifest either.
-    if let ObjectRef::Node(name) = object {
-        manifests.nodes.get_mut(name)?.spec.allow_eviction = allows_eviction;
-    }
-    // Nor must the revocation of a key or a token, or the replacement of the CA key.
-    if let (ObjectRef::Agency(name), Some(written)) = (object, agency) {
-        let spec = &mut manifests.agencies.get_mut(name)?.spec;
-        spec.ca_key = written.ca_key;
-        spec.client_keys = written.client_keys;
-        spec.revoked_keys = written.revoked_keys;
-        spec.tokens = written.tokens;
-    }
-    // Nor must the removal of a person from the shared web console.
-    if let ObjectRef::Consortium(name) = object {
-        manifests.consortiums.get_mut(name)?.spec.console = console;
-    }
-    // Nor must taking back a forced revocation, which may have stopped a group.
-    if let ObjectRef::Consortium(name) = object {
-        manifests.consortiums.get_mut(name)?.spec.force_revocations = forced;
-    }
-    // Nor must the confirmation of a partner's new CA key, which a forged stored spec must not supply either.
-    if let ObjectRef::Consortium(name) = object {
-        manifests.consortiums.get_mut(name)?.spec.confirmed_keys = confirmed_keys?;
-    }
-    // Recipients can read every key, so they never come from a stored spec, which a writer of ConfigMaps could forge.
-    if let ObjectRef::Consortium(name) = object {
-        let backup = &mut manifests.consortiums.get_mut(name)?.spec.backup;
-        let stored = backup.take().zip(recipients);
-        *backup = stored.map(|(stored, recipients)| ConsortiumBackup { recipients, ..stored });
+    // The following fields apply as they are written, even if the rest of the manifest is invalid.
+    match object {
+        ObjectRef::Node(name) => {
+            let written = node?;
+            let spec = &mut manifests.nodes.get_mut(name)?.spec;
+            // A request to retain the key and the ledger, and a drain, must not depend on other fields.
+            if matches!(written.deletion_policy, None | Some(DeletionPolicy::Retain)) {
+                spec.deletion_policy = written.deletion_policy;
+            }
+            spec.allow_eviction = written.allow_eviction;
+        }
+        ObjectRef::Agency(name) => {
+            let written = agency?;
+            let spec = &mut manifests.agencies.get_mut(name)?.spec;
+            // Nor must the revocation of a key or a token, or the replacement of the CA key.
+            spec.ca_key = written.ca_key;
+            spec.client_keys = written.client_keys;
+            spec.revoked_keys = written.revoked_keys;
+            spec.tokens = written.tokens;
+        }
+        ObjectRef::Consortium(name) => {
+            let written = consortium?;
+            let spec = &mut manifests.consortiums.get_mut(name)?.spec;
+            // Nor must removing a person from the shared web console, or taking back a forced revocation.
+            spec.console = written.console;
+            spec.force_revocations = written.force_revocations;
+            // Partners' keys and the readers of backups never come from a stored spec, which a writer of ConfigMaps could forge.
+            spec.confirmed_keys = written.confirmed_keys;
+            let stored = spec.backup.take().zip(written.backup.map(|it| it.recipients));
+            spec.backup = stored.map(|(stored, recipients)| ConsortiumBackup { recipients, ..stored });
+        }
+        ObjectRef::Group(_) | ObjectRef::Bridge(_) => {}
     }
     Some(())
 }

@@ -140,8 +140,7 @@ pub struct Observed {
     pub problems: BTreeMap<NodeName, PodProblem>,
     /// The last accepted spec of each object, as JSON. It stays in force if the manifest is edited into an invalid one.
     pub accepted: BTreeMap<ObjectRef, String>,
-    /// Each local agency's record of client keys and revocations. An edge whose statuses last as long as its keys may
-    /// leave this empty, because the Agency's status has a copy.
+    /// Each local agency's record of client keys and revocations. If one is missing, the copy in the Agency's status is used.
     pub access: BTreeMap<AgencyName, althing_crds::v1alpha1::AccessRecord>,
     /// Each agency's gossiped certificates and addresses, as the stored text of a [`crate::exchange::bundle_gossip::Record`].
     pub bundles: BTreeMap<AgencyName, String>,

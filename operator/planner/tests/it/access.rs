@@ -205,8 +205,7 @@ fn old_secret_readmits_no_key_even_after_the_manifest_is_reverted() {
 #[test]
 fn record_outlasts_the_status() {
     let mut scene = Scene::new();
-    let plan = scene.declare(&json!({"tokens": {"revoked": ["subject/thief"]}}));
-    scene.edge.observed.access = plan.desired.access;
+    scene.declare(&json!({"tokens": {"revoked": ["subject/thief"]}}));
     scene.edge.observed.statuses.clear();
     scene.declare(&json!({}));
     assert_eq!(json!(scene.policy().tokens.revoked), json!(["subject/thief"]));
@@ -310,4 +309,26 @@ fn revocation_is_in_sync_only_when_every_running_node_has_confirmed_it() {
     assert_eq!(reason_with(None), Reason::RevocationUnconfirmed);
     assert_eq!(reason_with(Some(new)), Reason::InSync);
     assert_eq!(reason_with(None), Reason::InSync, "a later restart undoes nothing");
+}
+
+#[test]
+fn registrar_can_revoke_the_key_of_the_chain_keys_signer() {
+    if crate::support::edition() == althing_types::genesis::Cryptography::Sm {
+        return;
+    }
+    let mut scene = Scene::new();
+    let hsm =
+        json!({"uri": "pkcs11:token=trade?module-path=/b.so", "secretName": "pin", "image": "localhost/signer:1"});
+    scene.all = changed(&scene.all, "trade", |namespace| {
+        namespace.consortiums.get_mut("trade").unwrap().spec.hsm = serde_json::from_value(hsm.clone()).unwrap();
+    });
+    let plan = scene.declare(&json!({}));
+    let signer = "signer/consortium.trade";
+    let stolen = scene.hash(signer);
+    assert_eq!(
+        agency(&plan).details.access.as_ref().unwrap().keys[signer],
+        stolen.to_string()
+    );
+    scene.declare(&json!({"revokedKeys": [stolen]}));
+    assert_ne!(scene.hash(signer), stolen);
 }

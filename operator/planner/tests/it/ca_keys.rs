@@ -208,7 +208,9 @@ fn key_is_replaced_again_and_an_earlier_confirmation_does_not_undo_that() {
     let (mut a, mut b) = acquainted();
     let (first, second) = replace(&mut a, &mut b);
     let of_second_key = b.edge.observed.bundles["b"].clone();
-    let (third, request) = b.raise(5);
+    assert_eq!(b.raise(999).0, second, "no number can be skipped");
+    assert!(b.notes("Agency/b").contains("accepted: 3, the next unused number"));
+    let (third, request) = b.raise(3);
     a.confirm("b", &[&first, &second, &third], Some(&request));
     gossip(&mut a, &mut b);
     assert_eq!([a.key_of("b"), b.issuer_of("b-0")], [third.as_str(); 2]);

@@ -253,6 +253,11 @@ impl PlaceNodes for MemoryEdge {
 }
 
 impl Apply for MemoryEdge {
+    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<(), MemoryError> {
+        self.observed.access.extend(plan.desired.access.clone());
+        Ok(())
+    }
+
     fn keep_accepted(&mut self, _: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), MemoryError> {
         self.observed.accepted = specs.clone();
         Ok(())

@@ -599,7 +599,8 @@ fn an_external_node_is_not_lowered_and_its_peers_are_told_of_it() {
     fixture.observed.statuses.clear();
     fixture.converge();
     let children = fixture.children();
-    assert!(children.iter().all(|child| !child.name.starts_with("node-5")));
+    let names = children.iter().map(|child| child.name.as_str());
+    assert_eq!(Vec::from_iter(names.filter(|name| name.starts_with("node-5"))), [""; 0]);
     let config = fixture.child(ChildKind::ConfigMap, "node-0-config");
     assert!(
         config.body["data"]["nodes.json"]

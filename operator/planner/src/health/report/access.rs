@@ -2,7 +2,8 @@
 
 use super::StatusContext;
 use crate::health::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, abridge_list};
-use crate::name::{AgencyName, SignerName};
+use crate::kinds::agency::clients::unconfirmed_nodes;
+use crate::name::AgencyName;
 use crate::plan::ProcessState;
 use crate::plan::signer::ObservedSigner;
 
@@ -24,18 +25,16 @@ impl StatusContext<'_> {
             before.is_some_and(|it| it.details.access_digest == Some(digest) && it.is(ConditionType::InSync));
         let running = observed.processes.iter();
         let running = running.filter(|(_, it)| it.process.agency == *name && it.state != ProcessState::Stopped);
-        let unconfirmed = running
-            .map(|(node, _)| node)
-            .filter(|node| match observed.reports.get(*node) {
-                Some(report) => report.access_digest != Some(digest),
-                None => !was_confirmed,
-            });
-        let mut unconfirmed = abridge_list(Vec::from_iter(unconfirmed).into_iter());
-        if let Some(ObservedSigner::Running {
-            has_outdated_pod: true, ..
-        }) = observed.signers.get(&SignerName::of_agency(name))
-        {
-            unconfirmed.push("a pod of the signer".to_owned());
+        let reports = running.map(|(node, _)| (node, observed.reports.get(node)));
+        let reports = reports.filter(|(_, report)| report.is_some() || !was_confirmed);
+        let mut unconfirmed = abridge_list(unconfirmed_nodes(digest, reports).into_iter());
+        for signer in self.ctx.manifests.signers_beside(name) {
+            if let Some(ObservedSigner::Running {
+                has_outdated_pod: true, ..
+            }) = observed.signers.get(&signer)
+            {
+                unconfirmed.push(format!("a pod of the signer of {signer}"));
+            }
         }
         let (status, reason, text) = if unconfirmed.is_empty() {
             let text = "every running node refuses the revoked keys and tokens";

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use althing_types::NodeId;
 
 use crate::health::status::ObjectRef;
-use crate::kinds::Context;
+use crate::kinds::{Context, PlanError};
 use crate::manifest::NamespaceManifests;
 use crate::name::AgencyName;
 use crate::pki::inspect;
@@ -70,11 +70,23 @@ impl Context<'_> {
 
     /// Returns the identity of the key that is to replace the agency's present CA key, if there is a replacement.
     pub(crate) fn next_agency_ca(&self, agency: &AgencyName) -> Option<Identity> {
-        let newest = stored(&self.observed.identities, agency).next_back();
-        let newest = newest
-            .map_or(1, |(number, _)| number)
-            .max(self.declared_ca_number(agency));
+        let newest = self.newest_ca_number(agency);
+        let is_raised = self.declared_ca_number(agency).checked_sub(1) == Some(newest);
+        let newest = newest + u16::from(is_raised);
         (newest > self.ca_number(agency)).then(|| Identity::agency_ca(agency, newest))
+    }
+
+    fn newest_ca_number(&self, agency: &AgencyName) -> u16 {
+        let newest = stored(&self.observed.identities, agency).next_back();
+        newest.map_or(1, |(number, _)| number).max(self.ca_number(agency))
+    }
+
+    /// Returns the error to report if `spec.caKey` skips a number. Such a value has no effect, so that nobody can use up
+    /// all numbers with one edit.
+    pub(crate) fn skipped_ca_number(&self, agency: &AgencyName) -> Option<PlanError> {
+        let declared = self.declared_ca_number(agency);
+        let next = self.newest_ca_number(agency).saturating_add(1);
+        (declared > next).then(|| PlanError::field("spec.caKey", declared, &format!("{next}, the next unused number")))
     }
 
     /// Returns whether `identity` is an agency's CA key that a later one has replaced.

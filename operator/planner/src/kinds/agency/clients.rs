@@ -1,13 +1,14 @@
 //! Plans who may use a local agency's nodes: the keys and certificates of its clients, and the nodes' access policy.
 //!
-//! Nothing here depends on the Consortium, on the agency's CA certificate or on an HSM. A revocation therefore reaches the
+//! Nothing here waits for the Consortium, for the agency's CA certificate or for an HSM. A revocation therefore reaches the
 //! nodes whatever else is waiting (ADR 0122).
 
 use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{AccessRecord, AgencySpec};
 use althing_types::access::AccessPolicy;
-use althing_types::{Address, AgencyKeyHash, NodeId};
+use althing_types::status::NodeStatus;
+use althing_types::{Address, AgencyKeyHash, B256};
 
 use super::plan::Orders;
 use super::{revoked, tokens};
@@ -15,7 +16,7 @@ use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate};
 use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError, edition};
-use crate::name::{AgencyName, SignerName};
+use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role, inspect};
 use crate::plan::{Identity, KeyReplacement, KeyState};
 
@@ -47,9 +48,7 @@ pub fn plan(
     let [authority, sdk, admin] =
         [Identity::ClientAuthority, Identity::Sdk, Identity::Admin].map(|kind| kind(name.clone()));
     let mut identities = vec![authority.clone(), sdk.clone(), admin.clone()];
-    if spec.hsm.is_some() {
-        identities.push(Identity::Signer(SignerName::of_agency(name)));
-    }
+    identities.extend(ctx.manifests.signers_beside(name).map(Identity::Signer));
     let stored = |identity: &Identity| ctx.identity(identity)?.key.public().copied();
     let hash = |identity: &Identity| Some(inspect::key_hash(&stored(identity)?.point()?).to_string());
     let found = identities.iter().map(|identity| (identity.to_string(), hash(identity)));
@@ -96,11 +95,16 @@ pub fn plan(
     let leaves =
         [(&sdk, Role::Sdk), (&admin, Role::Admin)].map(|(subject, role)| certify(subject, role, Some(&root)).err());
 
-    let token_key: Option<NodeId> = if is_revoked(&admin) {
-        None
-    } else {
-        stored(&admin).and_then(|key| key.node_id())
-    };
+    // The certificate has the key too, so that a Secret which is missing for a while invalidates no token.
+    let certified = ctx
+        .identity(&admin)
+        .and_then(|it| inspect::first(it.certificate.as_deref()?).ok()?.public_key);
+    let current = accepted(&record, &admin, &[]);
+    let mut candidates = stored(&admin)
+        .and_then(|key| key.node_id())
+        .into_iter()
+        .chain(certified);
+    let token_key = candidates.find(|key| current.contains(&inspect::key_hash(key)));
     let account = account.or_else(|| status?.governance_account);
     let (tokens, token_fault) = account
         .map(|account| tokens::policy(ctx, name, (account, token_key), &record.revoked_tokens))
@@ -121,6 +125,16 @@ pub fn plan(
         policy,
         record,
     }
+}
+
+/// Returns those of an agency's `running` nodes that have not reported the access policy with this `digest`. Each node comes
+/// with its report, or with `None` if it has not answered.
+pub fn unconfirmed_nodes<'a>(
+    digest: B256,
+    running: impl Iterator<Item = (&'a NodeName, Option<&'a NodeStatus>)>,
+) -> Vec<&'a NodeName> {
+    let behind = running.filter(|(_, report)| report.and_then(|it| it.access_digest) != Some(digest));
+    behind.map(|(node, _)| node).collect()
 }
 
 /// Returns the reason why something waits for the successor of the key of `identity`.

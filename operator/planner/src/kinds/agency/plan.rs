@@ -78,6 +78,7 @@ pub fn plan(
             let chain = chain_of(agency, chains)?;
             let replacement =
                 replacement::plan_next_key(ctx, agency, chain, keys.governance_account, answer.as_ref(), orders);
+            let replacement = ctx.skipped_ca_number(&agency.name).or(replacement);
             let answer = replacement::answer_for(ctx, &keys.agency.identity, answer.as_ref());
             let (certificate, keyless) =
                 match own_certificate(ctx, agency, chain, &keys.agency, answer.as_ref(), orders) {
