@@ -8,6 +8,7 @@ use std::path::Path;
 use std::pin::Pin;
 use std::time::Duration;
 
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::pki::PrivateKey;
@@ -151,6 +152,11 @@ pub trait Backend: Send + Sync {
 
     /// Reads the objects that have been applied to the namespace, with their statuses. A new namespace has none.
     fn applied(&self) -> Pending<'_, NamespaceManifests>;
+
+    /// Lists the places of the stored private keys, each with the object that the key belongs to, whether or not it exists.
+    fn stored_keys(&self) -> Pending<'_, Vec<(String, ObjectRef)>> {
+        Box::pin(async { Ok(vec![]) })
+    }
 
     /// Asks the platform to update the files of an agency's running nodes now, if it would otherwise do so later. A
     /// failure is ignored, because it only costs time.

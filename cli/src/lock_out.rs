@@ -19,6 +19,7 @@ use althing_planner::name::{AgencyName, NodeName};
 use althing_planner::plan::Identity;
 use anyhow::{Context, ensure};
 use clap::Args;
+use jiff::Timestamp;
 use serde::Serialize;
 use serde_json::json;
 
@@ -34,11 +35,8 @@ use crate::vote::void_earlier_votes;
 /// How long voiding the votes is retried. A signer with a new key may need some of that time to log in to its HSM.
 const VOTES_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The annotation on an Agency that says whether its last lock-out is [`STARTED`] or [`COMPLETE`]. It is written together
-/// with the revoked keys, so `--resume` cannot mistake an earlier revocation for a lock-out.
-const STAGE: &[&str] = &["metadata", "annotations", "althing.dev/lock-out"];
-const STARTED: &str = "started";
-const COMPLETE: &str = "complete";
+/// The annotation on an Agency that has the value of `spec.lockOut` once that lock-out is complete.
+const COMPLETED: &str = "althing.dev/completed-lock-out";
 
 /// The arguments of `lock-out`.
 #[derive(Debug, Args)]
@@ -88,47 +86,22 @@ pub async fn run<F: Args>(
         "repeat this command with --resume{}",
         if args.resume { "" } else { " in place of --yes" }
     );
-    let agency = applied.agencies.get(&name);
-    let record = agency.and_then(|it| it.status.as_ref()?.access.as_ref());
-    let (agency, record) = agency.zip(record).with_context(|| {
-        format!(
-            "Agency {name} has no keys in namespace {} yet, or its status does not show them",
-            applied.namespace
-        )
-    })?;
     ensure!(
         args.yes || args.resume,
         "this revokes all client keys and tokens of {name} for good, and its applications are refused until they get new ones. To go \
          ahead, add --yes"
     );
-    ensure!(
-        !args.resume || manifest.annotations.get(STAGE[2]).is_some_and(|it| it == STARTED),
-        "nothing was done, because the manifest of Agency {name} shows no unfinished lock-out. To start one, give --yes in place of --resume"
-    );
     let mut report = Report::default();
-    let mut stolen = manifest.spec.revoked_keys.clone();
-    if !args.resume {
-        stolen = keys_to_revoke(record, &manifest);
-        let mut fields = vec![(STAGE, json!(STARTED)), (&["spec", "revokedKeys"], json!(stolen))];
-        if manifest.spec.client_keys.is_some() {
-            fields.push((&["spec", "clientKeys"], json!({})));
-        }
-        let written = manifest.change(&*backend, &fields).await;
-        report
-            .written
-            .extend(written.context("the lock-out is NOT complete. Correct the following, and repeat this command")?);
-        if common.no_apply {
-            report.next.push(format!(
-                "Nothing is locked out yet. Have the manifest applied, and then {resume}."
-            ));
-            return report.show(format).map(|()| true);
-        }
+    let id = start(&*backend, args, &mut manifest, &mut report).await?;
+    if common.no_apply && !args.resume {
+        let next = format!("Nothing is locked out yet. Have the manifest applied, and then {resume}.");
+        report.next.push(next);
+        return report.show(format).map(|()| true);
     }
 
     let timeout = Duration::from_secs(common.timeout);
     let is_replaced = |record: &AccessRecord| {
-        let is_revoked = |hash| record.revoked_keys.contains(hash);
-        stolen.iter().all(is_revoked) && !record.keys.values().any(is_revoked)
+        record.lock_outs.contains(&id) && !record.keys.values().any(|hash| record.revoked_keys.contains(hash))
     };
     let nodes = confirm(&*backend, &name, timeout, is_replaced).await;
     let nodes = nodes.context(format!(
@@ -147,9 +120,16 @@ pub async fn run<F: Args>(
 
     let are_votes_void = void_votes(&StatusClient::new(Arc::clone(&backend)), &name, &mut report).await;
 
+    // The status is read again, because only now does it account for every stored key.
+    let applied = backend.applied().await?;
+    let agency = applied.agencies.get(&name).context("the Agency has disappeared")?;
+    let ca_key = agency.status.as_ref().and_then(|it| it.unused_ca_key);
     let fields = [
-        (STAGE, json!(COMPLETE)),
-        (&["spec", "caKey"], json!(unused_ca_key(agency))),
+        (["metadata", "annotations", COMPLETED].as_slice(), json!(id)),
+        (
+            &["spec", "caKey"],
+            json!(ca_key.context("the Agency's status has no unusedCaKey")?),
+        ),
     ];
     let written = manifest.change(&*backend, &fields).await;
     let is_complete = are_votes_void && written.is_ok();
@@ -160,32 +140,71 @@ pub async fn run<F: Args>(
             report.next.extend(common.no_apply.then(|| apply.to_owned()));
         }
         Err(error) => report.next.push(format!(
-            "The CA key is not being replaced yet: {}. Correct that, and apply the manifest with a raised spec.caKey.",
+            "The CA key is not being replaced yet: {}. Correct that and apply the manifest. If the intruder may have put a key \
+             into the HSM, raise spec.caKey once more to skip it.",
             crate::describe_error(&error)
         )),
     }
     report
         .next
-        .extend(own_steps(agency, &name, backend.platform(), &command));
+        .extend(own_steps(&applied, agency, &name, backend.platform(), &command));
+    report.next.extend(keys_without_owner(&*backend, &applied).await);
     report.needs_partners = partner_steps(&applied, agency, &name);
     report.show(format).map(|()| is_complete)
 }
 
-/// Returns the new value of `spec.revokedKeys`: its present entries, and every key that is in use or that the folder lists.
-fn keys_to_revoke(record: &AccessRecord, manifest: &AgencyManifest) -> Vec<String> {
-    let listed = manifest.spec.client_keys.iter();
-    let listed = listed.flat_map(|it| it.administrators.iter().chain(&it.applications));
-    let in_use = record.keys.values().chain(&record.listed_keys).chain(listed);
-    let mut seen = BTreeSet::new();
-    let all = manifest.spec.revoked_keys.iter().chain(in_use);
-    all.filter(|hash| seen.insert(*hash)).cloned().collect()
+/// Writes a new `spec.lockOut` into the manifest, or finds the unfinished one, and applies the Agency. Returns that value.
+async fn start(
+    backend: &dyn Backend,
+    args: &LockOutArgs,
+    manifest: &mut AgencyManifest,
+    report: &mut Report,
+) -> anyhow::Result<String> {
+    let mut fields: Vec<(&[&str], _)> = vec![];
+    let id = if args.resume {
+        let written = manifest.spec.lock_out.clone();
+        let unfinished = written.filter(|id| manifest.annotations.get(COMPLETED) != Some(id));
+        unfinished.with_context(|| {
+            format!(
+                "nothing was done, because the manifest of Agency {} has no unfinished lock-out. To start one, give --yes in place of --resume",
+                manifest.name
+            )
+        })?
+    } else {
+        let id = Timestamp::now().to_string();
+        fields.push((&["spec", "lockOut"], json!(id)));
+        if manifest.spec.client_keys.is_some() {
+            fields.push((&["spec", "clientKeys"], json!({})));
+        }
+        id
+    };
+    let written = manifest.change(backend, &fields).await;
+    let written = written.context("the lock-out is NOT complete. Correct the following, and repeat this command")?;
+    report.written.extend(written);
+    Ok(id)
 }
 
-/// Returns a number above those of all the agency's CA keys. The intruder may know any stored key, even one that has no
-/// certificate yet.
-fn unused_ca_key(agency: &Agency) -> i64 {
-    let numbers = agency.status.iter().flat_map(|it| [it.ca_key, it.next_ca_key]);
-    numbers.flatten().max().unwrap_or(1) + 1
+/// Returns a step for the keys whose objects do not exist. The operator would use them for a new object of that name.
+async fn keys_without_owner(backend: &dyn Backend, applied: &NamespaceManifests) -> Option<String> {
+    let stored = match backend.stored_keys().await {
+        Ok(stored) => stored,
+        Err(error) => {
+            return Some(format!(
+                "Look for keys that the intruder has added; listing them failed: {error:#}."
+            ));
+        }
+    };
+    let unused = stored
+        .into_iter()
+        .filter(|(_, owner)| applied.get(owner).is_none_or(|it| it.is_external()));
+    let unused: Vec<_> = unused.map(|(place, _)| place).collect();
+    (!unused.is_empty()).then(|| {
+        format!(
+            "Delete these keys, or never use their names. No manifest owns them, and the intruder may have put them there for a Node or \
+             Agency that you declare later: {}.",
+            unused.join(", ")
+        )
+    })
 }
 
 /// Voids the agency's earlier votes in all its groups, and adds the result to `report`. Returns whether all are void.
@@ -220,7 +239,13 @@ async fn void_votes(client: &StatusClient, agency: &AgencyName, report: &mut Rep
 }
 
 /// Lists what the agency must still do by itself.
-fn own_steps(agency: &Agency, name: &AgencyName, platform: Platform, command: &dyn Fn(&str) -> String) -> Vec<String> {
+fn own_steps(
+    applied: &NamespaceManifests,
+    agency: &Agency,
+    name: &AgencyName,
+    platform: Platform,
+    command: &dyn Fn(&str) -> String,
+) -> Vec<String> {
     let trust = match platform {
         Platform::Machine => String::new(),
         Platform::Cluster => format!(" Clients with a token also need the new ca.crt from the Secret {name}-sdk."),
@@ -230,6 +255,19 @@ fn own_steps(agency: &Agency, name: &AgencyName, platform: Platform, command: &d
         command(&format!("sdk {name} --out DIR")),
         command(&format!("token create SUBJECT --as {name}"))
     )];
+    for (group, manifest) in &applied.groups {
+        let mut settings = manifest.spec.local.iter().flat_map(|it| it.settings.keys());
+        if settings.any(|key| key.starts_with("sdk_allowlist.")) {
+            steps.push(format!(
+                "Put the new public keys of your applications into the sdk_allowlist of Group {group}."
+            ));
+        }
+    }
+    steps.push(format!(
+        "The intruder can have given rights to accounts of his own. In each group, check your lists for send and deploy ({}), and the \
+         managers of your contracts.",
+        command(&format!("console listPermittedAccounts send {name}"))
+    ));
     let tokens = agency.spec.tokens.clone().unwrap_or_default();
     let issuers = tokens.issuers.iter().map(|it| it.url.clone());
     let accounts = tokens

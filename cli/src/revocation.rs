@@ -97,7 +97,8 @@ pub(crate) fn own_agency(manifests: &NamespaceManifests, wanted: Option<&str>) -
         ),
         (None, [only]) => Ok((*only).to_owned()),
         (Some(wanted), _) if own.contains(&wanted) => Ok(wanted.to_owned()),
-        _ => bail!("give --as with one of your agencies: {}", own.join(", ")),
+        (None, _) => bail!("give --as with one of your agencies: {}", own.join(", ")),
+        (Some(_), _) => bail!("name one of your agencies: {}", own.join(", ")),
     }
 }
 
@@ -185,7 +186,7 @@ pub(crate) async fn confirm(
         };
         if start.elapsed() > timeout {
             break Err(anyhow::anyhow!(
-                "the revocation is NOT complete: {missing}. It stays in the manifest; doctor shows what holds it up, and a node that \
+                "{missing}. The revocation is NOT in force everywhere, but stays in the manifest; doctor shows what holds it up, and a node that \
                  cannot confirm it must be stopped"
             ));
         }

@@ -70,7 +70,7 @@ spec:
                 type: string
               caKey:
                 description: |-
-                  The number of the agency's CA key. Defaults to 1. Raising it generates a new key, which replaces the present one
+                  The number of the agency's CA key. Defaults to 1. Raising it to `status.unusedCaKey` generates a new key, which replaces the present one
                   as soon as the registrar has certified it. Lowering it has no effect.
                 format: int64
                 maximum: 999.0
@@ -256,6 +256,14 @@ spec:
                   The default container image of the agency's nodes. It overrides the Consortium's image, and a Node can override
                   it. Ignored by `althing up`.
                 maxLength: 512
+                minLength: 1
+                nullable: true
+                type: string
+              lockOut:
+                description: |-
+                  The name of the last lock-out of an intruder, which the command `lock-out` sets to the time. A new value revokes
+                  and replaces all keys between the agency's nodes and their clients, and those of the signers.
+                maxLength: 64
                 minLength: 1
                 nullable: true
                 type: string
@@ -539,7 +547,7 @@ spec:
                     type: array
                   sequence:
                     description: |-
-                      An entry that is removed from `revoked` stays in force until this number is raised, so that reverting the manifest
+                      An entry that is removed from `revoked` stays in force until this number is raised by one, so that reverting the manifest
                       readmits nobody. Defaults to 0.
                     format: int64
                     maximum: 1000000.0
@@ -605,8 +613,8 @@ spec:
               rule: "!has(self.external) || !(has(self.image) || has(self.suspend))"
             - message: "spec.external excludes spec.template: another company does not choose this cluster's metadata"
               rule: "!has(self.external) || !has(self.template)"
-            - message: "spec.external excludes spec.clientKeys and spec.revokedKeys: they apply only to a local agency"
-              rule: "!has(self.external) || !(has(self.clientKeys) || has(self.revokedKeys))"
+            - message: "spec.external excludes spec.clientKeys, spec.revokedKeys and spec.lockOut: they apply only to a local agency"
+              rule: "!has(self.external) || !(has(self.clientKeys) || has(self.revokedKeys) || has(self.lockOut))"
             - message: "spec.external excludes spec.tokens: it applies only to a local agency"
               rule: "!has(self.external) || !has(self.tokens)"
             - message: "spec.external excludes spec.caKey: confirm a partner's new key with bundle import --new-key"
@@ -629,7 +637,7 @@ spec:
                     description: >-
                       The hash of each key that `spec.revokedKeys` can replace, by the key's name,
                       such as `admin/bank`.
-                    maxProperties: 4
+                    maxProperties: 5
                     type: object
                   listedKeys:
                     description: The keys in `spec.clientKeys` that the nodes accept.
@@ -637,6 +645,13 @@ spec:
                       maxLength: 64
                       type: string
                     maxItems: 144
+                    type: array
+                  lockOuts:
+                    description: The values of `spec.lockOut` that have taken effect, oldest first.
+                    items:
+                      maxLength: 64
+                      type: string
+                    maxItems: 32
                     type: array
                   revokedKeys:
                     description: The hashes of the keys that have been revoked or replaced, oldest first.
@@ -654,7 +669,7 @@ spec:
                     type: array
                   tokenSequence:
                     default: 0
-                    description: The highest value that `spec.tokens.sequence` has had.
+                    description: The highest value of `spec.tokens.sequence` that has taken effect.
                     format: int64
                     type: integer
                 type: object
@@ -847,6 +862,11 @@ spec:
                 maxLength: 4096
                 nullable: true
                 type: string
+              unusedCaKey:
+                description: "The value of `spec.caKey` that generates a new key: the lowest later number under which no key is stored."
+                format: int64
+                nullable: true
+                type: integer
             type: object
         required:
         - spec

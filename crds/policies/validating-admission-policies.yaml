@@ -626,6 +626,11 @@ spec:
       spec.revokedKeys decides about trust or votes. Setting, changing or deleting it
       needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?lockOut) == (oldObject == null ? optional.none() : oldObject.spec.?lockOut) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.lockOut decides about trust or votes. Setting, changing or deleting it
+      needs the right to patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

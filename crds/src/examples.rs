@@ -54,6 +54,7 @@ pub fn agency() -> Agency {
         suspend: false,
         client_keys: None,
         revoked_keys: vec![],
+        lock_out: None,
         tokens: None,
         hsm: None,
     };
@@ -83,6 +84,7 @@ pub fn external_agency() -> Agency {
         suspend: false,
         client_keys: None,
         revoked_keys: vec![],
+        lock_out: None,
         tokens: None,
         hsm: None,
     };

@@ -57,6 +57,7 @@ const GUARDS: [FieldGuard; 10] = [
             "tokens",
             "clientKeys",
             "revokedKeys",
+            "lockOut",
         ],
         only_value: None,
         right: GOVERNANCE,

@@ -288,6 +288,13 @@ pub fn key_secret(identity: &Identity) -> String {
     }
 }
 
+/// Returns whether one of the operator's Secrets holds a private key, judging by its name.
+pub fn is_key_secret(name: &str) -> bool {
+    // Later chain keys and CA keys have their number after a dot, as in `demo-chain-key.2`.
+    let name = name.trim_end_matches(|it: char| it.is_ascii_digit() || it == '.');
+    name.ends_with("-key") || name.ends_with("-governance")
+}
+
 /// Returns the identity whose key is in the Secret of this name, if that is a CA key which replaces an agency's first.
 pub fn replacement_ca(secret: &str) -> Option<Identity> {
     let (agency, number) = secret.rsplit_once("-ca-key.")?;

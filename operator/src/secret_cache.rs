@@ -213,9 +213,7 @@ fn is_certificate(entry: &Entry) -> bool {
     if entry.name == BACKUP_SECRET {
         return false;
     }
-    // Later chain keys and CA keys have their generation after a dot, as in `demo-chain-key.2`.
-    let name = entry.name.split_once('.').map_or(entry.name.as_str(), |(name, _)| name);
-    secret_metadata.labels.contains_key(label::OWNER) && !name.ends_with("-key") && !name.ends_with("-governance")
+    secret_metadata.labels.contains_key(label::OWNER) && !crate::names::is_key_secret(&entry.name)
 }
 
 fn is_labelled(secret: &Secret, identity: &Identity) -> bool {

@@ -1,4 +1,4 @@
-//! Applies the manifests of the commands that create or join a consortium, such as `init`, by server-side apply.
+//! Applies the manifests of the commands that create or join a consortium, such as `init`, and of revocations, by server-side apply.
 
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
 use anyhow::{Context, anyhow};
@@ -11,8 +11,8 @@ use crate::snapshot::describe_api_error;
 
 /// Applies the objects, after a dry run of all of them.
 ///
-/// Conflicts are not forced: if another field manager has set a field to a different value, the user must resolve that.
-pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value]) -> anyhow::Result<()> {
+/// If another field manager has set a field to a different value, that is an error unless `force` is set.
+pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value], force: bool) -> anyhow::Result<()> {
     let kinds = [
         ApiResource::erase::<Consortium>(&()),
         ApiResource::erase::<Agency>(&()),
@@ -31,6 +31,7 @@ pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value]) -
             let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, kind);
             let mut params = PatchParams::apply(FIELD_MANAGER);
             params.dry_run = dry_run;
+            params.force = force;
             api.patch(name, &params, &Patch::Apply(object)).await.map_err(|error| {
                 let kind = &kind.kind;
                 let why = describe_api_error(&error);

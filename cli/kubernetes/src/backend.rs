@@ -490,6 +490,26 @@ impl Backend for ClusterBackend {
         })
     }
 
+    fn stored_keys(&self) -> Pending<'_, Vec<(String, althing_planner::health::status::ObjectRef)>> {
+        Box::pin(async move {
+            let labelled = kube::api::ListParams::default().labels(names::label::OWNER);
+            let secrets = self
+                .api::<k8s_openapi::api::core::v1::Secret>()
+                .list_metadata(&labelled)
+                .await?;
+            let keys = secrets.into_iter().filter_map(|secret| {
+                let name = secret.metadata.name.filter(|name| names::is_key_secret(name))?;
+                let labels = secret.metadata.labels?;
+                let [kind, owner] = [names::label::KIND, names::label::OWNER].map(|label| labels.get(label));
+                Some((
+                    format!("Secret {name}"),
+                    althing_planner::health::status::ObjectRef::new(kind?, owner?)?,
+                ))
+            });
+            Ok(keys.collect())
+        })
+    }
+
     fn refresh_files<'a>(&'a self, agency: &'a AgencyName) -> LocalBoxFuture<'a, ()> {
         Box::pin(async move {
             // The kubelet updates a pod's volumes about once a minute, and whenever the pod changes.
@@ -508,7 +528,17 @@ impl Backend for ClusterBackend {
     }
 
     fn apply<'a>(&'a self, _: &'a Path, objects: &'a [Value], _: bool) -> LocalBoxFuture<'a, anyhow::Result<()>> {
-        Box::pin(crate::apply::apply(&self.client, self.namespace(), objects))
+        Box::pin(crate::apply::apply(&self.client, self.namespace(), objects, false))
+    }
+
+    fn apply_agency<'a>(&'a self, _: &'a Path, agency: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        // An intruder, or a GitOps controller, may have set the same fields, and that must not stop a revocation.
+        Box::pin(crate::apply::apply(
+            &self.client,
+            self.namespace(),
+            std::slice::from_ref(agency),
+            true,
+        ))
     }
 }
 

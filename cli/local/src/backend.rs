@@ -174,6 +174,14 @@ impl Backend for LocalBackend {
         })
     }
 
+    fn stored_keys(&self) -> Pending<'_, Vec<(String, althing_planner::health::status::ObjectRef)>> {
+        Box::pin(async move {
+            let keys = self.local.stored_keys(&self.namespace)?;
+            let place = |identity| self.local.layout().key(&self.namespace, identity).display().to_string();
+            Ok(keys.iter().map(|identity| (place(identity), identity.into())).collect())
+        })
+    }
+
     fn apply_agency<'a>(&'a self, _: &'a Path, agency: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async move {
             let (settings, timeout) = self.apply.as_ref().context("this command cannot apply manifests")?;

@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use althing_types::AgencyKeyHash;
 use clap::Args;
 
+use super::new_key::NewKey;
 use crate::phrase::Phrase;
 
 /// Arguments of `bundle export`.
@@ -54,6 +54,6 @@ pub struct ImportArgs {
     #[arg(long = "phrase", value_name = "DIGITS")]
     pub phrases: Vec<Phrase>,
     /// Confirm that an agency has replaced its CA key, by the hash that it read out to you; may be given several times
-    #[arg(long = "new-key", value_name = "HASH")]
-    pub new_keys: Vec<AgencyKeyHash>,
+    #[arg(long = "new-key", value_name = "AGENCY=HASH")]
+    pub new_keys: Vec<NewKey>,
 }

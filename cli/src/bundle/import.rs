@@ -34,11 +34,11 @@ pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Res
     let before = known;
     let mut known = known.clone();
     let mut consortiums = BTreeSet::new();
-    for hash in &args.new_keys {
+    for key in &args.new_keys {
         let objects = bundle.namespaces.get_mut(&known.namespace);
         let objects =
             objects.with_context(|| format!("the bundle has nothing for the namespace {}", known.namespace))?;
-        consortiums.insert(confirm(&mut known, objects, *hash)?);
+        consortiums.insert(confirm(&mut known, objects, key)?);
     }
     let known = &known;
     let context = ImportContext {

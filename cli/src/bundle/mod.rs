@@ -20,7 +20,8 @@ pub mod inspect;
 mod new_key;
 mod public_data;
 mod read;
+pub mod revocations;
 
 pub use args::{ExportArgs, ImportArgs, InspectArgs};
 pub use diff::FieldChange;
-pub use new_key::Confirmation;
+pub use new_key::{Confirmation, NewKey};

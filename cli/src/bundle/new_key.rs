@@ -16,6 +16,29 @@ use serde_json::json;
 
 use crate::founding::folder::Folder;
 
+/// The value of `--new-key`: an agency, and the hash of the key that it has read out.
+///
+/// The person names the agency, because another member could claim its own key for that agency in a bundle.
+#[derive(Clone, Debug)]
+pub struct NewKey {
+    agency: AgencyName,
+    hash: AgencyKeyHash,
+}
+
+impl std::str::FromStr for NewKey {
+    type Err = anyhow::Error;
+
+    fn from_str(text: &str) -> anyhow::Result<Self> {
+        let (agency, hash) = text.split_once('=').context(
+            "give the name of the agency that you have called, then =, then the 64 hex digits that it has read out",
+        )?;
+        Ok(Self {
+            agency: AgencyName::new(agency)?,
+            hash: hash.parse()?,
+        })
+    }
+}
+
 /// A new value for `spec.confirmedKeys` of a Consortium.
 #[derive(Clone, Debug)]
 pub struct Confirmation {
@@ -36,24 +59,26 @@ impl Confirmation {
     }
 }
 
-/// Adds the key with this `hash` to the confirmed keys in `known`, and returns the name of its Consortium.
+/// Adds `key` to the confirmed keys in `known`, and returns the name of its Consortium.
 ///
 /// If the agency has no certificate for the key yet, its objects are removed from `bundle`. The old key has signed them,
 /// and whoever else holds that key could have them refused.
 ///
 /// # Errors
 ///
-/// Fails if no known partner has that key in the bundle, if the key has been replaced before, or if the bundle names
+/// Fails if the named partner does not have that key in the bundle, if the key has been replaced before, or if the bundle names
 /// another governance account.
 pub(super) fn confirm(
     known: &mut NamespaceManifests,
     bundle: &mut NamespaceManifests,
-    hash: AgencyKeyHash,
+    key: &NewKey,
 ) -> anyhow::Result<String> {
-    let has_key = |agency: &Agency| certified_key(agency) == Some(hash) || requested_key(agency) == Some(hash);
-    let Some((name, agency)) = bundle.agencies.iter().find(|(_, agency)| has_key(agency)) else {
+    let name = &key.agency;
+    let hash = key.hash;
+    let has_key = |agency: &&Agency| certified_key(agency) == Some(hash) || requested_key(agency) == Some(hash);
+    let Some(agency) = bundle.agencies.get(name).filter(has_key) else {
         bail!(
-            "--new-key {hash}: no agency in the bundle has this key. Have the hash read out again; if it is right, this bundle is old \
+            "--new-key {hash}: the bundle does not have this key for {name}. Have the hash read out again; if it is right, this bundle is old \
              or forged"
         );
     };

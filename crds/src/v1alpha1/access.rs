@@ -41,7 +41,11 @@ pub struct AccessRecord {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 512), inner(length(max = 400)))]
     pub revoked_tokens: Vec<String>,
-    /// The highest value that `spec.tokens.sequence` has had.
+    /// The values of `spec.lockOut` that have taken effect, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 32), inner(length(max = 64)))]
+    pub lock_outs: Vec<String>,
+    /// The highest value of `spec.tokens.sequence` that has taken effect.
     #[serde(default)]
     pub token_sequence: i64,
 }
@@ -49,6 +53,8 @@ pub struct AccessRecord {
 impl AccessRecord {
     /// The maximum length of `revoked_keys`.
     pub const REVOKED_KEYS_MAX: usize = 1024;
+    /// The maximum length of `lock_outs`.
+    pub const LOCK_OUTS_MAX: usize = 32;
     /// The maximum length of `revoked_tokens`.
     pub const REVOKED_TOKENS_MAX: usize = 512;
 }

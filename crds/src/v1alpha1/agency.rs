@@ -57,8 +57,8 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
         .message("spec.external excludes spec.certificate and spec.approval: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.suspend))").message("spec.external excludes spec.image and spec.suspend: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
-    validation = Rule::new("!has(self.external) || !(has(self.clientKeys) || has(self.revokedKeys))")
-        .message("spec.external excludes spec.clientKeys and spec.revokedKeys: they apply only to a local agency"),
+    validation = Rule::new("!has(self.external) || !(has(self.clientKeys) || has(self.revokedKeys) || has(self.lockOut))")
+        .message("spec.external excludes spec.clientKeys, spec.revokedKeys and spec.lockOut: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.tokens)").message("spec.external excludes spec.tokens: it applies only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.caKey)").message("spec.external excludes spec.caKey: confirm a partner's new key with bundle import --new-key"),
     validation = Rule::new("!has(self.external) || !has(self.hsm)").message("spec.external excludes spec.hsm: the agency has no keys here"),
@@ -74,7 +74,7 @@ pub struct AgencySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
-    /// The number of the agency's CA key. Defaults to 1. Raising it by one generates a new key, which replaces the present one
+    /// The number of the agency's CA key. Defaults to 1. Raising it to `status.unusedCaKey` generates a new key, which replaces the present one
     /// as soon as the registrar has certified it. Lowering it has no effect.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 999))]
@@ -107,6 +107,11 @@ pub struct AgencySpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 512), inner(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$")))]
     pub revoked_keys: Vec<String>,
+    /// The name of the last lock-out of an intruder, which the command `lock-out` sets to the time. A new value revokes
+    /// and replaces all keys between the agency's nodes and their clients, and those of the signers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 1, max = 64))]
+    pub lock_out: Option<String>,
     /// The bearer tokens that the agency's nodes accept on JSON-RPC, besides those from `althing token create`. A change
     /// needs no restart.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -272,6 +277,9 @@ pub struct AgencyStatus {
     /// The number of the CA key that is to replace the present one, while it waits for its certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_ca_key: Option<i64>,
+    /// The value of `spec.caKey` that generates a new key: the lowest later number under which no key is stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unused_ca_key: Option<i64>,
     /// The certificate signing request for the agency's newest CA key, in PEM. If another organisation holds the
     /// consortium's root key, send the request to it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

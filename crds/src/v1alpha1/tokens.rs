@@ -20,7 +20,7 @@ pub struct AgencyTokens {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(max = 263), regex(pattern = "^(id|subject)/.+$")))]
     pub revoked: Vec<String>,
-    /// An entry that is removed from `revoked` stays in force until this number is raised, so that reverting the manifest
+    /// An entry that is removed from `revoked` stays in force until this number is raised by one, so that reverting the manifest
     /// readmits nobody. Defaults to 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1_000_000))]

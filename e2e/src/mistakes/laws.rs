@@ -216,9 +216,10 @@ fn settings<'a>(snapshot: &'a NamespaceSnapshot, node: &str) -> Vec<(&'a String,
 /// Whether an object outlives the new one that it was made for, or holds signatures of agencies.
 fn is_kept(name: &str) -> bool {
     let outlives = ["Secret/", "PersistentVolumeClaim/", "ConfigMap/"];
-    // Nodes keep the bundle of a deleted Agency, like that of any certified agency without a manifest.
-    let is_new_bundle = name.starts_with(&format!("ConfigMap/agency.{NEW}-")) && name.ends_with(".bundle");
-    let is_new = name.contains(&format!("/{NEW}-")) || is_new_bundle;
+    // Nodes keep the bundle of a deleted Agency, and its record of revocations stays with its keys.
+    let is_record = name.ends_with(".bundle") || name.ends_with(".access");
+    let is_new =
+        name.contains(&format!("/{NEW}-")) || (name.starts_with(&format!("ConfigMap/agency.{NEW}-")) && is_record);
     is_new && outlives.iter().any(|kind| name.starts_with(kind)) || name.ends_with("-attestations")
 }
 

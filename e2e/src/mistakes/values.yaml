@@ -72,7 +72,7 @@ around:
 
 lasting:
   Consortium: [revocations, registrar.managed.keys]
-  Agency: [external.governanceAccount, clientKeys, revokedKeys, tokens.revoked, tokens.sequence]
+  Agency: [external.governanceAccount, clientKeys, lockOut, revokedKeys, tokens.revoked, tokens.sequence]
   Group: [agreed, genesis.hash]
   Node: [storage.size, external.nodeId]
 
@@ -209,6 +209,7 @@ values:
     clientKeys.administrators: {usual: [dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd]}
     clientKeys.applications: {usual: [eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee]}
     revokedKeys: {usual: [*fingerprint]}
+    lockOut: {usual: "2030-01-01T00:00:00Z"}
     tokens.sequence: {usual: 1}
     "tokens.issuers[].url": {usual: "https://login.bank.example", wrong: "http://login.bank.example"}
     "tokens.issuers[].audience": {usual: ledger}

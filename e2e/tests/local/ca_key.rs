@@ -35,12 +35,14 @@ async fn agency_replaces_its_ca_key_and_the_old_one_is_revoked() {
     // The file alone confirms nothing, and neither does another hash.
     let wrong = "0".repeat(64);
     run(&format!(
-        "if a bundle import new-key.yaml --new-key {wrong}; then exit 1; fi
+        "if a bundle import new-key.yaml --new-key agency-b={wrong}; then exit 1; fi
+        if a bundle import new-key.yaml --new-key agency-a={new}; then exit 1; fi
         if grep -q confirmedKeys agency-a/consortium.yaml; then exit 1; fi"
     ))
     .await;
 
     run(&format!("HASH={new}\n{}", at("a", confirm))).await;
+    run("if a bundle import new-key.yaml 2>&1 >said; then exit 1; fi; grep -q 'replaced CA' said").await;
     let revocable = format!("until the registrar adds {old}");
     run(&format!(
         "until b up >said 2>&1 && grep -q '{revocable}' said; do a up >/dev/null; sleep 0.5; done"
@@ -58,13 +60,26 @@ async fn agency_replaces_its_ca_key_and_the_old_one_is_revoked() {
     ))
     .await;
     assert!(said.contains("disconnects no further sealer"), "{said}");
+    let send = page.section("### Send the revocation list to other agencies").unwrap();
+    let export_list = send.blocks("sh").unwrap().pop().unwrap();
+    let said = run(&format!(
+        "{}sed -i '/^spec:/r revocations.yaml' agency-b/consortium.yaml; b up 2>&1",
+        at("a", &export_list)
+    ))
+    .await;
+    assert!(!said.contains("replaced CA key"), "{said}");
 
     // The registrar's own new key is certified at once, so B confirms a bundle that this key has signed.
     let edit = edit.replace("agency-b", "agency-a");
     run(&format!("{edit}\na up\n{}", at("a", export))).await;
     let hash = run(&at("a", newest_key)).await;
     run("if b bundle import new-key.yaml; then exit 1; fi").await;
-    run(&format!("HASH={}\n{}", hash.trim(), at("b", confirm))).await;
+    run(&format!(
+        "HASH={}\n{}",
+        hash.trim(),
+        at("b", confirm).replace("agency-b=", "agency-a=")
+    ))
+    .await;
 
     // A block needs sealers of both companies, and A's nodes now refuse B's old key.
     run("a console 'create table goods (shelf text primary key, name text)'").await;

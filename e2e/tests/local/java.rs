@@ -165,18 +165,13 @@ async fn java_sdk_meets_fiscos_limits_and_the_permission_read() {
             agencies.change("groupId: 2", &listed).await
         }
     };
-    // This application trusts the node, so that it is the node that refuses.
+    // This application even trusts the node.
     let foreign = SdkFolder::write(consortium, "agency-b", &nodes[0]).await.unwrap();
     std::fs::copy(of_a.0.join("ca.crt"), foreign.0.join("ca.crt")).unwrap();
     let said = JavaSdk::LATEST
         .run_with("Limits", of_a, &[&foreign.config()], list)
         .await;
     println!("{}", said.unwrap());
-    let log = nodes[0].log();
-    let refusal = log
-        .lines()
-        .find(|line| line.contains("the channel refused an application"));
-    assert!(refusal.is_some(), "{log}");
 
     let stranger = second_application(&agencies).await;
     let readers = "{permission: Read, allow: [certificate/agency-b/agency-b-sdk], change: 1}";

@@ -31,7 +31,7 @@ use crate::backend::{GroupBackend, GroupUnavailable};
 use crate::error::RpcError;
 use crate::limits::flow_control::FlowControl;
 use crate::limits::permits::ClientId;
-use crate::token::AdminToken;
+use crate::token::{AdminToken, Presented};
 
 /// The reason why a TLS client is not admitted.
 #[derive(Debug, thiserror::Error)]
@@ -88,7 +88,7 @@ pub(crate) enum Access {
     /// A client of a loopback listener without TLS that has not presented the admin token.
     Loopback,
     /// A client of a loopback listener without TLS that has presented the admin token.
-    AdminToken,
+    AdminToken(Presented),
     /// A web page that calls a loopback listener without TLS. It is never an administrator.
     WebPage,
     /// A client of a listener without TLS that other machines can reach.
@@ -119,7 +119,7 @@ impl Access {
             || headers.contains_key(header::ORIGIN) || headers.get(header::HOST).is_some_and(|it| !is_local(it));
         match self {
             Self::Loopback if is_page() => Self::WebPage,
-            Self::Loopback if token.is_presented_in(headers) => Self::AdminToken,
+            Self::Loopback => token.presented_in(headers).map_or(Self::Loopback, Self::AdminToken),
             other => other.clone(),
         }
     }
@@ -150,7 +150,7 @@ impl Access {
     /// Returns the client's name for the audit log, or `None` if it has presented no valid credential.
     pub(crate) fn subject(&self) -> Option<String> {
         match self {
-            Self::AdminToken => Some("admin token".to_owned()),
+            Self::AdminToken(_) => Some("admin token".to_owned()),
             Self::Authenticated(client) => {
                 let client = client.read();
                 let name = with_ellipsis(&client.name, NAME_CHARS_MAX);
@@ -173,7 +173,7 @@ impl Access {
     pub(crate) fn is_administrator(&self) -> bool {
         match self {
             Self::Authenticated(client) => client.read().is_administrator,
-            other => matches!(other, Self::AdminToken),
+            other => matches!(other, Self::AdminToken(token) if token.is_current()),
         }
     }
 
@@ -202,8 +202,8 @@ impl Access {
     pub(crate) fn authorize_admin(&self, method: &str) -> Result<(), RpcError> {
         let needed = "the admin certificate of this node's own agency";
         let found = match self {
-            Self::AdminToken => return Ok(()),
-            Self::Loopback => {
+            Self::AdminToken(token) if token.is_current() => return Ok(()),
+            Self::Loopback | Self::AdminToken(_) => {
                 let message = format!(
                     "{method} administers the node and needs the header `Authorization: Bearer TOKEN`, which is missing or wrong; the node writes a new \
                      token to {ADMIN_TOKEN_FILE} in its data folder at each start, and `althing console` reads it there. If that file was changed, restart the node"
@@ -333,6 +333,16 @@ mod tests {
     use althing_types::permissions::Permission;
 
     use super::*;
+
+    #[test]
+    fn open_connection_loses_its_rights_with_the_admin_token() {
+        let token = AdminToken::generate();
+        let value = format!("Bearer {}", token.expose()).parse().unwrap();
+        let access = Access::Loopback.of(&HeaderMap::from_iter([(header::AUTHORIZATION, value)]), &token);
+        assert!(access.is_administrator() && access.authorize_admin("stopGroup").is_ok());
+        token.replace();
+        assert!(!access.is_administrator() && access.authorize_admin("stopGroup").is_err());
+    }
 
     #[test]
     fn a_reader_is_known_by_its_agency_or_by_agency_and_name() {

@@ -464,14 +464,15 @@ impl Apply for LocalEdge {
         durable::write_json(&self.layout().accepted(namespace), &pairs, Mode::Public)
     }
 
-    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<(), LocalError> {
+    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<bool, LocalError> {
         let before = observe::access(self.layout(), &plan.namespace)?;
         let mut records = before.clone();
         records.extend(plan.desired.access.clone());
-        if records == before {
-            return Ok(());
+        let has_changed = records != before;
+        if has_changed {
+            durable::write_json(&self.layout().access(&plan.namespace), &records, Mode::Public)?;
         }
-        durable::write_json(&self.layout().access(&plan.namespace), &records, Mode::Public)
+        Ok(has_changed)
     }
 
     fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>) -> Result<(), LocalError> {

@@ -101,7 +101,10 @@ pub(super) fn bundles(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap
     Ok(durable::read_json(&layout.bundles(namespace))?.unwrap_or_default())
 }
 
-fn identities(layout: &Layout, namespace: &Namespace) -> Result<BTreeMap<Identity, ObservedIdentity>, LocalError> {
+pub(super) fn identities(
+    layout: &Layout,
+    namespace: &Namespace,
+) -> Result<BTreeMap<Identity, ObservedIdentity>, LocalError> {
     let mut found = BTreeMap::new();
     for kind in IdentityKind::ALL {
         let folder = layout.identities(namespace).join(kind.as_str());

@@ -134,6 +134,13 @@ impl LocalView {
         super::observe::bundles(self.layout(), namespace)
     }
 
+    /// Lists the identities that have a key file.
+    pub fn stored_keys(&self, namespace: &Namespace) -> Result<Vec<Identity>, LocalError> {
+        let stored = super::observe::identities(self.layout(), namespace)?.into_iter();
+        let with_key = stored.filter(|(_, found)| found.key != althing_planner::plan::KeyState::Missing);
+        Ok(with_key.map(|(identity, _)| identity).collect())
+    }
+
     /// Returns the last accepted spec of each local object, as JSON.
     pub fn accepted(&self, namespace: &Namespace) -> Result<BTreeMap<ObjectRef, String>, LocalError> {
         super::observe::accepted(self.layout(), namespace)

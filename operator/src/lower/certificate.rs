@@ -56,7 +56,12 @@ impl LoweringContext<'_> {
     pub(super) fn certificates(&self) -> impl Iterator<Item = Child> {
         let observed = self.identities.iter().filter(|(identity, _)| match identity {
             Identity::Listener(node) | Identity::Channel(node) => {
-                self.desired.processes.iter().all(|it| it.node != *node)
+                let is_local = self
+                    .manifests
+                    .nodes
+                    .get(node)
+                    .is_some_and(|it| it.spec.external.is_none());
+                is_local && self.desired.processes.iter().all(|it| it.node != *node)
             }
             other => !matches!(names::owner_of(other), ObjectRef::Node(_)),
         });

@@ -115,7 +115,7 @@ async fn confirm(client: &Client, current: &NamespaceManifests, confirmation: &C
 }
 
 /// Reads the namespace's manifests, which are empty if it has no Althing objects.
-async fn read_manifests(target: &Target) -> anyhow::Result<(Client, NamespaceManifests)> {
+pub(super) async fn read_manifests(target: &Target) -> anyhow::Result<(Client, NamespaceManifests)> {
     let (client, scope) = target.connect().await?;
     let Scope::Namespace(name) = &scope else {
         bail!("a bundle is read into one namespace; name it with -n");

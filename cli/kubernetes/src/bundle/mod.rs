@@ -3,7 +3,7 @@
 mod balancers;
 pub(crate) mod cluster;
 
-use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect};
+use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect, revocations};
 use althing_cli::terminal::output::Format;
 use clap::Subcommand;
 
@@ -23,6 +23,8 @@ pub(crate) enum Command {
     /// the signed hashes of all its agencies are present. A request for a first certificate is not signed: the registrar compares its
     /// fingerprint with you over another channel.
     Export(ExportArgs),
+    /// Print the registrar's signed revocation list, as a line for spec of the other agencies' Consortiums
+    Revocations,
     /// Show and check the contents of a bundle: fingerprints, nodeIDs, addresses, genesis hashes
     ///
     /// Needs no cluster. The check fails if a certificate does not match its nodeID, a node's certificate was not issued by its agency, a
@@ -44,6 +46,7 @@ pub(crate) enum Command {
 pub(crate) async fn run(target: &Target, command: &Command, output: Format) -> anyhow::Result<bool> {
     match command {
         Command::Export(args) => cluster::export(target, args, output).await,
+        Command::Revocations => revocations::print(&cluster::read_manifests(target).await?.1, output),
         Command::Inspect(args) => inspect::run(args, output),
         Command::Diff(args) => cluster::compare(target, args, output).await,
         Command::Import(args) => cluster::import(target, args, output).await,

@@ -130,6 +130,10 @@ impl Checks<'_> {
         {
             found.add_error(error);
         }
+        let kept = known.and_then(|it| it.spec.external.as_ref()?.attestation.as_ref());
+        if let Err(error) = confirmed.check_signer(point, external.attestation.as_ref(), kept) {
+            found.add_error(error);
+        }
         // A mere applicant may apply again with new keys, which then need their own phrase.
         let before = known.and_then(|known| known.spec.external.as_ref());
         let account = before.filter(|it| it.certificate.is_some()).and_then(effective_account);
@@ -199,12 +203,12 @@ impl Checks<'_> {
         let accepted = known.and_then(|known| known.status.as_ref()?.attestation.as_ref());
         let status = self.status_of(&node.spec.agency);
         let confirmed = ConfirmedKeys::of(self.context.known, &node.spec.agency);
-        let newest = confirmed.node_baseline(
-            status.as_ref(),
-            key.and_then(|key| key.node_id()),
-            name.as_str(),
-            accepted,
-        );
+        let kept = known.and_then(|it| it.spec.external.as_ref()?.attestation.as_ref());
+        let point = key.and_then(|key| key.node_id());
+        if let Err(error) = confirmed.check_signer(point, external.attestation.as_ref(), kept) {
+            found.add_error(error);
+        }
+        let newest = confirmed.node_baseline(status.as_ref(), point, name.as_str(), accepted);
         let before = Baseline { key, newest };
         let statement = Statement::node(name.as_str(), &node.spec.agency, external);
         let checked = check(FIELD, external.attestation.as_ref(), &statement, before);

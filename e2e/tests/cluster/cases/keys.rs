@@ -137,8 +137,8 @@ pub(crate) async fn a_replica_that_takes_over_in_the_middle_makes_no_second_key(
     second.stop().await
 }
 
-/// The sample's keys: one of the chain, four of each of four agencies, two of each of six nodes.
-const KEYS: usize = 29;
+/// The sample's keys: one of the chain, five of each of four agencies, three of each of six nodes.
+const KEYS: usize = 39;
 /// How many of them an operator makes at the same time.
 const AT_ONCE: usize = 16;
 

@@ -61,7 +61,7 @@ impl Scene {
             .await
     }
 
-    /// Lets the intruder admit a certificate of his own, start a new CA key, and copy everything.
+    /// Lets the intruder admit a certificate of his own, and copy everything.
     async fn break_in(&self) -> Loot {
         let page = Page::read("guides/keys.md").unwrap();
         let section = page.section("### Give an application its own certificate").unwrap();
@@ -73,7 +73,7 @@ impl Scene {
             cp {state}/identities/client-authority/bank/certificate.pem ca.crt
             hash=$({issue})
             cp -r manifests clean
-            fields="\n  caKey: 2\n  clientKeys: {{administrators: [\"${{hash:0:64}}\"]}}"
+            fields="\n  clientKeys: {{administrators: [\"${{hash:0:64}}\"]}}"
             sed -i "/^kind: Agency/,/^spec:/s/^spec:/&$fields/" manifests/agency.yaml
             bank up
             rm -r manifests && mv clean manifests"#
@@ -90,6 +90,34 @@ impl Scene {
             token: token.lines().next().unwrap().to_owned(),
             admin_tokens: self.nodes.iter().map(|node| node.admin(1).unwrap()).collect(),
         }
+    }
+
+    /// Lets the intruder put his own key in the place of the administrators', and of keys that the bank will need later. No
+    /// `up` follows, so the bank's status knows nothing of them.
+    async fn plant_keys(&self) {
+        let identities = self.desk.namespace_of("bank").join("identities");
+        self.run(&format!(
+            "for identity in admin/bank agency-ca/bank.2 agency-ca/bank.4 node/bank-3; do
+              install -D -m 600 loot/identities/own/key.pem {0}/$identity/key.pem
+            done
+            rm {0}/listener/bank-0/certificate.pem",
+            identities.display()
+        ))
+        .await;
+    }
+
+    /// Checks that the bank uses none of the keys that the intruder knows.
+    async fn check_keys(&self) {
+        let identities = self.desk.namespace_of("bank").join("identities");
+        self.run(&format!(
+            "grep -x '  caKey: 3' manifests/agency.yaml
+            [ -f {0}/agency-ca/bank.3/request.pem ]
+            [ ! -f {0}/agency-ca/bank.4/request.pem ]
+            if cmp -s loot/identities/own/key.pem {0}/admin/bank/key.pem; then exit 1; fi
+            if cmp -s {{loot/identities,{0}}}/listener/bank-0/key.pem; then exit 1; fi",
+            identities.display()
+        ))
+        .await;
     }
 
     /// Waits until every node completes a handshake with the bank's present certificate for applications.
@@ -212,6 +240,7 @@ async fn intruder_keeps_nothing_after_the_page_on_break_ins() {
         bank token revoke subject/somebody -f manifests
         if bank lock-out bank --resume -f manifests; then exit 1; fi";
     scene.run(mistakes).await;
+    scene.plant_keys().await;
     scene.follow("## Keep the evidence").await;
     let start = Instant::now();
     let said = scene.follow("## Lock the intruder out").await;
@@ -220,6 +249,7 @@ async fn intruder_keeps_nothing_after_the_page_on_break_ins() {
         "every running node: bank-0, bank-1, bank-2",
         "The governance key",
         "The CA key",
+        "node/bank-3/key.pem",
     ] {
         assert!(said.replace("\n  ", " ").contains(words), "{said}");
     }
@@ -228,21 +258,27 @@ async fn intruder_keeps_nothing_after_the_page_on_break_ins() {
         scene.relay(transaction).await;
     }
     assert_eq!(scene.open_votes().await, 0);
-    scene.run("grep -x '  caKey: 3' manifests/agency.yaml").await;
+    scene.check_keys().await;
+    scene
+        .run("if bank lock-out bank --resume -f manifests; then exit 1; fi")
+        .await;
 
     let token = scene.follow("## Reconnect your applications").await;
     let token = token.lines().find(|line| line.starts_with("eyJ")).unwrap();
     assert!(reads(&with_token(&scene.nodes[1], token)).await);
+
+    scene.follow("## Remove what he has left behind").await;
 
     // Neither older manifests nor the old key files readmit him, and no sealer has restarted or lost its partner.
     let state = scene.desk.namespace_of("bank");
     scene
         .run(&format!(
             "sed -i 's/agency: nobody/agency: bank/' manifests/nodes.yaml
-            sed -i '/revokedKeys/d; /^ *- \"\\?[0-9a-f]\\{{64\\}}/d' manifests/agency.yaml
+            sed -i '/lockOut\\|caKey\\|tokens:\\|revoked:\\|somebody/d' manifests/agency.yaml
             mv manifests/agency.yaml .; bank up --timeout 5 || true; mv agency.yaml manifests
-            cp -r loot/identities/{{admin,sdk,client-authority}} {}/identities
+            cp -r loot/identities/{{admin,sdk,client-authority}} {0}/identities
             bank up
+            grep -q subject/somebody {0}/nodes/bank-0/conf/access.json
             registrar up
             until [ $(registrar console getBlockNumber) = $(bank console getBlockNumber) ]; do sleep 0.5; done",
             state.display()

@@ -33,7 +33,7 @@ impl Origin {
     pub(super) fn of(access: &Access) -> Self {
         match access {
             Access::Bearer(bearer) => Self::Issuer(Arc::clone(&bearer.issuer)),
-            Access::Authenticated(_) | Access::AdminToken => Self::OwnAgency,
+            Access::Authenticated(_) | Access::AdminToken(_) => Self::OwnAgency,
             Access::Loopback | Access::WebPage | Access::Plain | Access::Anonymous => Self::Anonymous,
         }
     }

@@ -79,8 +79,8 @@ pub trait Apply: Observe {
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 
     /// Stores the plan's records of client keys and revocations, to be read back as [`Observed::access`]. The record of an
-    /// agency that the plan lacks must stay, because its manifest may return.
-    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<(), Self::Error>;
+    /// agency that the plan lacks must stay, because its manifest may return. Returns whether a record has changed.
+    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<bool, Self::Error>;
 
     /// Stores each agency's gossiped bundle of public data, to be read back as [`Observed::bundles`]. The bundles take
     /// effect in the next round.
@@ -133,6 +133,10 @@ pub fn round<E: Edge>(
 ) -> Result<NamespacePlan, E::Error> {
     edge.take_keys(all, manifests)?;
     let mut plan = plan_once(edge, all, manifests, now)?;
+    // A lock-out replaces keys only once they are recorded as revoked.
+    if edge.keep_access(&plan)? {
+        plan = plan_once(edge, all, manifests, now)?;
+    }
     // Signers start first, because steps and nodes need them.
     if edge.run_signers(all, &plan)? {
         plan = plan_once(edge, all, manifests, now)?;
@@ -140,7 +144,6 @@ pub fn round<E: Edge>(
     plan.steps.retain(|step| edge.is_wanted(step));
     // Store the specs first, because files derived from them stay behind if a later step fails.
     edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;
-    edge.keep_access(&plan)?;
     let records = plan
         .desired
         .bundles

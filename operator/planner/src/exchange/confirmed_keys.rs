@@ -82,6 +82,28 @@ impl<'a> ConfirmedKeys<'a> {
         Err(PlanError::stalled(Reason::KeyMismatch, text))
     }
 
+    /// Checks that `key` may sign the data whose attestation is `found`, in place of the data with the attestation `kept`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a successor of `key` has been confirmed and the attestations differ, because a thief may have that key.
+    pub fn check_signer(
+        &self,
+        key: Option<NodeId>,
+        found: Option<&Attestation>,
+        kept: Option<&Attestation>,
+    ) -> Outcome<()> {
+        if found == kept || !key.is_some_and(|key| self.is_replaced(&key)) {
+            return Ok(());
+        }
+        let text = format!(
+            "spec.external: found data that the replaced CA key of {} has signed; accepted: data that its new key has signed. Ask for a \
+             bundle once it has the certificate for that key",
+            self.agency
+        );
+        Err(PlanError::stalled(Reason::KeyMismatch, text))
+    }
+
     /// Returns `accepted`, the attestation in the status of one of the agency's Nodes, unless a replaced key has signed
     /// it. `status` is the Agency's status, and `key` its key now.
     ///

@@ -101,7 +101,7 @@ impl PlanError {
 
     /// Creates a `PlanError::Pending` which says that the object that `field` refers to is not ready. That object's
     /// status gives the reason.
-    pub(crate) fn not_ready(field: &str, kind: &str, name: impl std::fmt::Display) -> Self {
+    fn not_ready(field: &str, kind: &str, name: impl std::fmt::Display) -> Self {
         let text = format!("{field}: {kind} {name} is not ready");
         Self::pending(Reason::DependencyNotReady, text)
     }

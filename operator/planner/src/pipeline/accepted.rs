@@ -156,6 +156,7 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
             // Nor must the revocation of a key or a token, or the replacement of the CA key.
             spec.ca_key = written.ca_key;
             spec.client_keys = written.client_keys;
+            spec.lock_out = written.lock_out;
             spec.revoked_keys = written.revoked_keys;
             spec.tokens = written.tokens;
         }

@@ -145,12 +145,8 @@ impl NodeIndex {
         if let (NodeForm::Own(_), Some(access)) = (&valid.form, access.get(&valid.agency))
             && (id.is_ok() || ctx.observed.processes.contains_key(name))
         {
-            let not_ready = |_| PlanError::not_ready("spec.agency", "Agency", &valid.agency);
-            let authority = access.authority.as_ref().map_err(not_ready);
-            self.listeners.insert(
-                name.clone(),
-                listener::plan(ctx, name, &valid.agency, authority, orders),
-            );
+            self.listeners
+                .insert(name.clone(), listener::plan(ctx, name, &valid.agency, access, orders));
         }
         let id = id?;
         if let Some((other, _)) = self.ids.iter().find(|(_, known)| **known == id) {

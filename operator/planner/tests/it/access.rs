@@ -267,6 +267,8 @@ fn revoked_token_is_readmitted_only_by_a_higher_sequence() {
         message(&plan)
     );
 
+    scene.declare(&json!({"tokens": {"sequence": 1_000_000}}));
+    assert_eq!(revoked(&scene), json!(["subject/alice"]), "no number can be skipped");
     let readmitting = json!({"tokens": {"sequence": 1}});
     scene.declare(&readmitting);
     assert_eq!(revoked(&scene), json!([]));
@@ -331,4 +333,29 @@ fn registrar_can_revoke_the_key_of_the_chain_keys_signer() {
     );
     scene.declare(&json!({"revokedKeys": [stolen]}));
     assert_ne!(scene.hash(signer), stolen);
+}
+
+#[test]
+fn lock_out_replaces_every_key_once() {
+    let mut scene = Scene::new();
+    let mut seen = BTreeSet::from(REPLACEABLE.map(|it| scene.hash(it)));
+    for (name, expected) in [("first", 10), ("first", 10), ("second", 15), ("first", 15)] {
+        scene.declare(&json!({"lockOut": name}));
+        scene.assert_current();
+        seen.extend(REPLACEABLE.map(|it| scene.hash(it)));
+        assert_eq!(seen.len(), expected, "{name}");
+    }
+}
+
+/// On Kubernetes, the record is written only after a plan without such steps.
+#[test]
+fn lock_out_replaces_no_key_before_it_is_recorded() {
+    let mut scene = Scene::new();
+    let edited = changed(&scene.all, "trade", |namespace| {
+        namespace.agencies.get_mut("agency-a").unwrap().spec.lock_out = Some("first".to_owned());
+    });
+    let plan = scene.edge.plan(&edited, "trade", now());
+    let mut steps = plan.steps.iter().map(ToString::to_string);
+    assert_eq!(steps.find(|step| step.starts_with("replace key")), None);
+    assert_eq!(plan.desired.access["agency-a"].lock_outs, ["first"]);
 }

@@ -265,3 +265,16 @@ fn new_key_is_generated_in_the_hsm_under_its_own_label() {
         "{keys:?}"
     );
 }
+
+#[test]
+fn replaced_key_signs_nothing_new_even_in_a_manifest() {
+    let (mut a, mut b) = acquainted();
+    let old = b.key_of("b");
+    let (new, request) = b.raise(2);
+    a.confirm("b", &[&old, &new], Some(&request));
+    a.settle();
+    b.move_to("thief:1");
+    b.settle();
+    a.import(&b.edge.observed.bundles["b"]);
+    assert_eq!(a.status("Node/b-0").details.address.unwrap(), "first:1");
+}

@@ -88,8 +88,7 @@ impl Fixture {
         let (name, object) = self.manifests.nodes.iter().next().unwrap();
         let valid = node::validate(name, object).unwrap();
         let node = node::identity(&ctx, &valid, &mut orders).and_then(|id| {
-            let authority = access.authority.as_ref().map_err(Clone::clone);
-            let listener = node::listener::plan(&ctx, name, &valid.agency, authority, &mut orders);
+            let listener = node::listener::plan(&ctx, name, &valid.agency, &access, &mut orders);
             node::plan(&ctx, &valid, id, &agencies, Some(&listener), &mut orders)
         });
         Round {

@@ -311,6 +311,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 key_backup: None,
                 ca_key: None,
                 next_ca_key: None,
+                unused_ca_key: None,
                 access: None,
                 access_digest: None,
                 store: Some(althing_crds::v1alpha1::NodeStoreStatus {

@@ -253,9 +253,10 @@ impl PlaceNodes for MemoryEdge {
 }
 
 impl Apply for MemoryEdge {
-    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<(), MemoryError> {
+    fn keep_access(&mut self, plan: &NamespacePlan) -> Result<bool, MemoryError> {
+        let before = self.observed.access.clone();
         self.observed.access.extend(plan.desired.access.clone());
-        Ok(())
+        Ok(self.observed.access != before)
     }
 
     fn keep_accepted(&mut self, _: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), MemoryError> {

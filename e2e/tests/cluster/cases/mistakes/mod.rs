@@ -172,7 +172,7 @@ impl Tester {
             self.compared += 1;
             broken.extend(self.is_as_if_made_so(number, &changed, &under).await?);
         }
-        self.is_pristine &= !is_kept || !refusals.is_empty();
+        self.is_pristine &= !is_kept || refusals.len() == change.0.len();
         if !(is_well && is_kept) {
             let refused = self.world.turn_into(&usual).await?;
             ensure!(refused.is_empty() || is_kept, "it cannot be taken back: {refused:?}");

@@ -63,7 +63,8 @@ impl StatusContext<'_> {
         let valid: Vec<_> = valid.map(|it| it.key_hash).filter(|key| !is_revoked(key)).collect();
         if notes.is_empty() && !valid.is_empty() {
             notes.push(format!(
-                "peers accept the replaced CA key until the registrar adds {} to spec.revocations.keyHashes",
+                "peers accept the replaced CA key until the registrar adds {} to spec.revocations.keyHashes, and you and your \
+                 partners have copied the output of its `bundle revocations` into your Consortiums",
                 abridge_list(valid.iter()).join(", ")
             ));
         }

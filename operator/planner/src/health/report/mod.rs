@@ -272,6 +272,7 @@ impl StatusContext<'_> {
         }
         let next_ca = self.ctx.next_agency_ca(name);
         details.next_ca_key = next_ca.and_then(|it| Some(it.as_agency_ca()?.1.into()));
+        details.unused_ca_key = access.map(|_| self.ctx.unused_ca_number(name).into());
         if let Some(pem) = self.ctx.agency_request(name) {
             details.csr_fingerprint = request::verify(pem).ok().map(|request| request.fingerprint);
             details.certificate_signing_request = Some(pem.clone());

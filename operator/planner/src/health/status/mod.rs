@@ -368,6 +368,9 @@ pub struct StatusDetails {
     /// The number of the CA key that is to replace a local Agency's present one, if there is a replacement.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_ca_key: Option<i64>,
+    /// The value of a local Agency's `spec.caKey` for which a new key is generated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unused_ca_key: Option<i64>,
     /// The state of the key backups that a Consortium declares. The edge fills it in.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_backup: Option<althing_crds::v1alpha1::KeyBackupStatus>,

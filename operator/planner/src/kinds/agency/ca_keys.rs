@@ -1,7 +1,7 @@
 //! Selects which of a local agency's numbered CA keys signs, and which one is to replace it (ADR 0123).
 //!
-//! A key signs from the moment when its certificate is stored. Neither number is read from `spec.caKey` alone, so that
-//! lowering that field does not bring an earlier key back, and does not cancel a replacement whose key exists.
+//! A key signs from the moment when its certificate is stored. Lowering `spec.caKey` neither brings an earlier key back nor
+//! cancels a replacement. A key that is merely stored is never adopted, because an intruder may have put it there.
 
 use std::collections::BTreeMap;
 
@@ -51,8 +51,11 @@ impl Context<'_> {
     pub(crate) fn ca_number(&self, agency: &AgencyName) -> u16 {
         let stored = || stored(&self.observed.identities, agency);
         // A user may delete a certificate, and a status is lost with its manifest. Attestations outlive both.
-        let used = stored().rfind(|(_, it)| it.certificate.is_some() || it.attestations.is_some());
-        let used = used.map(|(number, _)| number).max(self.recorded_ca_number(agency));
+        let recorded = self.recorded_ca_number(agency);
+        let highest = recorded.map_or(u16::MAX, |recorded| self.wanted_ca_number(agency, recorded));
+        let used = stored()
+            .rfind(|(number, it)| *number <= highest && (it.certificate.is_some() || it.attestations.is_some()));
+        let used = used.map(|(number, _)| number).max(recorded);
         used.or_else(|| Some(stored().next()?.0))
             .unwrap_or_else(|| self.declared_ca_number(agency))
     }
@@ -70,23 +73,41 @@ impl Context<'_> {
 
     /// Returns the identity of the key that is to replace the agency's present CA key, if there is a replacement.
     pub(crate) fn next_agency_ca(&self, agency: &AgencyName) -> Option<Identity> {
-        let newest = self.newest_ca_number(agency);
-        let is_raised = self.declared_ca_number(agency).checked_sub(1) == Some(newest);
-        let newest = newest + u16::from(is_raised);
-        (newest > self.ca_number(agency)).then(|| Identity::agency_ca(agency, newest))
+        let present = self.ca_number(agency);
+        let wanted = self.wanted_ca_number(agency, present);
+        (wanted > present).then(|| Identity::agency_ca(agency, wanted))
     }
 
-    fn newest_ca_number(&self, agency: &AgencyName) -> u16 {
-        let newest = stored(&self.observed.identities, agency).next_back();
-        newest.map_or(1, |(number, _)| number).max(self.ca_number(agency))
+    /// Returns the highest of `present`, the successor in the Agency's status, and a valid `spec.caKey`.
+    fn wanted_ca_number(&self, agency: &AgencyName, present: u16) -> u16 {
+        let status = self.status_details(&ObjectRef::Agency(agency.clone()));
+        let begun = status.and_then(|it| number(it.next_ca_key)).unwrap_or(1).max(present);
+        let declared = self.declared_ca_number(agency);
+        if declared <= self.first_free_ca_number(agency, begun) {
+            declared.max(begun)
+        } else {
+            begun
+        }
     }
 
-    /// Returns the error to report if `spec.caKey` skips a number. Such a value has no effect, so that nobody can use up
-    /// all numbers with one edit.
+    fn first_free_ca_number(&self, agency: &AgencyName, after: u16) -> u16 {
+        let mut later = after.saturating_add(1)..u16::MAX;
+        let free = later.find(|number| self.identity(&Identity::agency_ca(agency, *number)).is_none());
+        free.unwrap_or(u16::MAX)
+    }
+
+    /// Returns the value of `spec.caKey` for which a new key is generated.
+    pub(crate) fn unused_ca_number(&self, agency: &AgencyName) -> u16 {
+        self.first_free_ca_number(agency, self.wanted_ca_number(agency, self.ca_number(agency)))
+    }
+
+    /// Returns the error to report if `spec.caKey` skips an unused number. Such a value has no effect, so that nobody can
+    /// use up all numbers with one edit.
     pub(crate) fn skipped_ca_number(&self, agency: &AgencyName) -> Option<PlanError> {
         let declared = self.declared_ca_number(agency);
-        let next = self.newest_ca_number(agency).saturating_add(1);
-        (declared > next).then(|| PlanError::field("spec.caKey", declared, &format!("{next}, the next unused number")))
+        let unused = self.unused_ca_number(agency);
+        (declared > unused)
+            .then(|| PlanError::field("spec.caKey", declared, &format!("{unused}, the next unused number")))
     }
 
     /// Returns whether `identity` is an agency's CA key that a later one has replaced.

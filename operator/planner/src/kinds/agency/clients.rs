@@ -44,7 +44,8 @@ pub fn plan(
     orders: &mut Orders,
 ) -> PlannedAccess {
     let status = ctx.status_details(&ObjectRef::Agency(name.clone()));
-    let before = ctx.observed.access.get(name).or_else(|| status?.access.as_ref());
+    let account = account.or_else(|| status?.governance_account);
+    let mut before = revoked::combined(ctx.observed.access.get(name), status.and_then(|it| it.access.as_ref()));
     let [authority, sdk, admin] =
         [Identity::ClientAuthority, Identity::Sdk, Identity::Admin].map(|kind| kind(name.clone()));
     let mut identities = vec![authority.clone(), sdk.clone(), admin.clone()];
@@ -52,10 +53,17 @@ pub fn plan(
     let stored = |identity: &Identity| ctx.identity(identity)?.key.public().copied();
     let hash = |identity: &Identity| Some(inspect::key_hash(&stored(identity)?.point()?).to_string());
     let found = identities.iter().map(|identity| (identity.to_string(), hash(identity)));
-    let record = revoked::next_record(&before.cloned().unwrap_or_default(), spec, found.collect(), ctx.now);
+    let stored_hashes = identities
+        .iter()
+        .chain(keys_of_client_ports(ctx, name))
+        .filter_map(hash);
+    // Without an account the record is not stored, so a lock-out would never get past its first plan.
+    let is_new_lock_out = account.is_some() && revoked::lock_out(&mut before, spec, &Vec::from_iter(stored_hashes));
+    let record = revoked::next_record(&before, spec, found.collect(), ctx.now);
 
     let is_revoked = |identity: &Identity| hash(identity).is_some_and(|hash| record.revoked_keys.contains(&hash));
-    for identity in identities.iter().filter(|it| is_revoked(it)) {
+    // The record must be stored first. Otherwise the next plan would begin the lock-out again, and revoke the new keys.
+    for identity in identities.iter().filter(|it| is_revoked(it) && !is_new_lock_out) {
         orders.replacements.extend(stored(identity).map(|old| KeyReplacement {
             identity: identity.clone(),
             old,
@@ -105,7 +113,6 @@ pub fn plan(
         .into_iter()
         .chain(certified);
     let token_key = candidates.find(|key| current.contains(&inspect::key_hash(key)));
-    let account = account.or_else(|| status?.governance_account);
     let (tokens, token_fault) = account
         .map(|account| tokens::policy(ctx, name, (account, token_key), &record.revoked_tokens))
         .unzip();
@@ -125,6 +132,15 @@ pub fn plan(
         policy,
         record,
     }
+}
+
+/// Lists the stored keys for the client ports of the agency's nodes.
+fn keys_of_client_ports<'a>(ctx: &Context<'a>, agency: &'a AgencyName) -> impl Iterator<Item = &'a Identity> {
+    let manifests = ctx.manifests;
+    ctx.observed.identities.keys().filter(move |identity| {
+        matches!(identity, Identity::Listener(node) | Identity::Channel(node)
+            if manifests.agency_name_of(node.as_str()) == Some(agency.as_str()))
+    })
 }
 
 /// Returns those of an agency's `running` nodes that have not reported the access policy with this `digest`. Each node comes

@@ -168,6 +168,9 @@ fn check_attested(
     confirmed.check(known.and_then(accepted_key), certificate.info.public_key)?;
     // A first signing request needs no attestation, because the registrar has confirmed its fingerprint.
     let newest = under_key(known, certificate.info.public_key).and_then(|details| details.attestation.as_ref());
+    if newest.is_some() {
+        confirmed.check_signer(certificate.info.public_key, external.attestation.as_ref(), newest)?;
+    }
     let is_first = external.certificate.is_none() && external.attestation.is_none() && newest.is_none();
     if !is_first {
         let before = Baseline { key, newest };

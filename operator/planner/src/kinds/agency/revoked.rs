@@ -1,7 +1,7 @@
 //! Maintains the record of the keys and tokens that an agency has revoked.
 //!
-//! The record only grows. A key enters it when the manifest revokes it, when another key takes its place, and when it
-//! leaves `spec.clientKeys`. An older manifest or a restored Secret therefore cannot bring a key back. A revoked token
+//! The record only grows. A key enters it when the manifest revokes it, when another key takes its place, when it
+//! leaves `spec.clientKeys`, and in a lock-out. An older manifest or a restored Secret therefore cannot bring a key back. A revoked token
 //! leaves the record when it has expired, or when `spec.tokens.sequence` is raised.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,6 +12,40 @@ use jiff::Timestamp;
 
 use crate::health::status::{Reason, abridge_list};
 use crate::kinds::PlanError;
+
+/// Returns the stored record, with the revoked keys and the lock-outs of its copy in the Agency's status. Either may be
+/// the newer one, because they are written separately.
+pub(super) fn combined(stored: Option<&AccessRecord>, copy: Option<&AccessRecord>) -> AccessRecord {
+    let mut record = stored.or(copy).cloned().unwrap_or_default();
+    if let Some(copy) = copy {
+        record.revoked_keys = merged(
+            record.revoked_keys.iter().chain(&copy.revoked_keys),
+            &[],
+            AccessRecord::REVOKED_KEYS_MAX,
+        );
+        record.lock_outs = merged(
+            record.lock_outs.iter().chain(&copy.lock_outs),
+            &[],
+            AccessRecord::LOCK_OUTS_MAX,
+        );
+    }
+    record
+}
+
+/// Revokes every key that `record` or `spec` knows, and the `stored` ones, if `spec.lockOut` has a new value. Returns
+/// whether it has.
+///
+/// The operator chooses these keys, and not the command, because an intruder may have swapped one since the last status.
+pub(super) fn lock_out(record: &mut AccessRecord, spec: &AgencySpec, stored: &[String]) -> bool {
+    let Some(name) = spec.lock_out.as_ref().filter(|it| !record.lock_outs.contains(it)) else {
+        return false;
+    };
+    let known = record.keys.values().chain(&record.listed_keys).chain(listed_keys(spec));
+    let all = record.revoked_keys.iter().chain(known).chain(stored);
+    record.revoked_keys = merged(all, &[], AccessRecord::REVOKED_KEYS_MAX);
+    record.lock_outs = merged(record.lock_outs.iter().chain([name]), &[], AccessRecord::LOCK_OUTS_MAX);
+    true
+}
 
 /// Returns the record that follows `before`. `stored` has the hash of each generated key by the key's name, or `None` for
 /// a key that is missing or unreadable.
@@ -44,9 +78,11 @@ pub(super) fn next_record(
     let revoked_keys = merged(earlier_keys, &spec.revoked_keys, AccessRecord::REVOKED_KEYS_MAX);
 
     let tokens = spec.tokens.clone().unwrap_or_default();
-    let sequence = tokens.sequence.unwrap_or(0);
+    // A larger step has no effect, so that nobody can use up all numbers with one edit.
+    let is_new = before.keys.is_empty();
+    let sequence = tokens.sequence.filter(|it| is_new || *it == before.token_sequence + 1);
     let is_needed = |entry: &&String| entry.parse::<Revocation>().is_ok_and(|it| !it.is_obsolete(now));
-    let earlier_tokens = if sequence > before.token_sequence {
+    let earlier_tokens = if sequence.is_some() {
         &[]
     } else {
         before.revoked_tokens.as_slice()
@@ -60,7 +96,8 @@ pub(super) fn next_record(
             &declared,
             AccessRecord::REVOKED_TOKENS_MAX,
         ),
-        token_sequence: sequence.max(before.token_sequence),
+        token_sequence: sequence.unwrap_or(before.token_sequence),
+        lock_outs: before.lock_outs.clone(),
         keys,
     }
 }

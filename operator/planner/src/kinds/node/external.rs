@@ -72,6 +72,9 @@ fn check(
         key: agency.certificate.info.key(),
         newest: confirmed.node_baseline(of_agency, agency_key, node.name.as_str(), accepted),
     };
+    if before.newest.is_some() {
+        confirmed.check_signer(agency_key, external.attestation.as_ref(), before.newest)?;
+    }
     let statement = Statement::node(node.name.as_str(), node.agency.as_str(), external);
     attestation::check(attestation::FIELD, external.attestation.as_ref(), &statement, before)?;
     // A Node's status is deleted with it, so the Agency's status keeps the sequence number to prevent the replay of an

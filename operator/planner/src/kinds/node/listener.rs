@@ -2,12 +2,14 @@
 //!
 //! They depend only on the agency's client authority, so they also reach a node that cannot be planned otherwise.
 
+use althing_crds::v1alpha1::AccessRecord;
+
 use super::plan::leaf;
-use crate::kinds::agency::Orders;
 use crate::kinds::agency::clients::being_replaced;
+use crate::kinds::agency::{Orders, PlannedAccess};
 use crate::kinds::certificate::{Certificate, Issuer};
 use crate::kinds::key::{self, KeyEvidence};
-use crate::kinds::{Context, Outcome, edition};
+use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::inspect;
 use crate::plan::{Identity, KeyReplacement};
@@ -23,16 +25,17 @@ pub struct Listener {
 }
 
 /// Returns the certificates for a node's clients, and adds missing keys and certificates to `orders`. Fails until they
-/// exist under `authority`, the agency's client authority.
+/// exist under the client authority in `access`.
 pub fn plan(
     ctx: &Context<'_>,
     node: &NodeName,
     agency: &AgencyName,
-    authority: Outcome<&Certificate>,
+    access: &PlannedAccess,
     orders: &mut Orders,
 ) -> Outcome<Listener> {
     // No key is generated without the authority, so that a restore of several lost keys finds none in its way.
-    let authority = authority?;
+    let authority = access.authority.as_ref();
+    let authority = authority.map_err(|_| PlanError::not_ready("spec.agency", "Agency", agency))?;
     let mut certify = |subject: Identity| {
         let edition = edition::of_agency(ctx, agency.as_str());
         let key = key::identity(ctx, &subject, edition, &KeyEvidence::default(), &mut orders.keys)?;
@@ -40,7 +43,7 @@ pub fn plan(
             identity: Identity::ClientAuthority(agency.clone()),
             certificate: authority,
         };
-        if let Some(replacement) = replacement(ctx, &subject, issuer.certificate) {
+        if let Some(replacement) = replacement(ctx, &subject, authority, &access.record) {
             orders.replacements.push(replacement);
             return Err(being_replaced(&subject));
         }
@@ -54,14 +57,24 @@ pub fn plan(
     })
 }
 
-/// Returns the order to replace the key of `subject` if an earlier client authority has certified it. That authority may
-/// have been replaced after a theft, and the thief could use a new certificate for a key that he has copied.
-fn replacement(ctx: &Context<'_>, subject: &Identity, authority: &Certificate) -> Option<KeyReplacement> {
+/// Returns the order to replace the key of `subject` if it is revoked, or if an earlier client authority has certified it.
+/// That authority may have been replaced after a theft, and the thief could use a new certificate for a copied key.
+fn replacement(
+    ctx: &Context<'_>,
+    subject: &Identity,
+    authority: &Certificate,
+    record: &AccessRecord,
+) -> Option<KeyReplacement> {
     let found = ctx.identity(subject)?;
     let old = *found.key.public()?;
-    let pem = found.certificate.as_deref()?;
-    let is_certified = inspect::first(pem).ok()?.point() == old.point();
-    (is_certified && inspect::verify_issued_by(pem, &authority.pem).is_err()).then(|| KeyReplacement {
+    let is_revoked = record
+        .revoked_keys
+        .contains(&inspect::key_hash(&old.point()?).to_string());
+    let has_earlier_issuer = found.certificate.as_deref().is_some_and(|pem| {
+        let is_certified = inspect::first(pem).is_ok_and(|it| it.point() == old.point());
+        is_certified && inspect::verify_issued_by(pem, &authority.pem).is_err()
+    });
+    (is_revoked || has_earlier_issuer).then(|| KeyReplacement {
         identity: subject.clone(),
         old,
     })

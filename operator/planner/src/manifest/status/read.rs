@@ -51,6 +51,7 @@ impl From<&AgencyStatus> for StatusDetails {
             certificate_signing_request: status.certificate_signing_request.clone(),
             ca_key: status.ca_key,
             next_ca_key: status.next_ca_key,
+            unused_ca_key: status.unused_ca_key,
             csr_fingerprint: status.csr_fingerprint.clone(),
             trust: status.trust.clone(),
             governance_proof: status.governance_proof.clone(),

@@ -67,6 +67,7 @@ impl From<&StatusDetails> for AgencyStatus {
             certificate_signing_request: pem(details.certificate_signing_request.as_ref()),
             ca_key: details.ca_key,
             next_ca_key: details.next_ca_key,
+            unused_ca_key: details.unused_ca_key,
             csr_fingerprint: details.csr_fingerprint.clone(),
             certificate: pem(details.certificate.as_ref()),
             node_sequences: details.node_sequences.clone(),
