@@ -164,9 +164,13 @@ pub trait Backend: Send + Sync {
         Box::pin(async {})
     }
 
-    /// Applies the manifest of one Agency from `folder`, and none of the folder's other changes.
-    fn apply_agency<'a>(&'a self, folder: &'a Path, agency: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
-        self.apply(folder, std::slice::from_ref(agency), false)
+    /// Changes one applied Agency by a JSON merge patch (RFC 7386).
+    fn patch_agency<'a>(
+        &'a self,
+        _agency: &'a AgencyName,
+        _patch: &'a Value,
+    ) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async { anyhow::bail!("this command cannot apply manifests") })
     }
 
     /// Applies the manifests in `folder`, which `objects` holds in parsed form.

@@ -92,7 +92,7 @@ pub async fn run<F: Args>(
          ahead, add --yes"
     );
     let mut report = Report::default();
-    let id = start(&*backend, args, &mut manifest, &mut report).await?;
+    let id = start(&*backend, args, applied.agencies.get(&name), &mut manifest, &mut report).await?;
     if common.no_apply && !args.resume {
         let next = format!("Nothing is locked out yet. Have the manifest applied, and then {resume}.");
         report.next.push(next);
@@ -153,14 +153,15 @@ pub async fn run<F: Args>(
     report.show(format).map(|()| is_complete)
 }
 
-/// Writes a new `spec.lockOut` into the manifest, or finds the unfinished one, and applies the Agency. Returns that value.
+/// Writes a new `spec.lockOut` into the manifest, or finds the unfinished one, and applies it to the `live` Agency. Returns
+/// that value.
 async fn start(
     backend: &dyn Backend,
     args: &LockOutArgs,
+    live: Option<&Agency>,
     manifest: &mut AgencyManifest,
     report: &mut Report,
 ) -> anyhow::Result<String> {
-    let mut fields: Vec<(&[&str], _)> = vec![];
     let id = if args.resume {
         let written = manifest.spec.lock_out.clone();
         let unfinished = written.filter(|id| manifest.annotations.get(COMPLETED) != Some(id));
@@ -171,13 +172,18 @@ async fn start(
             )
         })?
     } else {
-        let id = Timestamp::now().to_string();
-        fields.push((&["spec", "lockOut"], json!(id)));
-        if manifest.spec.client_keys.is_some() {
-            fields.push((&["spec", "clientKeys"], json!({})));
-        }
-        id
+        Timestamp::now().to_string()
     };
+    let mut fields: Vec<(&[&str], _)> = vec![];
+    if live.and_then(|it| it.spec.lock_out.as_ref()) != Some(&id) {
+        fields.push((&["spec", "lockOut"], json!(id)));
+        if manifest.spec.client_keys.is_some() || live.is_some_and(|it| it.spec.client_keys.is_some()) {
+            fields.push((
+                &["spec", "clientKeys"],
+                json!({"administrators": [], "applications": []}),
+            ));
+        }
+    }
     let written = manifest.change(backend, &fields).await;
     let written = written.context("the lock-out is NOT complete. Correct the following, and repeat this command")?;
     report.written.extend(written);

@@ -64,23 +64,24 @@ impl AgencyManifest {
         })
     }
 
-    /// Sets the `fields`, each given by its path, and applies the Agency unless `--no-apply` was given.
-    /// Returns the files that have changed.
+    /// Sets the `fields`, each given by its path, and applies them unless `--no-apply` was given. The folder may be
+    /// out of date, so none of its other fields are applied. Returns the files that have changed.
     pub(crate) async fn change(
         &mut self,
         backend: &dyn Backend,
         fields: &[(&[&str], Value)],
     ) -> anyhow::Result<Vec<PathBuf>> {
         let mut edited = self.folder.clone();
+        let mut patch = Value::Null;
         for (path, value) in fields {
             edited.set(("Agency", self.name.as_str()), path, value.clone())?;
+            *path.iter().fold(&mut patch, |parent, key| &mut parent[*key]) = value.clone();
         }
         edited.agencies().context("nothing was changed")?;
         let written = edited.save(&self.folder, &self.dir)?;
         self.folder = edited;
-        if self.applies {
-            let agency = self.folder.get("Agency", self.name.as_str())?;
-            backend.apply_agency(&self.dir, &agency).await?;
+        if self.applies && !fields.is_empty() {
+            backend.patch_agency(&self.name, &patch).await?;
         }
         Ok(written)
     }
@@ -105,8 +106,8 @@ pub(crate) fn own_agency(manifests: &NamespaceManifests, wanted: Option<&str>) -
 /// How far a revocation has got.
 #[derive(Debug, PartialEq, Eq)]
 enum Confirmation {
-    /// The operator's record does not have the revocation yet.
-    NotRecorded,
+    /// The operator's record does not have the revocation yet. The text says why, if the Agency reports a problem.
+    NotRecorded(Option<String>),
     /// These running nodes have not reported the new access policy, each with the reason.
     Unconfirmed(Vec<(NodeName, String)>),
     /// The operator knows of something else that still accepts a revoked key, as this message says.
@@ -122,9 +123,11 @@ fn confirmation(
 ) -> Confirmation {
     let object = ObjectRef::Agency(agency.clone());
     let status = observation.statuses.iter().find(|it| it.object == object);
+    let ready = status.and_then(|it| it.condition(ConditionType::Ready));
+    let problem = ready.filter(|it| it.status == ConditionStatus::False);
     let status = status.filter(|it| it.details.access.as_ref().is_some_and(&is_recorded));
     let Some((status, digest)) = status.and_then(|it| Some((it, it.details.access_digest?))) else {
-        return Confirmation::NotRecorded;
+        return Confirmation::NotRecorded(problem.map(|it| it.message.clone()));
     };
     let own = observation
         .nodes
@@ -173,7 +176,10 @@ pub(crate) async fn confirm(
             .map(|it| confirmation(&it, agency, &is_recorded))
         {
             Ok(Confirmation::Confirmed(nodes)) => break Ok(nodes),
-            Ok(Confirmation::NotRecorded) => format!("the status of Agency {agency} does not show it yet"),
+            Ok(Confirmation::NotRecorded(problem)) => {
+                let problem = problem.map(|text| format!(" ({text})")).unwrap_or_default();
+                format!("the status of Agency {agency} does not show it yet{problem}")
+            }
             Ok(Confirmation::Unconfirmed(nodes)) => {
                 let reasons: Vec<_> = nodes
                     .iter()

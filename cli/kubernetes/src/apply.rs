@@ -1,6 +1,7 @@
-//! Applies the manifests of the commands that create or join a consortium, such as `init`, and of revocations, by server-side apply.
+//! Applies the manifests of the commands that create or join a consortium, such as `init`, and the fields of a revocation.
 
 use althing_crds::v1alpha1::{Agency, Consortium, Group, Node};
+use althing_planner::name::AgencyName;
 use anyhow::{Context, anyhow};
 use kube::api::{ApiResource, DynamicObject, Patch, PatchParams};
 use kube::{Api, Client};
@@ -11,8 +12,8 @@ use crate::snapshot::describe_api_error;
 
 /// Applies the objects, after a dry run of all of them.
 ///
-/// If another field manager has set a field to a different value, that is an error unless `force` is set.
-pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value], force: bool) -> anyhow::Result<()> {
+/// If another field manager has set a field to a different value, that is an error.
+pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value]) -> anyhow::Result<()> {
     let kinds = [
         ApiResource::erase::<Consortium>(&()),
         ApiResource::erase::<Agency>(&()),
@@ -31,7 +32,6 @@ pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value], f
             let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, kind);
             let mut params = PatchParams::apply(FIELD_MANAGER);
             params.dry_run = dry_run;
-            params.force = force;
             api.patch(name, &params, &Patch::Apply(object)).await.map_err(|error| {
                 let kind = &kind.kind;
                 let why = describe_api_error(&error);
@@ -40,4 +40,24 @@ pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value], f
         }
     }
     Ok(())
+}
+
+/// Changes an Agency by a merge patch. Unlike a server-side apply, that succeeds if an intruder or a GitOps controller has set
+/// the same fields.
+pub(crate) async fn patch_agency(
+    client: &Client,
+    namespace: &str,
+    agency: &AgencyName,
+    patch: &Value,
+) -> anyhow::Result<()> {
+    let api = Api::<DynamicObject>::namespaced_with(client.clone(), namespace, &ApiResource::erase::<Agency>(&()));
+    let params = PatchParams {
+        field_manager: Some(FIELD_MANAGER.to_owned()),
+        ..PatchParams::default()
+    };
+    let patched = api.patch(agency.as_str(), &params, &Patch::Merge(patch)).await;
+    patched.map(drop).map_err(|error| {
+        let why = describe_api_error(&error);
+        anyhow!("change Agency/{agency}: {why}. Its manifest has already been written; correct the cause, and repeat this command")
+    })
 }

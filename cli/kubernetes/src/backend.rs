@@ -528,16 +528,15 @@ impl Backend for ClusterBackend {
     }
 
     fn apply<'a>(&'a self, _: &'a Path, objects: &'a [Value], _: bool) -> LocalBoxFuture<'a, anyhow::Result<()>> {
-        Box::pin(crate::apply::apply(&self.client, self.namespace(), objects, false))
+        Box::pin(crate::apply::apply(&self.client, self.namespace(), objects))
     }
 
-    fn apply_agency<'a>(&'a self, _: &'a Path, agency: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
-        // An intruder, or a GitOps controller, may have set the same fields, and that must not stop a revocation.
-        Box::pin(crate::apply::apply(
+    fn patch_agency<'a>(&'a self, agency: &'a AgencyName, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(crate::apply::patch_agency(
             &self.client,
             self.namespace(),
-            std::slice::from_ref(agency),
-            true,
+            agency,
+            patch,
         ))
     }
 }

@@ -182,10 +182,10 @@ impl Backend for LocalBackend {
         })
     }
 
-    fn apply_agency<'a>(&'a self, _: &'a Path, agency: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+    fn patch_agency<'a>(&'a self, agency: &'a AgencyName, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async move {
             let (settings, timeout) = self.apply.as_ref().context("this command cannot apply manifests")?;
-            up::apply_agency(settings, &self.namespace, agency, *timeout).await
+            up::patch_agency(settings, &self.namespace, agency, patch, *timeout).await
         })
     }
 

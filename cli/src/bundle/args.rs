@@ -2,9 +2,11 @@
 
 use std::path::PathBuf;
 
+use althing_planner::name::AgencyName;
+use althing_types::AgencyKeyHash;
+use anyhow::Context;
 use clap::Args;
 
-use super::new_key::NewKey;
 use crate::phrase::Phrase;
 
 /// Arguments of `bundle export`.
@@ -56,4 +58,27 @@ pub struct ImportArgs {
     /// Confirm that an agency has replaced its CA key, by the hash that it read out to you; may be given several times
     #[arg(long = "new-key", value_name = "AGENCY=HASH")]
     pub new_keys: Vec<NewKey>,
+}
+
+/// The value of `--new-key`: an agency, and the hash of the key that it has read out.
+///
+/// The person names the agency, because another member could claim its own key for that agency in a bundle.
+#[derive(Clone, Debug)]
+pub struct NewKey {
+    pub(super) agency: AgencyName,
+    pub(super) hash: AgencyKeyHash,
+}
+
+impl std::str::FromStr for NewKey {
+    type Err = anyhow::Error;
+
+    fn from_str(text: &str) -> anyhow::Result<Self> {
+        let (agency, hash) = text.split_once('=').context(
+            "give the name of the agency that you have called, then =, then the 64 hex digits that it has read out",
+        )?;
+        Ok(Self {
+            agency: AgencyName::new(agency)?,
+            hash: hash.parse()?,
+        })
+    }
 }

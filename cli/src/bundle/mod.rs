@@ -22,6 +22,6 @@ mod public_data;
 mod read;
 pub mod revocations;
 
-pub use args::{ExportArgs, ImportArgs, InspectArgs};
+pub use args::{ExportArgs, ImportArgs, InspectArgs, NewKey};
 pub use diff::FieldChange;
-pub use new_key::{Confirmation, NewKey};
+pub use new_key::Confirmation;

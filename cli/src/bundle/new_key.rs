@@ -14,30 +14,8 @@ use althing_types::AgencyKeyHash;
 use anyhow::{Context, bail, ensure};
 use serde_json::json;
 
+use super::args::NewKey;
 use crate::founding::folder::Folder;
-
-/// The value of `--new-key`: an agency, and the hash of the key that it has read out.
-///
-/// The person names the agency, because another member could claim its own key for that agency in a bundle.
-#[derive(Clone, Debug)]
-pub struct NewKey {
-    agency: AgencyName,
-    hash: AgencyKeyHash,
-}
-
-impl std::str::FromStr for NewKey {
-    type Err = anyhow::Error;
-
-    fn from_str(text: &str) -> anyhow::Result<Self> {
-        let (agency, hash) = text.split_once('=').context(
-            "give the name of the agency that you have called, then =, then the 64 hex digits that it has read out",
-        )?;
-        Ok(Self {
-            agency: AgencyName::new(agency)?,
-            hash: hash.parse()?,
-        })
-    }
-}
 
 /// A new value for `spec.confirmedKeys` of a Consortium.
 #[derive(Clone, Debug)]

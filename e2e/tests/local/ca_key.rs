@@ -60,8 +60,8 @@ async fn agency_replaces_its_ca_key_and_the_old_one_is_revoked() {
     ))
     .await;
     assert!(said.contains("disconnects no further sealer"), "{said}");
-    let send = page.section("### Send the revocation list to other agencies").unwrap();
-    let export_list = send.blocks("sh").unwrap().pop().unwrap();
+    let send = page.section("### Send the list from one machine").unwrap();
+    let export_list = send.commands().unwrap();
     let said = run(&format!(
         "{}sed -i '/^spec:/r revocations.yaml' agency-b/consortium.yaml; b up 2>&1",
         at("a", &export_list)

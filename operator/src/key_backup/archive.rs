@@ -303,14 +303,15 @@ impl Item {
     }
 
     /// Returns whether the object belongs in a backup. This is true of the operator's Secrets, its ConfigMaps with a
-    /// genesis, signed agency data, a recorded spec or a node's configuration, and Secrets that users have provided for
-    /// nodes. Other ConfigMaps can be regenerated from the manifests.
+    /// genesis, signed agency data, a recorded spec, an agency's revocations or a node's configuration, and Secrets that
+    /// users have provided for nodes. Other ConfigMaps can be regenerated from the manifests.
     pub(crate) fn is_kept(&self) -> bool {
         let is_record = [
             names::GENESIS_FILE,
             names::ATTESTATIONS_FILE,
             names::SPEC_FILE,
             names::BUNDLE_FILE,
+            names::ACCESS_RECORD_FILE,
         ]
         .iter()
         .any(|file| self.data.contains_key(*file));
@@ -364,7 +365,7 @@ impl Archive {
             // A Node or Agency with a mistake in its manifest never gets a key, and must not block the backup.
             let is_new = location.recorded.is_none() && !matches!(identity, Identity::ChainCa(_));
             ensure!(
-                exists || is_retired(manifests, &identity) || is_new,
+                exists || is_unused(manifests, &identity) || is_new,
                 "Secret {} with the key of {identity} is missing or not labelled, so the backup would be incomplete; kubectl althing doctor \
                  says what it waits for",
                 location.secret
@@ -511,9 +512,13 @@ impl Archive {
     }
 }
 
-/// Returns whether `identity` is the key of a root certificate that has been replaced, and that the Consortium no
-/// longer lists. Such a key may have been deleted, so a backup does not require it.
-fn is_retired(manifests: &NamespaceManifests, identity: &Identity) -> bool {
+/// Returns whether `identity` is a chain key that the Consortium no longer lists, or an agency's CA key other than the one
+/// that signs. Such a key may have been deleted, or not been generated yet, so a backup does not require it.
+fn is_unused(manifests: &NamespaceManifests, identity: &Identity) -> bool {
+    if let Some((agency, number)) = identity.as_agency_ca() {
+        let status = manifests.agencies.get(agency).and_then(|it| it.status.as_ref());
+        return status.and_then(|it| it.ca_key).unwrap_or(1) != i64::from(number);
+    }
     let Identity::ChainCa(key) = identity else { return false };
     let consortium = manifests.consortiums.get(key.consortium());
     let managed = consortium.and_then(|it| it.spec.registrar.as_ref()?.managed.as_ref());
@@ -562,7 +567,7 @@ mod tests {
     }
 
     #[test]
-    fn backup_has_specs_bundles_and_the_groups_of_nodes() {
+    fn backup_has_specs_bundles_revocations_and_the_groups_of_nodes() {
         let map = |name: &str, annotations, data| {
             let metadata = json!({"name": name, "labels": {label::OWNER: "a"}, "annotations": annotations});
             serde_json::from_value(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}))
@@ -576,13 +581,30 @@ mod tests {
             ),
             map("group.a.accepted", json!({}), json!({names::SPEC_FILE: ""})),
             map("agency.a.bundle", json!({}), json!({names::BUNDLE_FILE: ""})),
+            map("agency.a.access", json!({}), json!({names::ACCESS_RECORD_FILE: ""})),
             map("other", json!({}), json!({"other": ""})),
         ];
         let manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
         let written = serde_json::to_vec(&Archive::of(&manifests, items).unwrap().0).unwrap();
         let read = Archive::parse(&written).unwrap().items.into_iter();
         let files: Vec<_> = read.flat_map(|item| item.data.into_keys()).collect();
-        assert_eq!(files, ["group.1.genesis", "spec.json", "bundle.json"]);
+        assert_eq!(files, ["group.1.genesis", "spec.json", "bundle.json", "record.json"]);
+    }
+
+    #[test]
+    fn backup_requires_only_the_ca_key_that_signs() {
+        let status = json!({"certificate": "PEM", "caKey": 2});
+        let spec = json!({"consortium": "trade", "caKey": 3});
+        let agency = json!({"apiVersion": "althing.dev/v1alpha1", "kind": "Agency", "metadata": {}, "spec": spec, "status": status});
+        let name = AgencyName::new("a").unwrap();
+        let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
+        manifests
+            .agencies
+            .insert(name.clone(), serde_json::from_value(agency).unwrap());
+        let secret = names::key_secret(&Identity::agency_ca(&name, 2));
+        let error = Archive::of(&manifests, vec![]).err().unwrap();
+        assert!(error.to_string().starts_with(&format!("Secret {secret} ")), "{error}");
+        Archive::of(&manifests, archive(&secret, "Opaque").unwrap().items).unwrap();
     }
 
     #[test]

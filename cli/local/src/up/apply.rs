@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
-use althing_planner::name::Namespace;
+use althing_planner::name::{AgencyName, Namespace};
 use anyhow::Context;
 use serde_json::Value;
 
@@ -24,25 +24,22 @@ pub(crate) async fn apply(
     apply_declaration(settings, Declaration::read(path, &view)?, until_blocks, timeout).await
 }
 
-/// Applies the manifests that were applied last, with the spec and the annotations of `agency` in place of that Agency's.
+/// Applies the manifests that were applied last, with a JSON merge patch for one Agency.
 /// Other edits in the user's folder therefore neither take effect nor get in the way.
-pub(crate) async fn apply_agency(
+pub(crate) async fn patch_agency(
     settings: &LocalSettings,
     namespace: &Namespace,
-    agency: &Value,
+    name: &AgencyName,
+    patch: &Value,
     timeout: Duration,
 ) -> anyhow::Result<()> {
     let view = LocalView::new(&settings.state);
     let mut documents = view.applied(namespace)?;
-    let name = &agency["metadata"]["name"];
-    let is_same = |it: &&mut Value| it["kind"] == "Agency" && it["metadata"]["name"] == *name;
+    let is_same = |it: &&mut Value| it["kind"] == "Agency" && it["metadata"]["name"] == name.as_str();
     let applied = documents.iter_mut().find(is_same);
     let applied = applied
         .with_context(|| format!("the Agency {name} is not among the applied manifests; run althing up first"))?;
-    applied["spec"] = agency["spec"].clone();
-    if let Some(annotations) = agency["metadata"].get("annotations") {
-        applied["metadata"]["annotations"] = annotations.clone();
-    }
+    json_patch::merge(applied, patch);
     let path = crate::state::required_source(&view)?;
     let declaration = Declaration::of(&path, source::as_files(&documents), &view)?;
     apply_declaration(settings, declaration, false, timeout).await

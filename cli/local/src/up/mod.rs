@@ -42,7 +42,7 @@ use crate::args::GlobalArgs;
 use crate::program::StartOptions;
 use crate::{chain, namespace, state};
 
-pub(crate) use apply::{apply, apply_agency};
+pub(crate) use apply::{apply, patch_agency};
 pub(crate) use manifests::{DEFAULT_NAMESPACE, read};
 pub(crate) use source::last_applied;
 

@@ -16,14 +16,16 @@ pub(crate) async fn home_chain_has_four_peers_each_and_seals_in_turn(case: Case)
     case.apply(&light(&sample("home-chain", case.namespace())?)?).await?;
     whole(&case, CONVERGENCE).await?;
     let stranger = Ledger::new(&case, 1, &NODES);
-    let application = stranger.clone().for_application_of("agency-a");
+    let application_at = async |node: &str| {
+        let object = format!("ledgernode/{node}");
+        let agency = case
+            .kubectl(&["get", &object, "--output=jsonpath={.spec.agency}"])
+            .await?;
+        stranger.clone().for_application_of(&agency).rpc(node).await
+    };
     for node in NODES {
         case.eventually(&format!("four peers of {node}"), CONVERGENCE, || async {
-            let peers = application
-                .rpc(node)
-                .await?
-                .quantity("net_peerCount", json!([]))
-                .await?;
+            let peers = application_at(node).await?.quantity("net_peerCount", json!([])).await?;
             ensure!(peers == 4, "it has {peers}");
             Ok(())
         })
@@ -32,6 +34,6 @@ pub(crate) async fn home_chain_has_four_peers_each_and_seals_in_turn(case: Case)
         let is_refused = matches!(answer, Err(RpcError::Refused { code: 4100, .. }));
         ensure!(is_refused, "{node} answers a client without a certificate: {answer:?}");
     }
-    seals_in_turn(&application.rpc("node-4").await?, NODES.len(), 2).await?;
+    seals_in_turn(&application_at("node-4").await?, NODES.len(), 2).await?;
     operator.stop().await
 }

@@ -53,8 +53,8 @@ impl<'a> Desk<'a> {
     async fn check_trust(&self) -> anyhow::Result<()> {
         let commands = format!(
             r#"entry() {{ kubectl get secret -n {} "$1" -o "jsonpath={{.data.$2\.crt}}" | base64 -d; }}
-            entry agency-a-sdk ca >trust.crt; entry node-0-certificate node >node.crt
-            openssl verify -CAfile trust.crt -untrusted node.crt node.crt &&
+            entry agency-a-sdk ca >trust.crt; entry node-0-tls node >node.crt
+            openssl verify -CAfile trust.crt node.crt &&
             test "$(entry node-0-certificate ca | grep -c BEGIN)" = 1"#,
             self.0.namespace()
         );

@@ -359,3 +359,40 @@ fn lock_out_replaces_no_key_before_it_is_recorded() {
     assert_eq!(steps.find(|step| step.starts_with("replace key")), None);
     assert_eq!(plan.desired.access["agency-a"].lock_outs, ["first"]);
 }
+
+#[test]
+fn older_record_readmits_no_token() {
+    let mut scene = Scene::new();
+    for sequence in [0, 1] {
+        let older = scene.edge.observed.access.clone();
+        scene.declare(&json!({"tokens": {"sequence": sequence, "revoked": ["subject/thief"]}}));
+        scene.edge.observed.access = older;
+        scene.declare(&json!({}));
+        assert_eq!(json!(scene.policy().tokens.revoked), json!(["subject/thief"]));
+    }
+}
+
+/// After a restore from before a break-in, the newest manifest has the lock-out together with the keys issued since.
+#[test]
+fn lock_out_spares_a_key_that_is_listed_with_it() {
+    let mut scene = Scene::new();
+    let [stolen, new] = ["a", "b"].map(|digit| digit.repeat(64));
+    scene.declare(&json!({"clientKeys": {"applications": [stolen]}}));
+    scene.declare(&json!({"lockOut": "first", "clientKeys": {"applications": [stolen, new]}}));
+    assert_eq!(
+        scene.policy().applications,
+        BTreeSet::from([new.parse().unwrap(), scene.hash("sdk/agency-a")])
+    );
+}
+
+#[test]
+fn lock_out_completes_after_the_intruder_has_deleted_keys() {
+    let mut scene = Scene::new();
+    let stolen = scene.hash("admin/agency-a");
+    scene.delete_key("agency-ca/agency-a");
+    scene.delete_key("sdk/agency-a");
+    scene.declare(&json!({}));
+    scene.declare(&json!({"lockOut": "first"}));
+    assert_ne!(scene.hash("admin/agency-a"), stolen);
+    scene.assert_current();
+}

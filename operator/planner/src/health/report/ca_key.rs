@@ -27,12 +27,22 @@ impl StatusContext<'_> {
     /// Describes who still depends on a local agency's earlier keys, or else which of them are not revoked yet.
     fn after_replacement(&self, agency: &PlannedAgency) -> Vec<String> {
         let present = self.ctx.ca_number(&agency.name);
+        let mut earlier = vec![];
+        let mut earlier_keys = vec![];
+        let mut valid = vec![];
         let stored = ca_keys::stored(&self.ctx.observed.identities, &agency.name);
-        let earlier: Vec<_> = stored
-            .filter(|(number, _)| *number < present)
-            .filter_map(|(_, found)| inspect::first(found.certificate.as_deref()?).ok())
-            .collect();
-        if earlier.is_empty() {
+        for (_, found) in stored.filter(|(number, _)| *number < present) {
+            let certificate = found.certificate.as_deref().and_then(|pem| inspect::first(pem).ok());
+            // Deleting a certificate here does not end the copy that an intruder has.
+            let of_key = || Some(inspect::key_hash(&found.key.public()?.point()?));
+            let hash = certificate.as_ref().map(|it| it.key_hash).or_else(of_key);
+            if certificate.as_ref().is_none_or(|it| it.is_valid_at(self.ctx.now)) {
+                valid.extend(hash);
+            }
+            earlier_keys.extend(hash);
+            earlier.extend(certificate);
+        }
+        if earlier_keys.is_empty() {
             return vec![];
         }
         let mut notes = vec![];
@@ -43,7 +53,7 @@ impl StatusContext<'_> {
                 abridge_list(nodes.iter()).join(", ")
             ));
         }
-        let partners = self.partners_accepting(&earlier);
+        let partners = self.partners_accepting(&earlier_keys);
         if !partners.is_empty() {
             notes.push(format!(
                 "the new CA key {} waits for its confirmation by {}. Send them the output of `bundle export`, and read this hash out \
@@ -59,8 +69,7 @@ impl StatusContext<'_> {
             .and_then(|it| it.as_ref().ok());
         let is_revoked =
             |key: &AgencyKeyHash| chain.is_some_and(|it| it.consortium.revocations.key_hashes.contains(key));
-        let valid = earlier.iter().filter(|it| it.is_valid_at(self.ctx.now));
-        let valid: Vec<_> = valid.map(|it| it.key_hash).filter(|key| !is_revoked(key)).collect();
+        valid.retain(|key| !is_revoked(key));
         if notes.is_empty() && !valid.is_empty() {
             notes.push(format!(
                 "peers accept the replaced CA key until the registrar adds {} to spec.revocations.keyHashes, and you and your \
@@ -81,8 +90,8 @@ impl StatusContext<'_> {
         outdated.map(|(node, _)| format!("Node {node}")).collect()
     }
 
-    /// Lists the external agencies whose newest bundle says that they accept the key in one of these certificates.
-    fn partners_accepting(&self, certificates: &[CertificateInfo]) -> Vec<&AgencyName> {
+    /// Lists the external agencies whose newest bundle says that they accept one of these keys.
+    fn partners_accepting(&self, keys: &[AgencyKeyHash]) -> Vec<&AgencyName> {
         let known_keys = |name: &AgencyName| {
             let bundle = Record::read(self.ctx.observed.bundles.get(name)?)?.bundle?;
             Some(serde_json::from_str::<Contents>(&bundle.body).ok()?.known_keys)
@@ -90,7 +99,7 @@ impl StatusContext<'_> {
         let partners = self.outcomes.agencies.values().flatten().filter(|it| !it.is_own);
         let outdated = partners.map(|it| &it.name).filter(|name| {
             let known = known_keys(name).unwrap_or_default();
-            certificates.iter().any(|it| known.contains(&it.key_hash.to_string()))
+            keys.iter().any(|it| known.contains(&it.to_string()))
         });
         outdated.collect()
     }

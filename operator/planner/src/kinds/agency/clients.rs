@@ -35,7 +35,8 @@ pub struct PlannedAccess {
 
 /// Plans the client keys and certificates of a local agency, and the replacement of its revoked keys.
 ///
-/// `account` is the agency's governance account. Missing keys are generated only if `may_generate` is set.
+/// `account` is the agency's governance account. A missing key that has not been revoked is generated only if
+/// `may_generate` is set.
 pub fn plan(
     ctx: &Context<'_>,
     (name, spec): (&AgencyName, &AgencySpec),
@@ -73,7 +74,10 @@ pub fn plan(
         if is_revoked(subject) {
             return Err(being_replaced(subject));
         }
-        if !may_generate && ctx.identity(subject).is_none_or(|it| it.key == KeyState::Missing) {
+        // No backup can bring a revoked key back, so there is nothing to wait for.
+        let recorded = record.keys.get(&subject.to_string());
+        let was_revoked = recorded.is_some_and(|hash| record.revoked_keys.contains(hash));
+        if !(may_generate || was_revoked) && ctx.identity(subject).is_none_or(|it| it.key == KeyState::Missing) {
             let text = format!("the key of {subject} is not generated while Agency {name} is stalled");
             return Err(PlanError::pending(Reason::DependencyNotReady, text));
         }

@@ -191,7 +191,8 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
     let has_others = [Identity::ClientAuthority, Identity::Sdk, Identity::Admin]
         .into_iter()
         .all(|kind| is_there(kind(name())));
-    if let (Err(error @ PlanError::Stalled(_)), false) = (&ca, has_others) {
+    let is_replaced = ctx.next_agency_ca(&agency.name).is_some();
+    if let (Err(error @ PlanError::Stalled(_)), false) = (&ca, has_others || is_replaced) {
         // Several keys were lost together. Do not regenerate the replaceable ones, so that a restored backup still
         // matches.
         return Err(error.clone());

@@ -13,7 +13,7 @@ use jiff::Timestamp;
 use crate::health::status::{Reason, abridge_list};
 use crate::kinds::PlanError;
 
-/// Returns the stored record, with the revoked keys and the lock-outs of its copy in the Agency's status. Either may be
+/// Returns the stored record, with the revocations and the lock-outs of its copy in the Agency's status. Either may be
 /// the newer one, because they are written separately.
 pub(super) fn combined(stored: Option<&AccessRecord>, copy: Option<&AccessRecord>) -> AccessRecord {
     let mut record = stored.or(copy).cloned().unwrap_or_default();
@@ -28,19 +28,28 @@ pub(super) fn combined(stored: Option<&AccessRecord>, copy: Option<&AccessRecord
             &[],
             AccessRecord::LOCK_OUTS_MAX,
         );
+        if copy.token_sequence > record.token_sequence {
+            record.token_sequence = copy.token_sequence;
+            record.revoked_tokens.clear();
+        }
+        if copy.token_sequence == record.token_sequence {
+            let all = record.revoked_tokens.iter().chain(&copy.revoked_tokens);
+            record.revoked_tokens = merged(all, &[], AccessRecord::REVOKED_TOKENS_MAX);
+        }
     }
     record
 }
 
-/// Revokes every key that `record` or `spec` knows, and the `stored` ones, if `spec.lockOut` has a new value. Returns
+/// Revokes every key that `record` knows, and the `stored` ones, if `spec.lockOut` has a new value. Returns
 /// whether it has.
 ///
 /// The operator chooses these keys, and not the command, because an intruder may have swapped one since the last status.
+/// Keys that only `spec.clientKeys` lists are spared: after a restore, they are those that were issued since the lock-out.
 pub(super) fn lock_out(record: &mut AccessRecord, spec: &AgencySpec, stored: &[String]) -> bool {
     let Some(name) = spec.lock_out.as_ref().filter(|it| !record.lock_outs.contains(it)) else {
         return false;
     };
-    let known = record.keys.values().chain(&record.listed_keys).chain(listed_keys(spec));
+    let known = record.keys.values().chain(&record.listed_keys);
     let all = record.revoked_keys.iter().chain(known).chain(stored);
     record.revoked_keys = merged(all, &[], AccessRecord::REVOKED_KEYS_MAX);
     record.lock_outs = merged(record.lock_outs.iter().chain([name]), &[], AccessRecord::LOCK_OUTS_MAX);
