@@ -4,6 +4,7 @@ use std::io::IsTerminal;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
+use althing_types::pod_identity;
 use anyhow::Context;
 use clap::Parser;
 use tokio::net::TcpListener;
@@ -25,6 +26,7 @@ struct Arguments {
 #[tokio::main(worker_threads = 1)]
 async fn main() -> anyhow::Result<()> {
     let Arguments { config, listen } = Arguments::parse();
+    pod_identity::check(std::env::var(pod_identity::UID_VARIABLE).ok(), std::fs::read_to_string)?;
     // The libraries for HTTP log hosts, which may hold an API key, so the variable sets the level of this crate alone.
     let level = std::env::var("ALTHING_LOG").unwrap_or_else(|_| "info".to_owned());
     tracing_subscriber::fmt()

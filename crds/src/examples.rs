@@ -35,7 +35,6 @@ pub fn consortium() -> Consortium {
         backup: None,
         console: None,
         hsm: None,
-        completed_restore: None,
         template: None,
     };
     Consortium::new("trade", spec)

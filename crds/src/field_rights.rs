@@ -26,7 +26,6 @@ const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
 const GOVERNANCE_REASON: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
 const GUARDS: [FieldGuard; 10] = [
-    // Completing a restore gives nodes and agencies new keys, and supersedes any newer backup.
     FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
@@ -37,7 +36,6 @@ const GUARDS: [FieldGuard; 10] = [
             "revocations",
             "forceRevocations",
             "console",
-            "completedRestore",
         ],
         only_value: None,
         right: GOVERNANCE,

@@ -46,7 +46,6 @@ fn manifests() -> Vec<(String, String)> {
     let mut policies = admission::policies();
     policies.push(admission::contracts_policy());
     policies.extend(field_rights::policies());
-    policies.push(crate::copied_configs::policy());
     policies.extend(crate::readable_lists::policies());
     policies.push(crate::blank_permissions::policy());
     let documents = policies

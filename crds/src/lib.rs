@@ -12,7 +12,7 @@
 //!
 //! - `v1alpha1` has the resource types. Their doc comments become the descriptions that `kubectl explain` shows.
 //! - `kind` lists the kinds.
-//! - `admission`, `blank_permissions`, `copied_configs`, `field_rights` and `readable_lists` build the admission
+//! - `admission`, `blank_permissions`, `field_rights` and `readable_lists` build the admission
 //!   policies, and `user_roles` the ClusterRoles.
 //! - `generated` renders all generated files, including those of `examples` and `reference`.
 //!
@@ -27,7 +27,6 @@ pub use {kube_core as core, kube_derive::KubeSchema};
 
 pub mod admission;
 mod blank_permissions;
-mod copied_configs;
 pub mod examples;
 mod field_rights;
 pub mod generated;

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use althing_network::StartError;
 use althing_rpc::ServeError;
 use althing_types::config::{PORTS_VARIABLE, Ports};
+use althing_types::pod_identity;
 use clap::{Parser, Subcommand};
 
 use crate::admin::AdminError;
@@ -52,16 +53,7 @@ enum Mode {
 pub fn main(release: Release) -> ExitCode {
     release.install();
     let arguments = Arguments::parse();
-    let ended = match &arguments.mode {
-        Some(Mode::Supports) => writeln!(std::io::stdout(), "{}", Release::running())
-            .map(|()| true)
-            .map_err(Into::into),
-        Some(Mode::VerifyStore(options)) => verify::run(&NodeFiles::new(&arguments.config), options),
-        Some(Mode::Backup(options)) => backup::run(&NodeFiles::new(&arguments.config), options),
-        Some(Mode::KeyBackup(action)) => key_backup::run(action).map(|()| true),
-        None => start(&arguments).map(|()| true),
-    };
-    match ended {
+    match run(&arguments) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
         Err(error) => {
@@ -70,6 +62,20 @@ pub fn main(release: Release) -> ExitCode {
             eprintln!("althing-node: {why}");
             ExitCode::FAILURE
         }
+    }
+}
+
+/// Runs the selected mode, and returns whether its result is positive.
+fn run(arguments: &Arguments) -> anyhow::Result<bool> {
+    pod_identity::check(std::env::var(pod_identity::UID_VARIABLE).ok(), std::fs::read_to_string)?;
+    match &arguments.mode {
+        Some(Mode::Supports) => writeln!(std::io::stdout(), "{}", Release::running())
+            .map(|()| true)
+            .map_err(Into::into),
+        Some(Mode::VerifyStore(options)) => verify::run(&NodeFiles::new(&arguments.config), options),
+        Some(Mode::Backup(options)) => backup::run(&NodeFiles::new(&arguments.config), options),
+        Some(Mode::KeyBackup(action)) => key_backup::run(action).map(|()| true),
+        None => start(arguments).map(|()| true),
     }
 }
 

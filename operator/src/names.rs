@@ -97,6 +97,8 @@ pub mod annotation {
     pub const UID: &str = "althing.dev/uid";
     /// The annotation on the backup Secret that records the state of the key backups, as JSON.
     pub const KEY_BACKUP: &str = "althing.dev/key-backup";
+    /// The annotation on the backup Secret that names a newer key backup, after which the operator may write further ones.
+    pub const SUPERSEDES: &str = "althing.dev/supersedes";
     /// The annotation on a node's ConfigMap that records the Node's last accepted spec.
     pub const ACCEPTED: &str = "althing.dev/accepted";
     /// The annotation on a node's PersistentVolumeClaim that records the requested storage class. The claim's spec does
@@ -137,12 +139,6 @@ pub const SPEC_FILE: &str = "spec.json";
 pub const BUNDLE_FILE: &str = "bundle.json";
 /// The ConfigMap entry that holds an agency's record of client keys and revocations.
 pub const ACCESS_RECORD_FILE: &str = "record.json";
-/// The name of the ConfigMap that records the namespace's last restore.
-pub const RESTORE_RECORD: &str = "althing.restore";
-/// The entry of [`RESTORE_RECORD`] that holds the id of the restore.
-pub const RESTORE_ID: &str = "id";
-/// The entry of [`RESTORE_RECORD`] that is `true` if the restored backup had every key in use.
-pub const RESTORE_COMPLETE: &str = "complete";
 /// The annotation by which `kubectl althing restart` and `kubectl rollout restart` change the template of a pod.
 pub const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 /// The variable in a signer's pod with the signer's public key. A new key thus replaces the pods, and the operator can tell

@@ -3,7 +3,7 @@ templates: [admission-policies.yaml]
 tests:
   - it: keeps what is live, what cannot be made again, and the definitions from being deleted
     asserts:
-      - hasDocuments: {count: 48}
+      - hasDocuments: {count: 46}
       - isKind: {of: ValidatingAdmissionPolicy}
         documentIndex: 0
       - equal: {path: "spec.matchConstraints.resourceRules[0].resources", value: [ledgernodes]}
@@ -25,8 +25,7 @@ tests:
   - it: goes away with the release, unlike the definitions
     asserts:
       - notExists: {path: metadata.annotations}
-  - it: can be left out, except the one that prevents a fork
+  - it: can be left out
     set: {admissionPolicies.enabled: false}
     asserts:
-      - hasDocuments: {count: 2}
-      - equal: {path: metadata.name, value: copied-configs.althing.dev}
+      - hasDocuments: {count: 0}

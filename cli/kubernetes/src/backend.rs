@@ -32,6 +32,7 @@ use kube::core::NamespaceResourceScope;
 use kube::{Api, Client, Resource};
 use serde_json::Value;
 
+use crate::backup::decisions::Record;
 use crate::backup::ledger_pods::LedgerPods;
 use crate::extras::{self, Extras};
 use crate::index::index;
@@ -443,6 +444,9 @@ impl Backend for ClusterBackend {
 
     fn key(&self, identity: Identity) -> Pending<'_, PrivateKey> {
         Box::pin(async move {
+            Box::pin(Record::read(&self.client, self.namespace()))
+                .await?
+                .refuse_copy()?;
             let key = self.stored_key(&identity).await?;
             if key.reference().is_none() {
                 return Ok(key);

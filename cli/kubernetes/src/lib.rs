@@ -20,7 +20,7 @@
 //!
 //! # Access to the cluster
 //!
-//! Only `init`, the invitation commands, `bundle import`, `restart`, `stop`, `namespace restore` and `sdk` write Kubernetes objects.
+//! Only `init`, the invitation commands, `bundle import`, `restart`, `stop`, `namespace` and `sdk` write Kubernetes objects.
 //!
 //! Only the `namespace` commands read all private keys. `vote`, `recover` and `console` sign with the governance key of
 //! the agency that votes, and `console` administers groups with the admin key of a node's agency. `sdk` copies the key

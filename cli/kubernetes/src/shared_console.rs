@@ -6,6 +6,7 @@ use std::sync::Arc;
 use althing_cli::ExitStatus;
 use althing_cli::status::StatusClient;
 use althing_planner::plan::console::{CLIENT_SECRET_FILE, CONFIG_VARIABLE, Config, FOLDER};
+use althing_types::pod_identity;
 use anyhow::Context;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -14,6 +15,7 @@ use crate::target;
 
 /// Serves the console with the pod's ServiceAccount until the pod is told to end.
 pub(crate) async fn run() -> anyhow::Result<ExitStatus> {
+    pod_identity::check(std::env::var(pod_identity::UID_VARIABLE).ok(), std::fs::read_to_string)?;
     let config = std::env::var(CONFIG_VARIABLE).with_context(|| {
         format!("read {CONFIG_VARIABLE}; the operator runs this command for spec.console of a Consortium")
     })?;

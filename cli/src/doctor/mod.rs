@@ -22,6 +22,7 @@ mod tolerance;
 mod undeclared;
 
 use althing_planner::health::severity::Severity;
+use althing_planner::health::status::Reason;
 use futures::{StreamExt, stream};
 
 use crate::backend::Backend;
@@ -71,6 +72,19 @@ pub(crate) async fn examine(
     findings.extend(accounts::examine(backend, status).await);
     let of_platform = backend.examine(observation, status, &findings).await?;
     findings.extend(of_platform);
+    // In a copy, everything else is an effect, and its remedies would start a second ledger.
+    let is_copy = |it: &&Finding| {
+        matches!(
+            it.symptom,
+            Symptom::Condition {
+                reason: Some(Reason::NamespaceCopied),
+                ..
+            }
+        )
+    };
+    if let Some(copy) = findings.iter().find(is_copy) {
+        findings = vec![copy.clone()];
+    }
     for_platform(&mut findings, status);
     findings.sort_by_key(rank);
     Ok(findings)

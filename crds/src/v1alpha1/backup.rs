@@ -33,11 +33,6 @@ pub struct ConsortiumBackup {
     /// How often ledgers are backed up and verified. Keys are backed up at every change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<BackupSchedule>,
-    /// The name of a key backup that is newer than this namespace, after which the operator may write further ones. Set it
-    /// only when the condition `KeysBackedUp` asks for it. Later backups lack the keys that only this one has.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(equal = 47), regex(pattern = "^[0-9a-f]{32}-[0-9]{10}[.]age$"))]
-    pub supersedes: Option<String>,
 }
 
 /// The backups of one node's ledgers. Unset fields are taken from the Consortium's `spec.backup`.

@@ -101,11 +101,6 @@ pub struct ConsortiumSpec {
     /// only if the namespace has no other Consortium.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<ConsortiumBackup>,
-    /// Completes the restore with this id, which `kubectl althing namespace restore` prints. Keys that the restored backup lacks
-    /// are then generated. It has no effect on any other restore.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 16))]
-    pub completed_restore: Option<String>,
     /// Metadata and scheduling settings of the objects created for the consortium and its agencies, groups and nodes. A
     /// change causes a rolling restart. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -362,8 +357,4 @@ pub struct ConsortiumStatus {
     /// The expiry time of the consortium's root CA certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_not_after: Option<Time>,
-    /// The id of the namespace's last restore, once it is complete.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(max = 16))]
-    pub completed_restore: Option<String>,
 }

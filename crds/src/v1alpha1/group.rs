@@ -499,12 +499,6 @@ pub struct GroupLocal {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 65536))]
     pub checkpoint: Option<String>,
-    /// Lets the group start at block 0 after the restore with this id, which `kubectl althing namespace restore` prints. Every
-    /// new Group of a restored namespace needs it. If the group did have blocks, that forks it. It has no effect once a
-    /// block of the group is known, or on any other restore.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 16))]
-    pub start_at_block_0: Option<String>,
 }
 
 /// The settings of the Service that gives clients one address for a group's nodes. A client that may connect can also

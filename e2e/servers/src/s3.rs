@@ -143,6 +143,13 @@ impl S3 {
         self.configure("policy", &policy.to_string())
     }
 
+    /// Returns the names of the bucket's first thousand objects. The server must not use TLS.
+    pub fn objects(&self) -> anyhow::Result<Vec<String>> {
+        let listing = output(signed_curl().arg(format!("http://{}:{}/{}", self.address, self.port(), Self::BUCKET)))?;
+        let keys = listing.split("<Key>").filter_map(|it| it.split_once("</Key>"));
+        Ok(keys.map(|(key, _)| key.to_owned()).collect())
+    }
+
     /// Replaces one setting of the bucket, with a request that curl signs.
     fn configure(&self, setting: &str, body: &str) -> anyhow::Result<()> {
         let ended = signed_curl()

@@ -77,9 +77,9 @@ lasting:
   Node: [storage.size, external.nodeId]
 
 unseen:
-  Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, completedRestore, confirmedKeys, forceRevocations]
+  Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, confirmedKeys, forceRevocations]
   Agency: [approval, caKey, image, suspend, tokens.sequence]
-  Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil, local.startAtBlock0]
+  Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil]
   # rpc.dnsNames changes only certificates, which are not compared. storage.localBlocks applies once the node has an external database.
   Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, storage.engine, storage.localBlocks, storage.maxSize, suspend]
 
@@ -169,8 +169,6 @@ values:
     image: {usual: &image "localhost/althing/node:0.1.0"}
     # A suspension restarts pods when it is taken back, so it has a case of its own.
     suspend: {usual: false}
-    completedRestore: {usual: r-0badcafe}
-    backup.supersedes: {wrong: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa-0000000001.age}
     "registrar.admit[].agency": {wrong: nobody, others: agency-a}
     "registrar.admit[].csrFingerprint": {wrong: *fingerprint}
     registrar.managed.keys: {wrong: [2, 1]}
@@ -312,7 +310,6 @@ values:
     local.allowDelete: {usual: true}
     local.allowNoArchive: {usual: true}
     local.checkpoint: {wrong: block 5120}
-    local.startAtBlock0: {usual: r-0badcafe}
     local.pauseUntil: {usual: "2030-01-01T00:00:00Z", small: "1970-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     local.service.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     local.service.clientNamespaces: {usual: [shop]}

@@ -24,6 +24,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_signer_types::{KEY_FILE, PIN_FILE, SECRET_FOLDER, SignerKey, TokenUri};
+use althing_types::pod_identity;
 use anyhow::{Context, anyhow};
 use clap::Parser;
 use tokio::net::TcpListener;
@@ -55,6 +56,7 @@ struct Arguments {
 
 fn main() -> anyhow::Result<()> {
     let arguments = Arguments::parse();
+    pod_identity::check(std::env::var(pod_identity::UID_VARIABLE).ok(), std::fs::read_to_string)?;
     let level = std::env::var("ALTHING_LOG").unwrap_or_else(|_| "info".to_owned());
     tracing_subscriber::fmt()
         .with_env_filter(EnvFilter::new(format!("althing_signer={level},{}=info", audit::TARGET)))

@@ -19,6 +19,7 @@
 //! - The client interface: `call`, `query`, `events`, `status`, `halt`, `rpc_code`, `access` and `tokens` (whose certificates and tokens
 //!   a node accepts).
 //! - Traffic: `lane` (the two connections between peers), `bucket` (rate limiting) and `log_quota` (limits on log lines).
+//! - `pod_identity` keeps a program from starting in a copy of its Kubernetes namespace.
 //! - `text` makes untrusted text safe to show in errors, logs and terminals.
 //!
 //! Invariant: nothing here uses a clock, a socket, a disk, a runtime or a cryptographic library. Where a hash is
@@ -48,6 +49,7 @@ pub mod key_backup;
 mod lane;
 pub mod log_quota;
 pub mod permissions;
+pub mod pod_identity;
 pub mod proof;
 pub mod query;
 pub mod receipt;

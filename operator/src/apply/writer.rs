@@ -363,16 +363,12 @@ impl Writer {
         Ok(found.map(|secret| secret.metadata.labels.unwrap_or_default()))
     }
 
-    /// Fetches the labels of a ServiceAccount. Returns `None` if it does not exist.
-    pub async fn account_labels(
-        &self,
-        namespace: &str,
-        name: &str,
-    ) -> Result<Option<BTreeMap<String, String>>, WriteError> {
+    /// Fetches the metadata of a ServiceAccount. Returns `None` if it does not exist.
+    pub async fn account(&self, namespace: &str, name: &str) -> Result<Option<kube::core::ObjectMeta>, WriteError> {
         let found = self
             .read::<PartialObjectMeta<ServiceAccount>>(namespace, &(), name)
             .await?;
-        Ok(found.map(|account| account.metadata.labels.unwrap_or_default()))
+        Ok(found.map(|account| account.metadata))
     }
 
     /// Returns whether an object exists, whatever the cache shows.

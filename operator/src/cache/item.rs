@@ -268,6 +268,8 @@ pub struct ObservedPod {
     pub address: Option<IpAddr>,
     /// For the pod of a signer, the public key with which it was started.
     pub signer_key: Option<althing_types::NodeId>,
+    /// The UID of the ServiceAccount for which the operator has written the pod.
+    pub account_uid: Option<String>,
     /// The name of the machine (Kubernetes node) that the pod is scheduled on.
     pub machine: Option<String>,
     /// Whether the pod is being deleted.
@@ -308,11 +310,10 @@ pub(crate) const STEADY_RUN: SignedDuration = SignedDuration::from_mins(10);
 /// The maximum number of characters of a container's last log line that a status shows.
 const LOG_LINE_CHARS_MAX: usize = 300;
 
-fn signer_key(pod: &Pod) -> Option<althing_types::NodeId> {
+fn variable<'a>(pod: &'a Pod, name: &str) -> Option<&'a str> {
     let containers = pod.spec.as_ref()?.containers.iter();
     let mut variables = containers.flat_map(|it| it.env.iter().flatten());
-    let variable = variables.find(|it| it.name == crate::names::SIGNER_KEY_VARIABLE)?;
-    variable.value.as_ref()?.parse().ok()
+    variables.find(|it| it.name == name)?.value.as_deref()
 }
 
 impl ObservedPod {
@@ -358,7 +359,8 @@ impl ObservedPod {
                 .cloned(),
             address: status.pod_ip.as_deref().and_then(|ip| ip.parse().ok()),
             machine: pod.spec.as_ref().and_then(|spec| spec.node_name.clone()),
-            signer_key: signer_key(pod),
+            signer_key: variable(pod, names::SIGNER_KEY_VARIABLE).and_then(|it| it.parse().ok()),
+            account_uid: variable(pod, althing_types::pod_identity::UID_VARIABLE).map(str::to_owned),
             is_terminating: pod.metadata.deletion_timestamp.is_some(),
             deletion_due: match &pod.metadata.deletion_timestamp {
                 Some(due) if pod.metadata.deletion_grace_period_seconds != Some(0) => Some(due.0),

@@ -16,6 +16,7 @@ use super::context::Context;
 use crate::apply::{CreateOutcome, Target, WriteError};
 use crate::backup_pod::{ObservedBackupPod, PodOutcome, leave_ids_to_platform};
 use crate::cache::{Entry, Item, Kind, ObservedPod};
+use crate::lower::pod_identity;
 use crate::names::{annotation, label};
 
 /// How long a deleted pod may outlast its grace period, as on a failed machine, before it is deleted by force.
@@ -36,7 +37,16 @@ pub(super) async fn run(context: &Context, namespace: &str, pod: &Pod) -> Result
         return Ok(starting);
     }
     let target = Target::of(Kind::Pod);
-    let body = json!(wanted);
+    let mut body = json!(wanted);
+    let account = body["spec"]["serviceAccountName"]
+        .as_str()
+        .unwrap_or_default()
+        .to_owned();
+    let Some(uid) = context.writer.account(namespace, &account).await?.and_then(|it| it.uid) else {
+        let obstacle = Some(format!("ServiceAccount {account} does not exist"));
+        return Ok(PodOutcome::Running { obstacle });
+    };
+    pod_identity::bind(&mut body["spec"], &uid);
     if Box::pin(context.writer.create(namespace, &target, &body)).await? == CreateOutcome::Created {
         context.metrics.count_write();
         return Ok(starting);

@@ -1,7 +1,7 @@
-//! Keeps the annotations that stop a group from starting at block 0 again (ADR 0042).
+//! Keeps the annotations that reveal a copied namespace, and stop a group from starting at block 0 again (ADR 0042).
 //!
 //! The keys of the Consortium and the Agencies, the genesis records and the record of a restore are annotated with their own
-//! UIDs. The API server gives a copy another UID, so the operator notices a restore by any tool. No copy can be too early for
+//! UIDs. The API server gives a copy another UID, so the operator notices a copy by any tool. No copy can be too early for
 //! that: a generated key starts with the UID of its manifest, and a key that a user has brought is annotated before the operator
 //! creates any other key or a genesis.
 //!
@@ -9,11 +9,10 @@
 
 use std::collections::BTreeSet;
 
-use alloy_primitives::keccak256;
-use althing_planner::backup::restore::format_id;
+use althing_planner::backup::restore::THIS_IS_A_COPY;
 use althing_planner::governance::Witnesses;
 use althing_planner::health::status::ObjectRef;
-use althing_planner::plan::{GenesisRecord, Step};
+use althing_planner::plan::{GenesisRecord, Restore, Step};
 use serde_json::{Value, json};
 use tracing::warn;
 
@@ -23,12 +22,13 @@ use super::snapshot::NamespaceSnapshot;
 use crate::apply::{CreateOutcome, Target, WriteError};
 use crate::child::ChildKind;
 use crate::diff::LiveChild;
+use crate::key_backup::restore_record::{self, NAME as RESTORE_RECORD};
 use crate::metrics::Failure;
-use crate::names::{self, RESTORE_COMPLETE, RESTORE_ID, RESTORE_RECORD, annotation, label};
+use crate::names::{self, annotation, label};
 
-/// Opens a restore if the namespace is a copy, or else makes sure that a copy of it would be recognised. Returns whether it
-/// has written anything, in which case the snapshot's plan must not be used.
-pub(super) async fn open_restore(
+/// Marks the namespace if it is a copy, or else makes sure that a copy of it would be recognised. Returns whether it has written
+/// anything, in which case the snapshot's plan must not be used. Call this only for a namespace that is not marked yet.
+pub(super) async fn mark_copy(
     context: &Context,
     namespace: &str,
     snapshot: &NamespaceSnapshot,
@@ -45,29 +45,32 @@ pub(super) async fn open_restore(
     }
     let manifests = &snapshot.cached.manifests;
     let manifest_uid = |object: &LiveChild| manifests.metadata(&object.owner()?)?.uid.as_deref();
-    let Some(id) = new_restore_id(record, &witnesses, manifest_uid) else {
+    // Until the first manifest with a key has arrived, the keys of the others must tell.
+    let evidence = if witnesses.is_empty() {
+        annotated(snapshot).collect()
+    } else {
+        witnesses.clone()
+    };
+    if !is_copy(record, &evidence, manifest_uid) {
         // The record of a restore reveals a copy by itself.
         if record.is_some() || !snapshot.plan.steps.iter().any(is_irreversible) {
             return Ok(false);
         }
         return annotate_brought(context, namespace, &witnesses).await;
-    };
+    }
     let target = Target::of(ChildKind::ConfigMap.into());
     if let Some(record) = record {
         let mut patch = patch(record, &json!({annotation::UID: null}));
-        // Keys may have been created since the copy was taken, so this restore is never complete by itself.
-        patch["data"] = json!({RESTORE_ID: id, RESTORE_COMPLETE: null});
+        patch["data"] = restore_record::data(&Restore::default(), record.uid());
         context.writer.merge(namespace, &target, RESTORE_RECORD, &patch).await?;
     } else {
-        let metadata = json!({"name": RESTORE_RECORD, "labels": {label::MANAGED_BY: label::ALTHING}});
-        let body = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": {RESTORE_ID: id}});
+        let body = restore_record::undeclared();
         if context.writer.create(namespace, &target, &body).await? == CreateOutcome::AlreadyExists {
             return Err(unseen(ChildKind::ConfigMap, RESTORE_RECORD));
         }
     }
     context.metrics.count_write();
-    warn!(%namespace, "the keys or records of this namespace were restored or copied, so restore {id} is open until you complete it \
-        (docs/guides/disaster-recovery.md)");
+    warn!(%namespace, "{THIS_IS_A_COPY}");
     Ok(true)
 }
 
@@ -116,26 +119,19 @@ fn unseen(kind: ChildKind, name: &str) -> WriteError {
     }
 }
 
-/// Returns the id of the restore that must be opened, if any. `manifest_uid` returns the UID of the manifest to which an
-/// object belongs.
-fn new_restore_id<'a>(
+/// Returns whether the `witnesses` are copies that the declared restore in `record`, if any, does not cover. `manifest_uid`
+/// returns the UID of the manifest to which an object belongs.
+fn is_copy<'a>(
     record: Option<&LiveChild>,
     witnesses: &[&LiveChild],
     manifest_uid: impl Fn(&LiveChild) -> Option<&'a str>,
-) -> Option<String> {
-    let is_copy = |object: &LiveChild| {
+) -> bool {
+    let is_copied = |object: &LiveChild| {
         recorded_uid(object).is_some_and(|uid| uid != object.uid() && Some(uid) != manifest_uid(object))
     };
-    let copy = match record {
-        Some(record) if is_copy(record) => record,
-        // This restore has just been opened, and covers the copies.
-        Some(record) if !is_original(record) => return None,
-        // Single objects were put back into a namespace that is in use.
-        _ if witnesses.iter().copied().any(is_original) => return None,
-        _ => witnesses.iter().copied().find(|it| is_copy(it))?,
-    };
-    let [a, b, c, d, ..] = keccak256(copy.uid()).0;
-    Some(format_id([a, b, c, d]))
+    let is_just_declared = record.is_some_and(|it| !is_original(it));
+    // If there is an original, single objects were put back into a namespace that is in use.
+    !is_just_declared && !witnesses.iter().copied().any(is_original) && witnesses.iter().copied().any(is_copied)
 }
 
 /// Writes the annotations that are missing or outdated. A failure is retried, and holds nothing else up.
@@ -154,7 +150,11 @@ pub(super) async fn annotate(context: &Context, namespace: &str, snapshot: &Name
     let starting = snapshot.plan.desired.genesis.iter().filter(has_first_block);
     let starting: BTreeSet<_> = starting.map(|it| names::genesis(&it.group)).collect();
     let mut objects = witnesses(snapshot);
-    // The record comes last: while only it is an original, the copies would open another restore.
+    // The manifests of some copied keys may arrive only later.
+    let is_other = |object: &&LiveChild| !objects.iter().any(|it| std::ptr::eq(*it, *object));
+    let others: Vec<_> = annotated(snapshot).filter(is_other).collect();
+    objects.extend(others);
+    // The record comes last: while only it is an original, the namespace would count as a copy again.
     objects.extend(find(snapshot, ChildKind::ConfigMap, RESTORE_RECORD));
     let mut has_failed = false;
     for object in objects {
@@ -186,6 +186,12 @@ fn witnesses(snapshot: &NamespaceSnapshot) -> Vec<&LiveChild> {
         (record.owner()? == ObjectRef::Group(genesis.group.clone())).then_some(record)
     });
     keys.chain(records).collect()
+}
+
+/// Returns all objects with a recorded UID apart from the record of a restore, whether or not their manifests exist.
+fn annotated(snapshot: &NamespaceSnapshot) -> impl Iterator<Item = &LiveChild> {
+    let all = snapshot.state.live.values();
+    all.filter(|it| recorded_uid(it).is_some() && it.name != RESTORE_RECORD)
 }
 
 /// Returns the names of the Secrets with irreplaceable keys of the Consortium and the Agencies. An issuer's pairs are left
@@ -225,13 +231,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn restore_is_opened_only_for_copies_that_no_restore_covers() {
+    fn namespace_is_marked_only_for_copies_that_no_restore_covers() {
         let recorded = [None, Some("manifest"), Some("here"), Some("elsewhere")];
         let [new, generated, original, copy] = recorded.map(|recorded| {
             let metadata = json!({"uid": "here", "annotations": {annotation::UID: recorded}});
             LiveChild::new(ChildKind::ConfigMap, "a", json!({"metadata": metadata}))
         });
-        for (what, record, witnesses, is_opened) in [
+        for (what, record, witnesses, is_marked) in [
             ("a first start", None, [&new, &new], false),
             ("keys that were just generated", None, [&generated, &new], false),
             ("a copy beside a generated key", None, [&generated, &copy], true),
@@ -240,12 +246,9 @@ mod tests {
             ("a restore that has just begun", Some(&new), [&copy, &copy], false),
             ("a restored namespace", Some(&original), [&original, &new], false),
             ("a loss after a restore", Some(&original), [&copy, &copy], true),
-            ("a copied record", Some(&copy), [&original, &original], true),
         ] {
-            let id = new_restore_id(record, &witnesses, |_| Some("manifest"));
-            assert_eq!(id.is_some(), is_opened, "{what}");
+            assert_eq!(is_copy(record, &witnesses, |_| Some("manifest")), is_marked, "{what}");
         }
-        let early_copy = new_restore_id(None, &[&generated], |_| Some("the manifest's copy"));
-        assert!(early_copy.is_some());
+        assert!(is_copy(None, &[&generated], |_| Some("the manifest's copy")));
     }
 }

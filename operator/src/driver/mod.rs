@@ -7,7 +7,7 @@
 //!
 //! `round` and `replacement` decide, without I/O, what to write and which pods to delete. `backoff` delays retries.
 //! `polling` queries the nodes in the background. `history` notices a copied namespace, and records first blocks.
-//! `key_backups` backs up the keys and records.
+//! `copy` reports on such a namespace in place of all the above. `key_backups` backs up the keys and records.
 
 mod admission;
 mod agents;
@@ -18,6 +18,7 @@ mod bundles;
 mod claim;
 mod cluster_issuer;
 mod context;
+mod copy;
 mod endpoints;
 mod failures;
 mod growth;

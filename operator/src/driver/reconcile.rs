@@ -15,7 +15,7 @@ use super::polling::poll_rate;
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
 use super::written::WrittenChildren;
-use super::{cluster_issuer, endpoints, growth, history, key_backups, pods, statuses, stores, votes};
+use super::{cluster_issuer, copy, endpoints, growth, history, key_backups, pods, statuses, stores, votes};
 use crate::apply::WriteError;
 use crate::diff::IncompleteNode;
 use crate::metrics::Failure;
@@ -120,6 +120,16 @@ impl Reconciliation<'_> {
                 self.key_backup = None;
                 return Ok(None);
             };
+            if snapshot
+                .state
+                .observed
+                .restore
+                .as_ref()
+                .is_some_and(|it| !it.is_declared)
+            {
+                Box::pin(copy::report(self, &snapshot)).await;
+                return Ok(Some(REQUEUE_WAITING));
+            }
             // Dry runs come before the writes, which may allow an eviction for a drain.
             if self.dry_runs.refresh(&self.context.writer, &snapshot, started).await {
                 continue;

@@ -95,6 +95,12 @@ fn is_stuck_on_old_template(
     let has_restart_blocker = snapshot.state.observed.restart_blockers.contains_key(&process.node);
     // A crashing pod may still recover, so do not replace it with a container that fails on the other nodes.
     let is_known_to_fail = pod.last_termination.is_some() && fails_elsewhere(snapshot, process);
+    // A pod that was written for another ServiceAccount takes itself for a copy, and never starts.
+    let mut accounts = snapshot.state.live_values.accounts.values();
+    let is_copy = pod.account_uid.as_ref().is_some_and(|uid| accounts.all(|it| it != uid));
+    if is_copy && set.revision.is_some() && pod.revision != set.revision {
+        return !has_restart_blocker;
+    }
     (is_other || is_edited) && !has_restart_blocker && !is_known_to_fail && !pod.is_restarted_in_place()
 }
 

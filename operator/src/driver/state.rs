@@ -138,6 +138,8 @@ impl Reconciliation<'_> {
         observed.saved_keys = declared(manifests).map(|_| saved_keys(objects, &locations, &observed));
         let live = live_children(objects, &contents);
         let mut live_values = LiveValues::of(&live);
+        let user_accounts = super::user_secrets::account_uids(&context.writer, objects, manifests).await?;
+        live_values.accounts.extend(user_accounts);
         live_values.on_volume = stores::on_volume(objects);
         let proven = proven_images(objects, &live_values.images, now);
         live_values.images.extend(proven);

@@ -18,6 +18,7 @@ use crate::apply::{WriteError, Writer};
 use crate::cache::NamespaceObjects;
 use crate::child::ChildKind;
 use crate::lower::mounts_secret;
+use crate::lower::pod_identity::bound_account;
 use crate::names::{self, annotation, label};
 use crate::observe::child;
 
@@ -128,6 +129,35 @@ pub(super) async fn account_faults(
     Ok(faults)
 }
 
+/// Reads the UID of each ServiceAccount that Nodes name or inherit, by name. A deleted account keeps the UID that a StatefulSet
+/// has for it, so that its node can still be stopped.
+pub(super) async fn account_uids(
+    writer: &Writer,
+    objects: &NamespaceObjects,
+    manifests: &NamespaceManifests,
+) -> Result<BTreeMap<String, String>, WriteError> {
+    let mut uids: BTreeMap<String, Option<String>> = BTreeMap::new();
+    for node in manifests.nodes.keys() {
+        let Some(account) = target::account_of(manifests, node) else {
+            continue;
+        };
+        let uid = match uids.entry(account.name.clone()) {
+            Entry::Occupied(entry) => entry.into_mut(),
+            Entry::Vacant(entry) => {
+                let found = writer.account(manifests.namespace.as_str(), &account.name).await?;
+                entry.insert(found.and_then(|it| it.uid))
+            }
+        };
+        if uid.is_none()
+            && let Some(set) = child(objects, ChildKind::StatefulSet, &names::node(node))
+        {
+            let bound = bound_account(&set).filter(|(name, _)| *name == account.name);
+            *uid = bound.map(|(_, uid)| uid.to_owned());
+        }
+    }
+    Ok(uids.into_iter().filter_map(|(name, uid)| Some((name, uid?))).collect())
+}
+
 /// Returns whether the StatefulSet `set` already has this account, by the same label. A Node that has inherited an account
 /// must not keep it for a target of its own by naming it.
 fn runs_as(set: &Value, account: &UserServiceAccount) -> bool {
@@ -169,9 +199,8 @@ async fn check_account(
     user: &ObjectRef,
     account: &UserServiceAccount,
 ) -> Result<Option<String>, WriteError> {
-    let labels = writer
-        .account_labels(manifests.namespace.as_str(), &account.name)
-        .await?;
+    let found = writer.account(manifests.namespace.as_str(), &account.name).await?;
+    let labels = found.map(|it| it.labels.unwrap_or_default());
     Ok(account_fault(manifests, user, account, labels.as_ref()))
 }
 

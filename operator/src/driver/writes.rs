@@ -20,14 +20,14 @@ use crate::apply::{CONCURRENCY, StepExecutor, Target, WriteError, object_of};
 use crate::cache::Kind;
 use crate::child::{Child, ChildKind};
 use crate::diff::{self, Apply, Delete, Deviation, Effect, LiveChildren, Writes};
-use crate::lower::{LoweringContext, lower};
+use crate::lower::{LoweringContext, lower, pod_identity};
 use crate::metrics::Failure;
 
 impl Reconciliation<'_> {
     /// Performs the next writes that the plan in `snapshot` requires. Returns `None` if anything was written, in which
     /// case the caller must take a new snapshot and plan again. Otherwise returns the desired Kubernetes objects.
     pub(super) async fn write(&mut self, snapshot: &NamespaceSnapshot) -> Result<Option<Vec<Child>>, WriteError> {
-        if history::open_restore(self.context, self.namespace.as_str(), snapshot).await? {
+        if history::mark_copy(self.context, self.namespace.as_str(), snapshot).await? {
             return Ok(None);
         }
         let live = &snapshot.state.live;
@@ -55,6 +55,8 @@ impl Reconciliation<'_> {
         children.retain(|child| !snapshot.cached.terminating.contains(&child.owner.object));
         let mut writes = diff::writes(&children, live);
         writes.stop_agents(lowering.manifests, &lowering.desired.agents, live);
+        // The ServiceAccount is written in this round, and its UID is known in the next.
+        writes.apply.retain(|it| !pod_identity::awaits_account(&it.child));
         self.admitted.excuse(&mut writes, &children, live);
         let has_written = self.write_children(snapshot, writes).await > 0
             || keys::patch_metadata(self, snapshot, &lowering).await > 0;

@@ -117,39 +117,7 @@ pub fn is_in_use(live: &[Item]) -> bool {
 }
 
 impl Item {
-    /// Returns the ConfigMap that records the restore `id`. It has no owner, so it is never part of a backup.
-    ///
-    /// `is_complete` lets the operator generate missing keys, so it requires that the backup had every key in use.
-    pub fn restore_record(id: &str, is_complete: bool) -> Self {
-        Self {
-            api_version: "v1".to_owned(),
-            kind: Kind::ConfigMap,
-            metadata: Metadata {
-                name: names::RESTORE_RECORD.to_owned(),
-                uid: String::new(),
-                labels: [(label::MANAGED_BY.to_owned(), label::ALTHING.to_owned())].into(),
-                annotations: BTreeMap::new(),
-            },
-            immutable: false,
-            r#type: None,
-            data: [
-                (names::RESTORE_ID.to_owned(), id.to_owned()),
-                (names::RESTORE_COMPLETE.to_owned(), is_complete.to_string()),
-            ]
-            .into(),
-        }
-    }
-
-    /// Returns the id in the record of a restore, unless the record is a copy, whose id the operator will replace.
-    pub fn restore_id(&self) -> Option<&str> {
-        let id = self.data.get(names::RESTORE_ID)?;
-        let recorded = self.metadata.annotations.get(annotation::UID);
-        recorded
-            .is_none_or(|uid| *uid == self.metadata.uid)
-            .then_some(id.as_str())
-    }
-
-    /// Removes the annotation by which the operator would notice a copy, and open a second restore.
+    /// Removes the annotation by which the operator would take the namespace for a copy.
     pub fn forget_uid(&mut self) {
         self.metadata.annotations.remove(annotation::UID);
     }
@@ -203,6 +171,11 @@ impl Item {
     /// Returns whether this is the Secret that the operator generates for `Consortium.spec.backup`.
     pub fn is_backup_secret(&self) -> bool {
         self.kind == Kind::Secret && self.metadata.name == BACKUP_SECRET
+    }
+
+    /// Returns the name of the key backup that a user has given up, if the backup Secret records one.
+    pub(crate) fn superseded_backup(&self) -> Option<String> {
+        self.metadata.annotations.get(annotation::SUPERSEDES).cloned()
     }
 
     /// Returns the [`KeyBackupId::origin`] that follows from the backup Secret.
@@ -386,6 +359,18 @@ impl Archive {
         Ok((archive, warnings))
     }
 
+    /// Treats the `live` objects of a copied namespace as a backup of the namespace `original`, however incomplete they are.
+    pub fn of_copy(original: Namespace, mut live: Vec<Item>) -> Self {
+        live.retain(Item::is_kept);
+        Self {
+            api_version: "v1".to_owned(),
+            kind: "List".to_owned(),
+            format: FORMAT,
+            namespace: original,
+            items: live,
+        }
+    }
+
     /// Stores `record` on the backup Secret inside this backup.
     pub(crate) fn set_record(&mut self, record: &Record) {
         if let Some(secret) = self.items.iter_mut().find(|it| it.is_backup_secret()) {
@@ -432,6 +417,15 @@ impl Archive {
             }
         });
         keys.collect()
+    }
+
+    /// Returns the nodeID of each node whose key this backup has.
+    pub fn node_ids(&self) -> BTreeMap<NodeName, althing_types::NodeId> {
+        let with_id = |(node, item): (NodeName, &Item)| {
+            let key = item.private_key(&Identity::Node(node.clone())).ok()?;
+            Some((node, key.public().node_id()?))
+        };
+        self.node_keys().into_iter().filter_map(with_id).collect()
     }
 
     /// Describes the governance account of each own agency in `manifests`, as derived from its private key in this backup.
@@ -769,7 +763,6 @@ mod tests {
         let genesis = owned("ConfigMap", "a-genesis", names::GENESIS_FILE);
         assert!(!is_rebuilding(&[&key], &live) && !is_rebuilding(&[], &[]));
         assert!(is_rebuilding(&[&key], &[]) && is_rebuilding(&[&genesis], &live));
-        assert!(!Item::restore_record("r-1", false).is_kept());
     }
 
     #[test]

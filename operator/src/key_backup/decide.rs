@@ -27,10 +27,10 @@ pub(crate) struct Situation {
     pub suspect: BTreeSet<String>,
     /// The hash of `spec.backup.target`.
     pub target: B256,
-    /// The value of `spec.backup.supersedes`.
+    /// The backup that a user has named in `kubectl althing namespace supersede-backup`.
     pub supersedes: Option<String>,
-    /// The id of the namespace's restore while that is open.
-    pub open_restore: Option<String>,
+    /// Whether the namespace has a restore that is not complete.
+    pub is_restore_open: bool,
     /// The id of the namespace's restore once that is complete.
     pub completed_restore: Option<String>,
     pub now: Timestamp,
@@ -53,8 +53,8 @@ pub(crate) enum Action {
     AwaitObjects(Vec<String>),
     /// Wait for a decision about the target's newer backup, which has this number.
     AwaitDecision(u32),
-    /// Wait until the restore with this id is complete.
-    AwaitCompletion(String),
+    /// Wait until the restore is complete.
+    AwaitCompletion,
 }
 
 /// Returns the next action. After the record has changed, the caller must ask again.
@@ -88,19 +88,19 @@ pub(crate) fn decide(record: &Record, situation: &Situation) -> Action {
     }
     let is_current = record.last.as_ref().is_some_and(|last| {
         // A restored backup is replaced, because a listing cannot check its content.
-        let is_unchecked = record.hash.is_none() && situation.open_restore.is_none() && age(last.time) >= RECHECK_AFTER;
+        let is_unchecked = record.hash.is_none() && !situation.is_restore_open && age(last.time) >= RECHECK_AFTER;
         last.number == newest
             && !is_unchecked
             && last.contents.digest == situation.contents.digest
             && (last.contents.gossip == situation.contents.gossip || age(last.time) < GOSSIP_PAUSE)
     });
     let written = record.last.as_ref().map_or(0, |it| it.number);
-    match (&situation.open_restore, written.max(newest).checked_add(1)) {
+    match (situation.is_restore_open, written.max(newest).checked_add(1)) {
         _ if is_current => Action::Rest,
         // A restore of the newest backup counts as complete, so an incomplete namespace must not write one.
-        (Some(id), _) => Action::AwaitCompletion(id.clone()),
-        (None, Some(number)) if newest <= written.max(SUPERSEDED_MAX) => Action::Prepare(number),
-        (None, _) => Action::AwaitDecision(newest),
+        (true, _) => Action::AwaitCompletion,
+        (false, Some(number)) if newest <= written.max(SUPERSEDED_MAX) => Action::Prepare(number),
+        (false, _) => Action::AwaitDecision(newest),
     }
 }
 
@@ -253,22 +253,23 @@ mod tests {
     fn copy_waits_for_all_its_keys_and_supersedes_newer_backups_only_once_it_is_completed() {
         let (mut record, mut situation) = backed_up();
         situation.uid = Some("copy".to_owned());
-        situation.open_restore = Some("r-1".to_owned());
+        situation.is_restore_open = true;
         let keys = std::mem::take(&mut situation.contents.keys);
         assert_eq!(decide(&record, &situation), Action::AwaitObjects(vec![KEY.to_owned()]));
         situation.contents.keys = keys;
         assert_eq!(decide(&record, &situation), Action::Adopt);
         record.adopt("copy", "origin".to_owned());
         list(&mut record, &situation, 0);
-        assert_eq!(decide(&record, &situation), Action::AwaitCompletion("r-1".to_owned()));
+        assert_eq!(decide(&record, &situation), Action::AwaitCompletion);
         situation.now += RECHECK_AFTER;
         list(&mut record, &situation, 5);
         assert_eq!(decide(&record, &situation), Action::AwaitDecision(5));
-        situation.completed_restore = situation.open_restore.take();
+        situation.is_restore_open = false;
+        situation.completed_restore = Some("1".to_owned());
         list(&mut record, &situation, 5);
         write(&mut record, &situation, 6);
 
-        // Decisions that are left in Git do not apply to a later conflict.
+        // Earlier decisions do not apply to a later conflict.
         situation.supersedes = Some(record.file_name(5));
         situation.now += RECHECK_AFTER;
         list(&mut record, &situation, 7);

@@ -9,3 +9,4 @@ pub(crate) mod contents;
 pub(crate) mod decide;
 pub(crate) mod recipients;
 pub(crate) mod record;
+pub mod restore_record;

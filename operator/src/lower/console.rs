@@ -25,8 +25,6 @@ pub(crate) const CONSOLE_CONTAINER: &str = NAME;
 /// The name of the console's port, in its container and in its Service.
 const HTTP: &str = "http";
 const SERVICE_PORT: u16 = 80;
-/// The label of the console's pod that holds the UID of its ServiceAccount.
-const ACCOUNT_LABEL: &str = "althing.dev/service-account-uid";
 /// The usual ports of API servers. A NetworkPolicy cannot name the API server itself.
 const API_SERVER_PORTS: [u16; 2] = [443, 6443];
 
@@ -120,14 +118,6 @@ fn stateful_set(lowering: &LoweringContext<'_>, builder: &ChildBuilder<'_>, cons
         user_secrets::token_projection(&audience(builder.namespace, agency), &token_file(agency.as_str()))
     }));
     let mut labels = selector();
-    // The pod's API token ends with its ServiceAccount, so a recreated account needs a new pod.
-    labels.extend(
-        lowering
-            .live
-            .console_account
-            .clone()
-            .map(|uid| (ACCOUNT_LABEL.to_owned(), uid)),
-    );
     labels.insert(label::CLIENT.to_owned(), "true".to_owned());
     let workload = Stateless {
         name: NAME.to_owned(),

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 
 use althing_planner::health::status::ObjectRef;
 use althing_planner::name::{GroupName, NodeName};
-use althing_planner::plan::{Ports, console};
+use althing_planner::plan::Ports;
 use jiff::Timestamp;
 
 use super::pod::port;
@@ -42,8 +42,8 @@ pub struct LiveValues {
     pub group_services: BTreeSet<GroupName>,
     /// The nodes that have a PodDisruptionBudget.
     pub budgets: BTreeSet<NodeName>,
-    /// The UID of the shared web console's ServiceAccount.
-    pub console_account: Option<String>,
+    /// The UID of each ServiceAccount that pods run as, by name.
+    pub accounts: BTreeMap<String, String>,
 }
 
 /// A node's data volume, as its PersistentVolumeClaim describes it.
@@ -62,12 +62,11 @@ pub struct Volume {
 impl LiveValues {
     /// Extracts the values from the existing objects of a namespace, skipping unreadable ones.
     pub fn of(live: &LiveChildren) -> Self {
-        let account = live.get(&(ChildKind::ServiceAccount, console::NAME.to_owned()));
-        let mut values = Self {
-            console_account: account.map(|it| it.uid().to_owned()),
-            ..Self::default()
-        };
+        let mut values = Self::default();
         for child in live.values() {
+            if child.kind == ChildKind::ServiceAccount {
+                values.accounts.insert(child.name.clone(), child.uid().to_owned());
+            }
             if child.kind == ChildKind::Service
                 && let Some(ObjectRef::Group(group)) = child.owner()
             {

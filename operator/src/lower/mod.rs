@@ -37,6 +37,7 @@ mod live_values;
 mod network;
 mod node;
 mod pod;
+pub(crate) mod pod_identity;
 mod process;
 mod security;
 mod service;
@@ -122,6 +123,9 @@ pub fn lower(lowering: &LoweringContext<'_>, cached: &NamespaceObjects) -> Vec<C
         .chain(amended)
         .chain(held)
         .collect();
+    for child in &mut children {
+        pod_identity::bind_template(child, &lowering.live.accounts);
+    }
     children.sort_by(|one, other| one.at().cmp(&other.at()));
     children
 }

@@ -33,6 +33,7 @@ pub use manifests::{CachedManifests, UnreadableManifest, collect_manifests};
 
 use crate::cache::NamespaceObjects;
 use crate::child::ChildKind;
+use crate::key_backup::restore_record;
 use crate::lower::leaf;
 use crate::names;
 
@@ -102,8 +103,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         keeps_group_files: false,
         orphaned_ledgers: BTreeSet::new(),
         started: annotated_groups(input.objects, names::annotation::STARTED),
-        restore: restore(input.objects),
-        restore_has_all_keys: restore_has_all_keys(input.objects),
+        restore: child(input.objects, ChildKind::ConfigMap, restore_record::NAME).map(|it| restore_record::read(&it)),
         opening: BTreeSet::new(),
         checkpoint_reports: BTreeMap::new(),
         encryption: BTreeMap::new(),
@@ -166,27 +166,6 @@ fn attestations(objects: &NamespaceObjects, signer: &Identity) -> Option<String>
     let object = child(objects, ChildKind::ConfigMap, &names::attestations(signer)?)?;
     let text = object.pointer("/data")?.get(names::ATTESTATIONS_FILE)?.as_str()?;
     Some(text.to_owned())
-}
-
-/// Returns the id of the namespace's last restore. A damaged record still counts, under an id that a spec can name.
-fn restore(objects: &NamespaceObjects) -> Option<String> {
-    let record = child(objects, ChildKind::ConfigMap, names::RESTORE_RECORD)?;
-    let id = record
-        .get("data")
-        .and_then(|data| data.get(names::RESTORE_ID)?.as_str());
-    let id = id.filter(|id| (1..=16).contains(&id.len()) && id.bytes().all(|byte| byte.is_ascii_graphic()));
-    Some(id.unwrap_or("damaged").to_owned())
-}
-
-/// Returns whether the record of the last restore declares it complete. The driver removes that entry from a copied
-/// record before it acts on any plan.
-fn restore_has_all_keys(objects: &NamespaceObjects) -> bool {
-    child(objects, ChildKind::ConfigMap, names::RESTORE_RECORD).is_some_and(|record| {
-        let entry = record
-            .get("data")
-            .and_then(|data| data.get(names::RESTORE_COMPLETE)?.as_str());
-        entry == Some("true")
-    })
 }
 
 /// Returns the genesis document of each group that has a genesis ConfigMap.

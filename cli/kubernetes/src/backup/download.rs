@@ -10,6 +10,7 @@ use althing_planner::health::status::ObjectRef;
 use althing_types::key_backup::{DownloadedKeyBackup, KeyBackupId};
 use anyhow::{Context, anyhow, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 use kube::Client;
 
@@ -31,13 +32,9 @@ pub(super) async fn fetch(
     identity: &Path,
     wanted: Option<&KeyBackupId>,
 ) -> anyhow::Result<(DownloadedKeyBackup, Archive)> {
-    let manifest = Box::pin(download_pod(client, namespace, wanted)).await?;
-    let finished = Box::pin(pod::run(client, namespace, manifest)).await;
-    let finished = finished.context("download the key backup")?;
-    let downloaded: DownloadedKeyBackup =
-        serde_json::from_str(&finished.result).context("read the result of the backup pod")?;
+    let (downloaded, log) = Box::pin(get(client, namespace, wanted)).await?;
     let name = downloaded.id.file_name();
-    let read = || Archive::parse(&age::decrypt(&decode(&finished.log)?, identity)?);
+    let read = || Archive::parse(&age::decrypt(&decode(&log)?, identity)?);
     let archive = read().with_context(|| format!("read the key backup {name} (--backup NAME selects another)"))?;
     // Anybody can encrypt to the recipients, and can copy an old backup to a higher number.
     ensure!(
@@ -46,6 +43,25 @@ pub(super) async fn fetch(
          and select an earlier backup with --backup NAME"
     );
     Ok((downloaded, archive))
+}
+
+/// Returns when the target last received an object. That needs no private key.
+pub(super) async fn last_write(client: &Client, namespace: &str) -> anyhow::Result<Option<Timestamp>> {
+    let (downloaded, _) = Box::pin(get(client, namespace, None)).await?;
+    Ok(downloaded.last_write.and_then(|it| Timestamp::from_second(it).ok()))
+}
+
+/// Runs the pod that downloads a backup, and returns its result and its log.
+async fn get(
+    client: &Client,
+    namespace: &str,
+    wanted: Option<&KeyBackupId>,
+) -> anyhow::Result<(DownloadedKeyBackup, String)> {
+    let manifest = Box::pin(download_pod(client, namespace, wanted)).await?;
+    let finished = Box::pin(pod::run(client, namespace, manifest)).await;
+    let finished = finished.context("download the key backup")?;
+    let downloaded = serde_json::from_str(&finished.result).context("read the result of the backup pod")?;
+    Ok((downloaded, finished.log))
 }
 
 /// Waits until the Consortium names its target and the image for backup pods, and returns the pod that prints the backup.

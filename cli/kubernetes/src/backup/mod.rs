@@ -2,13 +2,16 @@
 //! volume: keys, certificates and the operator's records (docs/guides/backup.md).
 //!
 //! A restore reads a file, or has `download` fetch the operator's backup through a `pod`. `age` decrypts it, and
-//! `provenance` decides whether it belongs in the namespace. The restore then creates the missing objects, and `groups` recovers
+//! `provenance` decides whether it belongs in the namespace, with the signs that `original` finds. `decisions` records that.
+//! The restore then creates the missing objects, and `groups` recovers
 //! the ledgers. The only key that it overwrites is one that cert-manager has just issued, and that was never used.
 
 mod age;
+pub(crate) mod decisions;
 mod download;
 mod groups;
 pub(crate) mod ledger_pods;
+mod original;
 mod pod;
 mod provenance;
 mod rehearse;
@@ -21,24 +24,24 @@ use std::time::Duration;
 
 use althing_cli::terminal::output::printable_lines;
 use althing_cli::terminal::output::{self, Format};
-use althing_crds::v1alpha1::Consortium;
 use althing_operator::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_in_use, is_rebuilding};
-use althing_operator::names::{self, MANAGER, RESTORE_COMPLETE, label};
+use althing_operator::names::{MANAGER, label};
 use althing_planner::backup::access::BACKUP_SECRET;
-use althing_planner::backup::restore::{completes, format_id, how_to_complete};
+use althing_planner::backup::restore::HOW_TO_COMPLETE;
 use althing_planner::backup::target::declared;
-use althing_planner::edge::entropy::with_entropy;
 use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::Namespace;
 use althing_types::key_backup::KeyBackupId;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
 use jiff::Timestamp;
-use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret};
+use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Secret};
 use kube::api::{ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 use serde::Serialize;
 use serde_json::json;
 
+use self::decisions::Record;
 use self::provenance::Provenance;
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
@@ -52,10 +55,25 @@ const ISSUER_TIMEOUT: Duration = Duration::from_mins(1);
 pub(crate) enum Command {
     /// Write the keys, certificates and genesis records of the namespace to an encrypted file
     Backup(BackupArgs),
-    /// Restore a lost namespace from its backup target or from a file; no key in use is overwritten
+    /// Restore a lost namespace from its backup target, a file or a copy; no key in use is overwritten
     Restore(RestoreArgs),
     /// Check that the namespace could be restored from its backup target; nothing is changed
     Rehearse(rehearse::RehearseArgs),
+    /// Accept that the keys which a restored namespace still lacks are lost, so that the operator generates new ones
+    CompleteRestore,
+    /// Declare that a group of a restored namespace has never had a block, so that it starts at block 0. If it has had one, this
+    /// forks it
+    StartGroup {
+        /// The name of the Group, which you should apply afterwards
+        group: String,
+    },
+    /// Give up a key backup that is newer than the namespace, so that the operator writes backups again. They lack the keys that
+    /// only this one has
+    SupersedeBackup {
+        /// The backup that the condition KeysBackedUp names
+        #[arg(value_name = "NAME", value_parser = parse_backup_name)]
+        backup: KeyBackupId,
+    },
 }
 
 /// Runs a `namespace` subcommand, and returns whether it succeeded.
@@ -64,6 +82,19 @@ pub(crate) async fn run(target: &Target, command: &Command, format: Format) -> a
         Command::Backup(options) => Box::pin(backup(target, options, format)).await,
         Command::Restore(options) => Box::pin(restore(target, options, format)).await,
         Command::Rehearse(options) => Box::pin(rehearse::run(target, options, format)).await,
+        Command::CompleteRestore => {
+            let store = Store::connect(target).await?;
+            Box::pin(decisions::complete(store.record().await?, format)).await
+        }
+        Command::StartGroup { group } => {
+            let store = Store::connect(target).await?;
+            Box::pin(decisions::start_group(store.record().await?, group, format)).await
+        }
+        Command::SupersedeBackup { backup } => {
+            let store = Store::connect(target).await?;
+            let secrets = Api::namespaced(store.client.clone(), &store.namespace);
+            Box::pin(decisions::supersede(store.record().await?, secrets, backup, format)).await
+        }
     }
 }
 
@@ -79,13 +110,14 @@ pub(crate) struct BackupArgs {
 #[derive(Debug, Args)]
 pub(crate) struct RestoreArgs {
     /// A file that `namespace backup` has written [default: the newest backup in the Consortium's target]
+    #[arg(requires = "identity")]
     file: Option<PathBuf>,
     /// Restore this object of the target's folder keys/ instead of the newest
-    #[arg(long, value_name = "NAME", value_parser = parse_backup_name, conflicts_with = "file")]
+    #[arg(long, value_name = "NAME", value_parser = parse_backup_name, conflicts_with = "file", requires = "identity")]
     backup: Option<KeyBackupId>,
-    /// The file with the private key of one of the backup's recipients
+    /// The file with the private key of one of the backup's recipients. Only a copied namespace can be restored without it
     #[arg(short, long, value_name = "FILE")]
-    identity: PathBuf,
+    identity: Option<PathBuf>,
     /// The origin that the backup must have: the part of the Consortium's former status.keyBackup.name before the hyphen. Needed
     /// to restore a lost namespace from its target
     #[arg(long, value_name = "ORIGIN")]
@@ -94,6 +126,9 @@ pub(crate) struct RestoreArgs {
     /// every cluster. Needed unless the restore repairs that very namespace
     #[arg(long, value_name = "NAMESPACE")]
     original_stopped: Option<String>,
+    /// Start the nodes of a copied namespace on its copied volumes. That is safe only if the original had stopped before they were copied
+    #[arg(long)]
+    keep_volumes: bool,
     /// Only decrypt the backup and compare it with the namespace
     #[arg(long)]
     dry_run: bool,
@@ -120,8 +155,8 @@ struct RestoreReport {
     created: Vec<String>,
     replaced: Vec<String>,
     kept: Vec<String>,
-    /// The id of the restore, if the user has to complete it.
-    open_restore: Option<String>,
+    /// Whether the user has to complete the restore.
+    is_open: bool,
     dry_run: bool,
     /// The outcome of `--recover` for each Group.
     groups: BTreeMap<String, groups::Outcome>,
@@ -141,7 +176,7 @@ impl RestoreReport {
                 .iter()
                 .map(|it| format!("the unused key and certificate in {it} {verb} replaced")),
         );
-        lines.extend(self.open_restore.as_deref().map(how_to_complete));
+        lines.extend(self.is_open.then(|| HOW_TO_COMPLETE.to_owned()));
         lines.join("\n")
     }
 }
@@ -149,6 +184,8 @@ impl RestoreReport {
 async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow::Result<bool> {
     let file = &options.file;
     let store = Store::connect(target).await?;
+    // The file would name the copy as its original.
+    store.record().await?.refuse_copy()?;
     let scope = Scope::Namespace(store.namespace.clone());
     let snapshot = snapshot::read(&store.client, &scope).await?.into_iter().next();
     let manifests = snapshot
@@ -179,21 +216,9 @@ async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow
 async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyhow::Result<bool> {
     let store = Store::connect(target).await?;
     let namespace = &store.namespace;
-    let mut last_write = None;
-    let mut archive = if let Some(file) = &options.file {
-        let read = || Archive::parse(&age::decrypt(&fs::read(file)?, &options.identity)?);
-        read().with_context(|| format!("read {}", file.display()))?
-    } else {
-        let (downloaded, archive) =
-            download::fetch(&store.client, namespace, &options.identity, options.backup.as_ref()).await?;
-        output::line_to_stderr(&format!("downloaded the key backup {}", downloaded.id.file_name()));
-        last_write = downloaded.last_write.and_then(|it| Timestamp::from_second(it).ok());
-        if let Some(time) = last_write {
-            output::line_to_stderr(&format!("the target was last written to at {time}"));
-        }
-        archive
-    };
-    let manifests = if options.file.is_some() {
+    let mut record = store.record().await?;
+    let (mut archive, last_write) = Box::pin(read_archive(&store, &record, options)).await?;
+    let manifests = if options.file.is_some() && !record.is_copy() {
         None
     } else {
         let scope = Scope::Namespace(namespace.clone());
@@ -202,6 +227,7 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
     };
     Box::pin(check_provenance(
         &store,
+        &record,
         &archive,
         manifests.as_ref(),
         last_write,
@@ -224,7 +250,7 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
         archive.ignore_unused(manifests, &mut live);
     }
     let newer = archive.lacks(&live);
-    let mut report = Box::pin(restore_objects(&store, &archive, options)).await?;
+    let mut report = Box::pin(restore_objects(&store, &mut record, &archive, options)).await?;
     let print = |text: &str| match format {
         Format::Table => output::text(&format!("{}\n", printable_lines(text))),
         Format::Json => Ok(()),
@@ -262,12 +288,46 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
     Ok((newer.is_empty() || !options.dry_run) && !report.groups.values().any(|it| it.is_stalled))
 }
 
-/// Collects the [`Provenance`] of `archive`, and checks it. `last_write` is when the backup's target last received an object.
+/// Returns the backup that `options` select. If it comes from the target, also returns when that last received an object.
+async fn read_archive(
+    store: &Store,
+    record: &Record,
+    options: &RestoreArgs,
+) -> anyhow::Result<(Archive, Option<Timestamp>)> {
+    let Some(identity) = &options.identity else {
+        ensure!(
+            record.restore().is_some(),
+            "the operator has found no copied keys in namespace {}, so give --identity with the private key for your backups",
+            store.namespace
+        );
+        if options.original_stopped.is_none() {
+            record.refuse_copy()?;
+        }
+        let original = Namespace::new(options.original_stopped.as_ref().unwrap_or(&store.namespace).as_str());
+        let archive = Archive::of_copy(original.context("--original-stopped")?, store.all_with_given().await?);
+        return Ok((archive, None));
+    };
+    if let Some(file) = &options.file {
+        let read = || Archive::parse(&age::decrypt(&fs::read(file)?, identity)?);
+        return Ok((read().with_context(|| format!("read {}", file.display()))?, None));
+    }
+    let (downloaded, archive) =
+        download::fetch(&store.client, &store.namespace, identity, options.backup.as_ref()).await?;
+    output::line_to_stderr(&format!("downloaded the key backup {}", downloaded.id.file_name()));
+    let last_write = downloaded.last_write.and_then(|it| Timestamp::from_second(it).ok());
+    if let Some(time) = last_write {
+        output::line_to_stderr(&format!("the target was last written to at {time}"));
+    }
+    Ok((archive, last_write))
+}
+
+/// Collects the [`Provenance`] of `archive`, and checks it. `last_write` is when the target last received an object, if that is known.
 async fn check_provenance(
     store: &Store,
+    record: &Record,
     archive: &Archive,
     manifests: Option<&NamespaceManifests>,
-    last_write: Option<Timestamp>,
+    mut last_write: Option<Timestamp>,
     options: &RestoreArgs,
 ) -> anyhow::Result<()> {
     let source = archive.namespace.as_str();
@@ -276,13 +336,16 @@ async fn check_provenance(
     let origin = archive.origin();
     let accounts = manifests.map(|it| archive.proven_accounts(it)).unwrap_or_default();
     let live = store.all().await?;
-    let running = Box::pin(store.nodes_running_in_source(archive)).await?;
+    let running = Box::pin(original::nodes_in_cluster(store, archive)).await?;
     let consortiums = manifests.into_iter().flat_map(|it| it.consortiums.values());
     let applied_at = consortiums
         .filter_map(|it| it.metadata.creation_timestamp.as_ref().map(|time| time.0))
         .min();
+    // A namespace whose nodes may run writes to the target and answers by itself.
+    let is_idle = record.is_copy() || !is_in_use(&live);
+    let foreign = |write: Option<Timestamp>| write.filter(|time| is_idle && Some(*time) > applied_at);
     let provenance = Provenance {
-        is_file: options.file.is_some(),
+        is_file: options.file.is_some() || options.identity.is_none(),
         origin: origin.as_deref(),
         accounts: &accounts,
         source,
@@ -292,19 +355,50 @@ async fn check_provenance(
         expected_origin: options.origin.as_deref(),
         is_original: archive.was_written_among(&live),
         running: &running,
-        // A namespace that has keys may have written to the target itself.
-        foreign_write: last_write.filter(|time| !is_in_use(&live) && Some(*time) > applied_at),
+        foreign_write: foreign(last_write),
+        copied_volumes: &[],
         original_stopped: options.original_stopped.as_deref(),
     };
     provenance.check_origin()?;
     if options.dry_run {
         return Ok(());
     }
+    provenance.check_single_copy(Timestamp::now())?;
+    if !is_idle || provenance.is_original {
+        return Ok(());
+    }
+
+    // These checks take longer, so they come last.
+    let mut answering = vec![];
+    if let Some(manifests) = manifests {
+        answering = Box::pin(original::nodes_at_their_addresses(archive, manifests)).await;
+        if last_write.is_none() && declared(manifests).is_some() {
+            last_write = Box::pin(download::last_write(&store.client, &store.namespace)).await?;
+        }
+        if let Some(time) = last_write.filter(|_| answering.is_empty()) {
+            last_write = Some(Box::pin(original::watch_target(store, manifests, time)).await?);
+        }
+    }
+    let mut copied_volumes = vec![];
+    if record.is_copy() && !options.keep_volumes {
+        copied_volumes = store.claims().await?;
+    }
+    let provenance = Provenance {
+        running: &answering,
+        foreign_write: foreign(last_write),
+        copied_volumes: &copied_volumes,
+        ..provenance
+    };
     provenance.check_single_copy(Timestamp::now())
 }
 
 /// Creates the objects of `archive` that the namespace lacks. Writes nothing if the namespace uses other keys.
-async fn restore_objects(store: &Store, archive: &Archive, options: &RestoreArgs) -> anyhow::Result<RestoreReport> {
+async fn restore_objects(
+    store: &Store,
+    record: &mut Record,
+    archive: &Archive,
+    options: &RestoreArgs,
+) -> anyhow::Result<RestoreReport> {
     let existing = store.all().await?;
     ensure!(
         !archive.is_foreign_to(&existing),
@@ -338,19 +432,19 @@ async fn restore_objects(store: &Store, archive: &Archive, options: &RestoreArgs
         .iter()
         .any(|it| it.kind == Kind::Secret && it.metadata.name == BACKUP_SECRET);
     // An interrupted restore may have been of another backup, so its record is replaced.
-    let is_interrupted = is_awaited && store.restore_record().await?.is_some();
-    if (is_interrupted || is_rebuilding(&missing, &existing)) && !options.dry_run {
+    let is_interrupted = is_awaited && record.restore().is_some();
+    if (record.is_copy() || is_interrupted || is_rebuilding(&missing, &existing)) && !options.dry_run {
         output::warning(
             "the old nodes must be off, in every cluster, and their disks must never start again. Two copies of a sealer can fork the ledger",
         );
-        let is_newest = options.file.is_none() && options.backup.is_none();
+        let is_newest = options.identity.is_some() && options.file.is_none() && options.backup.is_none();
         if !is_newest {
             output::warning(
                 "your nodes will accept the client keys and tokens that were valid at the time of this backup, unless the manifests revoke \
                  them. If a key has been replaced or stolen since, run `kubectl althing lock-out AGENCY` after the restore",
             );
         }
-        store.begin_restore(is_newest && is_awaited).await?;
+        record.begin(is_newest && is_awaited).await?;
     }
     let mut replaced = vec![];
     for (item, certificate) in unused {
@@ -367,7 +461,7 @@ async fn restore_objects(store: &Store, archive: &Archive, options: &RestoreArgs
         created: missing.into_iter().map(Item::title).collect(),
         replaced,
         kept,
-        open_restore: store.open_restore().await?,
+        is_open: record.restore().is_some_and(|it| it.is_declared && !it.is_complete),
         dry_run: options.dry_run,
         groups: BTreeMap::new(),
     })
@@ -383,7 +477,7 @@ impl Store {
     async fn connect(target: &Target) -> anyhow::Result<Self> {
         match target.connect().await? {
             (client, Scope::Namespace(namespace)) => Ok(Self { client, namespace }),
-            (_, Scope::All) => bail!("a backup covers only one namespace; name it with -n"),
+            (_, Scope::All) => bail!("this command covers only one namespace; name it with -n"),
         }
     }
 
@@ -438,62 +532,16 @@ impl Store {
         }
     }
 
-    /// Returns the nodes that have a pod and a key of `archive` in the namespace which wrote it, if that is another namespace
-    /// of this cluster and the user may read its Secrets.
-    async fn nodes_running_in_source(&self, archive: &Archive) -> anyhow::Result<Vec<String>> {
-        let source = archive.namespace.as_str();
-        let mut running = vec![];
-        if source == self.namespace {
-            return Ok(running);
-        }
-        let pods = Api::<Pod>::namespaced(self.client.clone(), source);
-        for (node, key) in archive.node_keys() {
-            let live = self.secret_in(source, &key.metadata.name).await?;
-            if live.is_none_or(|live| key.conflicts_with(&live)) {
-                continue;
-            }
-            let name = names::pod(&node);
-            let pod = pods
-                .get_metadata_opt(&name)
-                .await
-                .map_err(|error| anyhow!("read Pod {name} in namespace {source}: {}", describe_api_error(&error)))?;
-            if pod.is_some() {
-                running.push(node.to_string());
-            }
-        }
-        Ok(running)
+    async fn record(&self) -> anyhow::Result<Record> {
+        Box::pin(Record::read(&self.client, &self.namespace)).await
     }
 
-    /// Records a restore. Its id is always new, even if the last restore is still open: Git may have
-    /// decisions with that id, which were made before the present loss.
-    async fn begin_restore(&self, is_complete: bool) -> anyhow::Result<()> {
-        let mut random = [0_u8; 4];
-        with_entropy(|fill| fill(&mut random))?;
-        let record = Item::restore_record(&format_id(random), is_complete);
-        match self.get(&record).await? {
-            Some(_) => self.replace(&record).await,
-            None => self.create(&record, false).await,
-        }
-    }
-
-    /// Reads the record of the namespace's last restore.
-    async fn restore_record(&self) -> anyhow::Result<Option<Item>> {
-        self.get(&Item::restore_record("", false)).await
-    }
-
-    /// Returns the id of the namespace's last restore, unless that is complete.
-    async fn open_restore(&self) -> anyhow::Result<Option<String>> {
-        let record = self
-            .restore_record()
-            .await?
-            .filter(|it| json!(it)["data"][RESTORE_COMPLETE] != "true");
-        let Some(id) = record.as_ref().and_then(Item::restore_id) else {
-            return Ok(None);
-        };
-        let api = Api::<Consortium>::namespaced(self.client.clone(), &self.namespace);
-        let consortiums = list_if_defined(&api, "Consortiums").await?;
-        let is_open = !consortiums.iter().any(|it| completes(it, id));
-        Ok(is_open.then(|| id.to_owned()))
+    /// Lists the names of the nodes' PersistentVolumeClaims.
+    async fn claims(&self) -> anyhow::Result<Vec<String>> {
+        let api = Api::<PersistentVolumeClaim>::namespaced(self.client.clone(), &self.namespace);
+        let found = api.list_metadata(&ListParams::default().labels(label::OWNER)).await;
+        let found = found.map_err(|error| anyhow!("list PersistentVolumeClaims: {}", describe_api_error(&error)))?;
+        Ok(found.iter().map(ResourceExt::name_any).collect())
     }
 
     fn cert_manager_api(&self, kind: &str) -> Api<DynamicObject> {

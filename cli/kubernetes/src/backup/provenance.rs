@@ -35,10 +35,12 @@ pub(super) struct Provenance<'a> {
     pub expected_origin: Option<&'a str>,
     /// Whether the destination is provably the namespace that wrote the backup. An equal name or origin does not prove that.
     pub is_original: bool,
-    /// The nodes that still run with the backup's keys in another namespace of this cluster.
+    /// The nodes that still run with the backup's keys, each with its namespace in this cluster or its public address.
     pub running: &'a [String],
     /// The time of the target's newest object, if another namespace wrote it after the destination's Consortium was applied.
     pub foreign_write: Option<Timestamp>,
+    /// The claims of a copied namespace, unless the user has given `--keep-volumes`.
+    pub copied_volumes: &'a [String],
     /// The value of `--original-stopped`.
     pub original_stopped: Option<&'a str>,
 }
@@ -92,8 +94,8 @@ impl Provenance<'_> {
         );
         ensure!(
             self.running.is_empty(),
-            "namespace {source} of this cluster still runs {} with the same keys, and two copies would fork its ledgers. Stop its \
-             nodes first ({GUIDE}#restore-under-another-name)",
+            "the original, or another copy of it, still runs {} with the same keys, and two copies would fork the ledgers. To \
+             test your backups, run `namespace rehearse` in the original. To move it, see {GUIDE}#restore-under-another-name",
             self.running.join(", ")
         );
         ensure!(
@@ -112,6 +114,13 @@ impl Provenance<'_> {
                 QUIET_PERIOD.as_mins()
             );
         }
+        ensure!(
+            self.copied_volumes.is_empty(),
+            "this is a copy, and its claims {} may hold an older state than the original had when it stopped. A sealer would then \
+             forget its later votes and blocks, which can fork the ledger. Decide whether to delete or keep them \
+             ({GUIDE}#restore-a-copied-namespace)",
+            self.copied_volumes.join(", ")
+        );
         Ok(())
     }
 }
@@ -204,6 +213,12 @@ mod tests {
             ..declared
         };
         assert!(refusal(&with_write).contains("seems to run"));
+        let claims = ["node-0-data".to_owned()];
+        let with_volume = Provenance {
+            copied_volumes: &claims,
+            ..declared
+        };
+        assert!(refusal(&with_volume).contains("its claims node-0-data"));
         let running = ["node-0".to_owned()];
         let with_pod = Provenance {
             origin: None,

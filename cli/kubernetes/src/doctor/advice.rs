@@ -16,7 +16,7 @@ pub(crate) fn known(reason: &str) -> Option<Reason> {
 }
 
 /// Every reason that can appear in an unhealthy status condition, and `PartlyApplied`.
-const REASONS: [Reason; 76] = [
+const REASONS: [Reason; 77] = [
     Reason::PartlyApplied,
     Reason::UpgradeStopped,
     Reason::Forked,
@@ -36,6 +36,7 @@ const REASONS: [Reason; 76] = [
     Reason::AwaitingKeyBackup,
     Reason::KeyBackupFailed,
     Reason::RestoreRequired,
+    Reason::NamespaceCopied,
     Reason::KeyUnreadable,
     Reason::KeyMismatch,
     Reason::CertificateInvalid,
@@ -136,6 +137,7 @@ fn of(reason: Reason) -> &'static str {
         Reason::KeyBackupFailed => {
             "correct the Consortium's spec.backup, its Secret or the target (docs/guides/backup.md)"
         }
+        Reason::NamespaceCopied => "delete this copy, unless the original is lost (docs/guides/drills.md)",
         Reason::RestoreRequired => "restore the keys as the message says (docs/guides/disaster-recovery.md)",
         Reason::CertificateInvalid => "correct the certificate that is named",
         Reason::AttestationInvalid | Reason::AttestationMissing => {
@@ -195,7 +197,7 @@ fn of(reason: Reason) -> &'static str {
         }
         Reason::NoQuorum => {
             "bring the named sealers back in sync; if they are lost for good, run kubectl althing recover. If they abstain because their \
-             disks are new, add --restored. A new group in a restored namespace needs spec.local.startAtBlock0 instead \
+             disks are new, add --restored. A new group in a restored namespace needs kubectl althing namespace start-group instead \
              (docs/guides/disaster-recovery.md)"
         }
         Reason::Forked => {
@@ -320,7 +322,7 @@ mod tests {
 
     #[test]
     fn new_group_without_a_quorum_is_not_only_sent_to_a_recovery() {
-        assert!(remedy("NoQuorum").contains("startAtBlock0"));
+        assert!(remedy("NoQuorum").contains("start-group"));
     }
 
     #[test]

@@ -16,6 +16,10 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         SignerUnavailable => ("硬件安全模块中的密钥无法使用", "请按详细信息修复签名服务、令牌或 PIN。"),
         AwaitingKeyBackup => ("正在等待密钥备份", "请等待；如果密钥备份失败，请先处理该问题。"),
         KeyBackupFailed => ("密钥备份失败", "请修正联盟的 `spec.backup`、其 Secret 或备份目标。"),
+        NamespaceCopied => (
+            "此命名空间是一个副本",
+            "除非原命名空间已丢失，否则请删除此副本（`docs/guides/drills.md`）。",
+        ),
         RestoreRequired => ("需要先恢复密钥", "请按 `docs/guides/disaster-recovery.md` 恢复密钥。"),
         CertificateInvalid => ("证书无效", "请修正详细信息中指出的证书。"),
         CertificateExpired => ("证书已过期", "请让签发方恢复就绪，证书随后会自动续签。"),

@@ -219,13 +219,12 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
         .wait_for_condition("Stalled", "KeyMissing", CONVERGED)
         .await?;
 
-    let record = home.get("configmap/althing.restore").await?.unwrap_or_default();
-    let id = record["data"]["id"].as_str().context("the restore has no id")?;
     let doctor = reader.types("kubectl althing doctor -n trade || true").await?;
     for said in [restored, doctor] {
-        ensure!(said.contains("completedRestore:") && said.contains(id), "{said}");
+        ensure!(said.contains("namespace complete-restore"), "{said}");
     }
-    home.patch("consortium/trade", &json!({"spec": {"completedRestore": id}}))
+    reader
+        .types(&block(RECOVERY_PAGE, "### Complete a restore", "sh")?)
         .await?;
     case.eventually("node-4 to get a key", CONVERGED, || node_id(&home, "node-4"))
         .await?;

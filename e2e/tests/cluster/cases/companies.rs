@@ -11,6 +11,7 @@ use tokio::process::Command;
 
 use super::backups::{NODE_0, unreadable_target, waits_for_its_target};
 use super::consortium::{CONVERGENCE, bare, delete_kept, gone, ledger, manifests, node_id, whole};
+use super::copies::is_reported_as_copy;
 use super::kubectl::Plugin;
 use super::sovereign::{Home, TWO_AGENCIES_NODES, form, group, two_agencies};
 
@@ -169,25 +170,23 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     }
     git_first.apply(&git).await?;
     let first_id = restore_id(&keys_first).await?;
-    let repeated = succeeds(&Plugin::new(&keys_first)?, &restore).await?;
-    ensure!(repeated.contains(&first_id), "{repeated}");
+    succeeds(&Plugin::new(&keys_first)?, &restore).await?;
+    ensure!(
+        restore_id(&keys_first).await? == first_id,
+        "a repetition has begun another restore"
+    );
     keys_first.kubectl(&["delete", "configmap/node-0-config"]).await?;
-    let rebuilt = succeeds(&Plugin::new(&keys_first)?, &restore).await?;
+    succeeds(&Plugin::new(&keys_first)?, &restore).await?;
     let id = restore_id(&keys_first).await?;
-    ensure!(id != first_id && rebuilt.contains(&id), "{rebuilt}");
+    ensure!(id != first_id, "the decisions of the first restore still apply");
     keys_first.apply(&git).await?;
-    // A group starts at block 0 again only by its committee's word, or by a decision in its spec.
+    // A group starts at block 0 again only by its committee's word, or by a recorded decision.
     let document = recovery_from_block_0(&git_first).await?;
     git_first
         .patch("ledgergroup/group-1", &json!({"spec": {"recovery": document}}))
         .await?;
     recovery_from_block_0(&keys_first).await?;
-    keys_first
-        .patch(
-            "ledgergroup/group-1",
-            &json!({"spec": {"local": {"startAtBlock0": id}}}),
-        )
-        .await?;
+    succeeds(&Plugin::new(&keys_first)?, &["namespace", "start-group", "group-1"]).await?;
     case.eventually("the decision to be in force", CONVERGENCE, || async {
         let group = keys_first.get("ledgergroup/group-1").await?.unwrap_or_default();
         ensure!(group.to_string().contains("delete the pods"), "{group}");
@@ -214,16 +213,18 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     record["metadata"]["namespace"] = json!(copy.namespace());
     copy.apply(&record.to_string()).await?;
     copy.apply(&git).await?;
-    has_checkpoint(&copy).await?;
-    ensure!(restore_id(&copy).await? != id, "the copy has kept the id");
-    ensure!(restore_id(&keys_first).await? == id, "the printed id was replaced");
+    is_reported_as_copy(&copy).await?;
+    ensure!(
+        restore_id(&keys_first).await? == id,
+        "the restored namespace counts as a copy"
+    );
 
     checkpoint_returns_when_all_nodes_are_lost(&other).await?;
     operator.stop().await
 }
 
 /// Waits until node-0 abstains, and returns a signed recovery that lets it start group 1 empty.
-async fn recovery_from_block_0(case: &Case) -> anyhow::Result<String> {
+pub(super) async fn recovery_from_block_0(case: &Case) -> anyhow::Result<String> {
     let plugin = Plugin::new(case)?;
     let recover = [
         "recover",
@@ -261,51 +262,8 @@ async fn checkpoint_returns_when_all_nodes_are_lost(case: &Case) -> anyhow::Resu
     Ok(())
 }
 
-/// Copies a namespace before its first block, as Velero would: with the StatefulSet, and with the manifests last.
-pub(crate) async fn copy_from_before_the_first_block_starts_no_group(case: Case) -> anyhow::Result<()> {
-    let copy = case.within(&case.another_namespace("copy").await?);
-    let options = Options {
-        namespaces: vec![case.namespace().to_owned(), copy.namespace().to_owned()],
-        ..Options::default()
-    };
-    let operator = Operator::start_with(&case, options).await?;
-    case.apply(&manifests(1)).await?;
-    whole(&case, CONVERGENCE).await?;
-    for kind in ["secret", "configmap", "serviceaccount", "statefulset"] {
-        for object in case.list(kind).await? {
-            let mut object = bare(object);
-            object["metadata"]["namespace"] = json!(copy.namespace());
-            if object["metadata"]["name"] == "node-0-config" {
-                let said = copy.refused(&object.to_string()).await?;
-                ensure!(said.contains("a genesis without a checkpoint"), "{said}");
-                // A copy that has the file is admitted.
-                object["data"]["group.1.checkpoint"] = json!("");
-                copy.apply(&object.to_string()).await?;
-                copy.kubectl(&["delete", "configmap/node-0-config"]).await?;
-            } else if object["metadata"]["labels"]["althing.dev/owner"].is_string() {
-                copy.apply(&object.to_string()).await?;
-            }
-        }
-    }
-    let metadata = json!({
-        "name": "althing.restore",
-        "labels": {"app.kubernetes.io/managed-by": "althing"},
-        "annotations": {"althing.dev/uid": "of-the-original"},
-    });
-    let data = json!({"id": "r-1", "complete": "true"});
-    let record = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data});
-    copy.apply(&record.to_string()).await?;
-    copy.apply(&manifests(1)).await?;
-
-    has_checkpoint(&copy).await?;
-    recovery_from_block_0(&copy).await?;
-    let record = copy.get(RESTORE).await?.context(RESTORE)?;
-    ensure!(record["data"]["complete"].is_null(), "{record}");
-    operator.stop().await
-}
-
 /// Copies each key as it was at the moment of its creation, which is the earliest that a backup tool can see it.
-pub(crate) async fn copy_of_keys_that_were_just_generated_starts_no_group(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn copy_of_keys_that_were_just_generated_is_recognised(case: Case) -> anyhow::Result<()> {
     let copy = case.within(&case.another_namespace("copy").await?);
     let options = Options {
         namespaces: vec![case.namespace().to_owned(), copy.namespace().to_owned()],
@@ -331,13 +289,13 @@ pub(crate) async fn copy_of_keys_that_were_just_generated_starts_no_group(case: 
         }
     }
     copy.apply(&manifests(1)).await?;
-    has_checkpoint(&copy).await?;
+    is_reported_as_copy(&copy).await?;
     ensure!(case.get(RESTORE).await?.is_none(), "the original counts as a copy");
     operator.stop().await
 }
 
 /// Waits until the operator has configured node-0 for group 1, and requires a checkpoint file in the same write.
-async fn has_checkpoint(case: &Case) -> anyhow::Result<()> {
+pub(super) async fn has_checkpoint(case: &Case) -> anyhow::Result<()> {
     let files = case.eventually("node-0 to get group 1", CONVERGENCE, || async {
         let files = case.get("configmap/node-0-config").await?.unwrap_or_default();
         ensure!(files["data"]["config.ini"].is_string() && files["data"]["group.1.genesis"].is_string());

@@ -12,6 +12,7 @@ mod certificates;
 mod clock;
 mod companies;
 mod consortium;
+mod copies;
 mod deletion;
 mod disaster;
 mod documents;
@@ -179,8 +180,9 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(encryption::key_of_a_disk_is_awaited_and_rotated_in_its_secret),
         case!(encryption::node_logs_in_to_vault_and_is_not_restarted_while_it_is_sealed),
         case!(companies::identities_return_when_a_backup_is_restored),
-        case!(companies::copy_from_before_the_first_block_starts_no_group),
-        case!(companies::copy_of_keys_that_were_just_generated_starts_no_group),
+        case!(copies::copies_leave_the_original_and_its_bucket_unchanged),
+        case!(copies::copy_from_before_the_first_block_starts_no_group),
+        case!(companies::copy_of_keys_that_were_just_generated_is_recognised),
         case!(issuer::renewed_secret_rolls_over_and_a_wrong_one_holds_only_itself),
         case!(issuer::keys_under_a_passphrase_run_and_an_agency_gets_a_new_key),
         case!(placement::node_runs_with_the_ids_that_openshift_assigns),

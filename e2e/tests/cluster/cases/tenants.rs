@@ -163,7 +163,6 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
     case.apply(&node("encrypted", "encryption: {secretName: disk}")).await?;
     let decisions = [
         ("ledgernode/encrypted", previous),
-        ("consortium/trade", json!({"completedRestore": "r-1"})),
         ("ledgernode/node-0", json!({"rpc": {"dnsNames": ["partner.example"]}})),
         ("agency/agency-a", json!({"approval": null})),
         ("consortium/trade", json!({"revocations": {"sequence": 1}})),

@@ -1,55 +1,33 @@
 //! The rules for a namespace whose keys come from a backup, which may be older than the manifests (ADR 0042).
 //!
-//! `kubectl althing namespace restore` records a new id in the namespace, and so does an operator that finds copied keys.
-//! The record has three effects:
+//! `kubectl althing namespace restore` records a [`crate::plan::Restore`] in the namespace, which has three effects:
 //!
 //! - A recovery that has taken effect stays in force when the Group's manifest lacks it.
-//! - No irreplaceable key is generated while the restore is *open*. It is complete when its record says that the backup
-//!   had every key, or when a Consortium names the id in `spec.completedRestore`.
-//! - No group starts at block 0 unless its `spec.local.startAtBlock0` names the id. Completion does not change that,
+//! - No irreplaceable key is generated while the restore is *open*. It is complete when the backup had every key, or when a
+//!   user has run `namespace complete-restore`.
+//! - No group starts at block 0 unless `namespace start-group` has recorded that it is new. Completion does not change that,
 //!   because the manifest of a group that had blocks can arrive at any later time.
 
-use althing_crds::v1alpha1::{Consortium, GroupSpec};
+use althing_crds::v1alpha1::GroupSpec;
 use althing_types::recovery::parse_recovery;
 use althing_types::{B256, CheckpointFile};
 
 use crate::genesis::GenesisDocument;
 use crate::health::status::ObjectRef;
-use crate::kinds::Context;
 use crate::manifest::read_spec;
 use crate::name::GroupName;
 use crate::plan::Observed;
 use crate::recovery::digest;
 
-/// Formats random bytes as the id of a restore. The prefix keeps YAML from reading it as a number.
-pub fn format_id(random: [u8; 4]) -> String {
-    format!("r-{:08x}", u32::from_be_bytes(random))
-}
+/// Tells a user how to complete an open restore.
+pub const HOW_TO_COMPLETE: &str = "the restored backup may lack keys, so no missing key is generated. Restore the newest backup, and \
+     then run `kubectl althing namespace complete-restore` (docs/guides/disaster-recovery.md#complete-a-restore)";
 
-/// Returns the id of the namespace's restore while it is open.
-pub(crate) fn open<'a>(ctx: &Context<'a>) -> Option<&'a str> {
-    let id = ctx.observed.restore.as_deref()?;
-    if completed(ctx).is_some() { None } else { Some(id) }
-}
-
-/// Returns the id of the namespace's restore once it is complete.
-pub(crate) fn completed<'a>(ctx: &Context<'a>) -> Option<&'a str> {
-    let id = ctx.observed.restore.as_deref()?;
-    let mut statuses = ctx.observed.statuses.iter();
-    let is_complete = ctx.observed.restore_has_all_keys
-        || statuses.any(|it| it.details.completed_restore.as_deref() == Some(id))
-        || ctx.manifests.consortiums.values().any(|it| completes(it, id));
-    is_complete.then_some(id)
-}
-
-/// Returns whether the Consortium declares the restore `id` complete, or its status has recorded the completion.
-pub fn completes(consortium: &Consortium, id: &str) -> bool {
-    let recorded = consortium
-        .status
-        .as_ref()
-        .and_then(|it| it.completed_restore.as_deref());
-    consortium.spec.completed_restore.as_deref() == Some(id) || recorded == Some(id)
-}
+/// Tells a user why nothing happens in a copied namespace, and what to do.
+pub const THIS_IS_A_COPY: &str = "this is a copy of another namespace, so nothing starts, signs or writes backups here. For a drill, \
+     delete this copy, and run `kubectl althing namespace rehearse` in the original. Only if the original is lost and its nodes are \
+     stopped for good, run `kubectl althing namespace restore --original-stopped ORIGINAL-NAMESPACE` here \
+     (docs/guides/disaster-recovery.md#restore-a-copied-namespace)";
 
 /// Returns the checkpoint file of a group that may have had blocks, although none is known. Its height also keeps a copy
 /// of a volume from before the first block from voting.
@@ -58,14 +36,6 @@ pub fn presumed_checkpoint(genesis: B256) -> CheckpointFile {
         seen_height: 1,
         ..CheckpointFile::new(genesis)
     }
-}
-
-/// Returns the message that tells a user how to complete the restore `id`.
-pub fn how_to_complete(id: &str) -> String {
-    format!(
-        "restore {id} is open, so missing keys are not generated. After the newest backup is restored, \
-         add \"completedRestore: {id}\" to the Consortium's spec (docs/guides/disaster-recovery.md#complete-a-restore)"
-    )
 }
 
 /// Returns the accepted recovery document that stays in force although `written`, the Group's `spec.recovery`, is absent or

@@ -37,7 +37,7 @@ pub use identity::{
 };
 pub use observed::{
     ClusterIssuer, KeyState, Observed, ObservedIdentity, ObservedProcess, Placement, ProcessState, RestartBlocker,
-    RestartBlockerKind, Run, SavedKeys, SecretFaults,
+    RestartBlockerKind, Restore, Run, SavedKeys, SecretFaults,
 };
 pub use pod_problem::{PodProblem, PodProblemKind};
 pub use process::{

@@ -55,10 +55,8 @@ pub struct Observed {
     /// The groups that a node may have run, even if its folder has since been lost. On Kubernetes, these are the
     /// groups of which enough nodes have ever reported a block.
     pub started: BTreeSet<GroupName>,
-    /// The id of the last restore of the namespace's keys, if there was one ([`crate::backup::restore`]).
-    pub restore: Option<String>,
-    /// Whether the record of that restore says that the backup had every key in use, which completes the restore.
-    pub restore_has_all_keys: bool,
+    /// The last restore of the namespace's keys, if there was one.
+    pub restore: Option<Restore>,
     /// The files found in the folders of all local nodes.
     pub files: BTreeMap<FileRef, ObservedFile>,
     /// The text of each local node's `config.ini`. Revocations are added to it if the node cannot be planned.
@@ -270,3 +268,17 @@ pub enum ProcessState {
 
 /// The addresses, ports and folders assigned to each local node.
 pub type Placement = BTreeMap<NodeName, Endpoint>;
+
+/// A restore of a namespace's keys, with the decisions that users have recorded for it ([`crate::backup::restore`]).
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Restore {
+    /// A random value that differs from that of any earlier restore.
+    pub id: String,
+    /// Whether a user has declared that the original namespace is stopped. Until then, the namespace is a *copy*, and no plan
+    /// must be applied to it.
+    pub is_declared: bool,
+    /// Whether keys that are missing may be generated.
+    pub is_complete: bool,
+    /// The groups that have had no block before the restore.
+    pub new_groups: BTreeSet<GroupName>,
+}

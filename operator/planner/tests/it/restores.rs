@@ -1,15 +1,13 @@
 //! A namespace whose keys return from a backup (ADR 0042).
 
 use althing_planner::manifest::Manifests;
-use althing_planner::plan::{FileContent, Identity};
+use althing_planner::name::GroupName;
+use althing_planner::plan::{FileContent, Identity, Restore};
 use althing_types::CheckpointFile;
 use jiff::SignedDuration;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
 use crate::support::{MemoryEdge, changed, node, now, running};
-
-const ID: &str = "r-2";
-const EARLIER_ID: &str = "r-1";
 
 /// The sample after the restore of a backup that has all keys, and knows no group.
 fn restored() -> (Manifests, MemoryEdge) {
@@ -20,22 +18,12 @@ fn restored() -> (Manifests, MemoryEdge) {
         ..MemoryEdge::default()
     };
     edge.observed.identities = lost.observed.identities;
-    edge.observed.restore = Some(ID.to_owned());
+    edge.observed.restore = Some(Restore::default());
     (all, edge)
 }
 
-fn completed(all: &Manifests, id: &str) -> Manifests {
-    changed(all, "trade", |namespace| {
-        let consortium = namespace.consortiums.values_mut().next().unwrap();
-        consortium.spec.completed_restore = Some(id.to_owned());
-    })
-}
-
-fn started_anew(all: &Manifests, id: &str) -> Manifests {
-    changed(all, "trade", |namespace| {
-        let spec = &mut namespace.groups.get_mut("group-2").unwrap().spec;
-        spec.local.get_or_insert_default().start_at_block_0 = Some(id.to_owned());
-    })
+fn restore(edge: &mut MemoryEdge) -> &mut Restore {
+    edge.observed.restore.as_mut().unwrap()
 }
 
 /// Returns the seen height in the checkpoint file that the next plan gives node-3 for a group, if it gives one.
@@ -60,7 +48,7 @@ fn group_that_the_backup_lacks_gets_its_checkpoint_with_its_genesis() {
     assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
     let said = format!("{:?}", edge.converge(&all, "trade", now()).1.statuses);
     assert!(
-        said.contains("completedRestore: r-2") && said.contains("startAtBlock0: r-2"),
+        said.contains("complete-restore") && said.contains("start-group"),
         "{said}"
     );
 }
@@ -77,20 +65,12 @@ fn restored_without_a_key() -> (Manifests, MemoryEdge, Identity) {
 }
 
 #[test]
-fn restore_of_all_keys_is_complete_by_itself_and_still_protects_groups() {
+fn key_that_the_backup_lacks_waits_for_the_completion_of_the_restore() {
     let (all, mut edge, identity) = restored_without_a_key();
-    edge.observed.restore_has_all_keys = true;
     edge.converge(&all, "trade", now());
-    assert!(edge.keys.contains_key(&identity));
-    assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
-}
-
-#[test]
-fn key_that_the_backup_lacks_waits_for_the_completion_of_this_restore() {
-    let (all, mut edge, identity) = restored_without_a_key();
-    edge.converge(&completed(&all, EARLIER_ID), "trade", now());
     assert!(!edge.keys.contains_key(&identity));
-    edge.converge(&completed(&all, ID), "trade", now());
+    restore(&mut edge).is_complete = true;
+    edge.converge(&all, "trade", now());
     assert!(edge.keys.contains_key(&identity));
     // The genesis of group 2 could be written only after the completion.
     assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
@@ -99,7 +79,7 @@ fn key_that_the_backup_lacks_waits_for_the_completion_of_this_restore() {
 #[test]
 fn group_that_is_applied_long_after_the_completion_starts_only_by_decision() {
     let (all, mut edge) = restored();
-    let all = completed(&all, ID);
+    restore(&mut edge).is_complete = true;
     let without_groups = changed(&all, "trade", |namespace| namespace.groups.clear());
     edge.converge(&without_groups, "trade", now());
     let all = changed(&all, "trade", |namespace| {
@@ -107,19 +87,20 @@ fn group_that_is_applied_long_after_the_completion_starts_only_by_decision() {
         namespace.groups.get_mut("group-2").unwrap().metadata.creation_timestamp = Some(created);
     });
     assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
-    assert_eq!(seen_height(&mut edge, &started_anew(&all, ID), 2), None);
+    restore(&mut edge).new_groups.insert(GroupName::new("group-2").unwrap());
+    assert_eq!(seen_height(&mut edge, &all, 2), None);
 }
 
 #[test]
-fn start_at_block_0_applies_to_one_group_and_one_restore_until_a_block_is_known() {
+fn declaration_applies_to_one_group_until_a_block_is_known() {
     let (all, mut edge) = restored();
     edge.converge(&all, "trade", now());
-    assert_eq!(seen_height(&mut edge, &started_anew(&all, EARLIER_ID), 2), Some(1));
-    let decided = started_anew(&all, ID);
-    assert_eq!(seen_height(&mut edge, &decided, 1), Some(1));
-    assert_eq!(seen_height(&mut edge, &decided, 2), None);
+    assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
+    restore(&mut edge).new_groups.insert(GroupName::new("group-2").unwrap());
+    assert_eq!(seen_height(&mut edge, &all, 1), Some(1));
+    assert_eq!(seen_height(&mut edge, &all, 2), None);
     edge.report_healthy(&all);
     edge.converge(&all, "trade", now());
     edge.observed.reports.clear();
-    assert_eq!(seen_height(&mut edge, &decided, 2), Some(1));
+    assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
 }

@@ -307,7 +307,6 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 bundle: None,
                 asks: vec![],
                 unknown_agencies: vec![],
-                completed_restore: None,
                 key_backup: None,
                 ca_key: None,
                 next_ca_key: None,

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use althing_crds::v1alpha1::KeyBackupStatus;
 use althing_planner::backup::access::BACKUP_SECRET;
-use althing_planner::backup::restore::how_to_complete;
+use althing_planner::backup::restore::HOW_TO_COMPLETE;
 use althing_planner::backup::target::declared;
 use althing_planner::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, abridge_list, conditions,
@@ -97,12 +97,7 @@ pub(super) async fn advance(reconciliation: &mut Reconciliation<'_>, snapshot: &
         context.queue.push_after(transfer.namespace(), delay);
     }
 
-    let last = transfer.record.last.as_ref();
-    let key_backup = KeyBackupStatus {
-        name: last.map(|it| transfer.record.file_name(it.number)),
-        time: last.map(|it| Time(it.time)),
-        image: transfer.image,
-    };
+    let key_backup = status_of(transfer);
     let before = snapshot.state.observed.statuses.iter().find(|it| it.object == object);
     let before = before.map(|it| it.conditions.as_slice()).unwrap_or_default();
     if let Some(status) = snapshot.plan.statuses.iter_mut().find(|it| it.object == object) {
@@ -113,6 +108,21 @@ pub(super) async fn advance(reconciliation: &mut Reconciliation<'_>, snapshot: &
         status.details.key_backup = Some(key_backup);
     }
     false
+}
+
+/// Returns the Consortium that declares key backups, with its `status.keyBackup`. Takes no action.
+pub(super) fn status(context: &Context, snapshot: &NamespaceSnapshot) -> Option<(ObjectRef, KeyBackupStatus)> {
+    let transfer = transfer_of(context, snapshot)?;
+    Some((transfer.builder.owner.object.clone(), status_of(transfer)))
+}
+
+fn status_of(transfer: Transfer<'_>) -> KeyBackupStatus {
+    let last = transfer.record.last.as_ref();
+    KeyBackupStatus {
+        name: last.map(|it| transfer.record.file_name(it.number)),
+        time: last.map(|it| Time(it.time)),
+        image: transfer.image,
+    }
 }
 
 /// The result of one action, with the condition to report.
@@ -172,18 +182,18 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
             return Ok(Step::Settled(required(text)));
         }
         Action::AwaitDecision(number) => {
-            let text = match &situation.open_restore {
-                Some(id) => format!(
-                    "the target's backup {} is newer than the restored one; to restore the newer backup, run {restore}; {}",
+            let text = if situation.is_restore_open {
+                format!(
+                    "the target's backup {} is newer than the restored one; to restore the newer backup, run {restore}; {HOW_TO_COMPLETE}",
                     record.file_name(*number),
-                    how_to_complete(id)
-                ),
-                None => transfer.describe_newer(*number),
+                )
+            } else {
+                transfer.describe_newer(*number)
             };
             return Ok(Step::Settled(required(text)));
         }
-        Action::AwaitCompletion(id) => {
-            let text = format!("no backup is written yet: {}", how_to_complete(id));
+        Action::AwaitCompletion => {
+            let text = format!("no backup is written yet: {HOW_TO_COMPLETE}");
             return Ok(Step::Settled(required(text)));
         }
         Action::List => Box::pin(transfer.list(situation)).await?,

@@ -76,24 +76,17 @@ impl Survey {
                 needed.insert(title);
             }
         }
-        let is_completed = statuses.iter().any(|it| it.details.completed_restore.is_some());
+        let restore = state.observed.restore.as_ref();
+        let secret = items.get(&Kind::Secret.title(BACKUP_SECRET));
         let situation = Situation {
             uid: stored(&snapshot.objects).map(|(entry, _)| entry.uid.clone()),
             contents: summarise(spec, &items, &fingerprints(&state.locations, &state.observed), record),
             needed,
             suspect,
             target: crate::child::digest(&json!(spec.target)),
-            supersedes: spec.supersedes.clone(),
-            open_restore: if is_completed {
-                None
-            } else {
-                state.observed.restore.clone()
-            },
-            completed_restore: if is_completed {
-                state.observed.restore.clone()
-            } else {
-                None
-            },
+            supersedes: secret.and_then(Item::superseded_backup),
+            is_restore_open: restore.is_some_and(|it| !it.is_complete),
+            completed_restore: restore.filter(|it| it.is_complete).map(|it| it.id.clone()),
             now: snapshot.now,
         };
         Ok(Self {

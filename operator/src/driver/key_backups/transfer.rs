@@ -202,8 +202,9 @@ impl Transfer<'_> {
         }
         format!(
             "the target holds a newer backup than this namespace knows. Make sure that no copy of the namespace runs elsewhere, \
-             and restore what is missing with {}. Then add \"supersedes: {}\" to spec.backup",
+             and restore what is missing with {}. Then run kubectl althing namespace supersede-backup -n {} {}",
             self.restore_command(),
+            self.namespace(),
             self.record.file_name(number)
         )
     }

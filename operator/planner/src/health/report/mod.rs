@@ -200,10 +200,9 @@ impl StatusContext<'_> {
         }
         found.extend(self.trust_in_sync(name));
         found.extend(chain.as_ref().ok().map(|chain| self.renewal_needed(chain)));
-        details.completed_restore = restore::completed(self.ctx).map(str::to_owned);
         let mut status = self.status(object, found, details);
-        if let Some(id) = restore::open(self.ctx) {
-            status.add_note(&restore::how_to_complete(id));
+        if self.ctx.observed.restore.as_ref().is_some_and(|it| !it.is_complete) {
+            status.add_note(restore::HOW_TO_COMPLETE);
         }
         // The ledgers do not depend on the console's pod, so it leaves the Consortium ready.
         let has_console = console::declared(self.ctx.manifests).is_some_and(|(owner, _)| owner == name);

@@ -352,9 +352,6 @@ pub struct StatusDetails {
     /// The schedule on which a Node's backups are verified ([`crate::backup::verification`]).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub verification: Option<althing_crds::v1alpha1::VerificationStatus>,
-    /// The id of the namespace's last restore, which each Consortium records once it is complete.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub completed_restore: Option<String>,
     /// The account with which an Agency votes. It is kept once known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_account: Option<Address>,

@@ -30,6 +30,8 @@ pub enum Reason {
     KeyBackupFailed,
     /// The backup target has keys that the namespace may lack.
     RestoreRequired,
+    /// The namespace is a copy, and nobody has declared that its original is stopped.
+    NamespaceCopied,
     /// A key file cannot be parsed as a usable private key.
     KeyUnreadable,
     /// A key does not match its certificate or the recorded public key, or another Node already uses it.
@@ -199,6 +201,7 @@ impl Reason {
             Self::AwaitingKeyBackup => "AwaitingKeyBackup",
             Self::KeyBackupFailed => "KeyBackupFailed",
             Self::RestoreRequired => "RestoreRequired",
+            Self::NamespaceCopied => "NamespaceCopied",
             Self::KeyUnreadable => "KeyUnreadable",
             Self::KeyMismatch => "KeyMismatch",
             Self::CertificateInvalid => "CertificateInvalid",

@@ -28,7 +28,6 @@ impl From<&ConsortiumStatus> for StatusDetails {
             revocations: status.revocations.clone(),
             accepted_revocations: status.accepted_revocations.clone(),
             unknown_agencies: status.unknown_agencies.clone(),
-            completed_restore: status.completed_restore.clone(),
             key_backup: status.key_backup.clone(),
             keys: status.keys.clone(),
             certificate_not_after: time(status.certificate_not_after.as_ref()),

@@ -46,7 +46,6 @@ impl From<&StatusDetails> for ConsortiumStatus {
             revocations: details.revocations.clone(),
             accepted_revocations: details.accepted_revocations.clone(),
             unknown_agencies: details.unknown_agencies.clone(),
-            completed_restore: details.completed_restore.clone(),
             key_backup: details.key_backup.clone(),
             keys: details.keys.clone(),
             trusted: details

@@ -22,7 +22,7 @@ pub(super) enum History {
     New,
     /// The group may have had blocks before a restore.
     Presumed,
-    /// A user has ruled that out with `spec.local.startAtBlock0`.
+    /// A user has ruled that out with `kubectl althing namespace start-group`.
     Denied,
     /// Enough files or reports show that the group has had a block.
     Known,
@@ -38,13 +38,13 @@ impl History {
         claims: &BlockClaims<'_>,
         is_checkpoint_given: bool,
     ) -> Self {
-        let object = ctx.manifests.groups.get(&group.group.name);
-        let decision = object.and_then(|it| it.spec.local.as_ref()?.start_at_block_0.as_ref());
+        let restore = ctx.observed.restore.as_ref();
+        let is_declared_new = restore.is_some_and(|it| it.new_groups.contains(&group.group.name));
         let presumed = presumed_checkpoint(group.genesis.hash);
         let has_presumed_file = ctx.observed.checkpoints.values().any(|it| *it == presumed);
         if claims.count_for(ctx, node) {
             Self::Known
-        } else if decision.is_some() && decision == ctx.observed.restore.as_ref() && !is_checkpoint_given {
+        } else if is_declared_new && !is_checkpoint_given {
             Self::Denied
         } else if has_presumed_file || ctx.observed.restore.is_some() {
             Self::Presumed
@@ -55,15 +55,15 @@ impl History {
 
     /// Returns a message for the status of a Group that has no known block after a restore.
     pub(super) fn note(self, ctx: &Context<'_>) -> Option<String> {
-        let id = ctx.observed.restore.as_ref()?;
+        ctx.observed.restore.as_ref()?;
         match self {
-            Self::Presumed => Some(format!(
+            Self::Presumed => Some(
                 "the group may have had blocks before the restore, so it does not start at block 0 by itself. Only if no member and no \
-                 backup has a block, add \"startAtBlock0: {id}\" to spec.local (docs/guides/disaster-recovery.md)"
-            )),
-            Self::Denied => Some(
-                "spec.local.startAtBlock0 is in force; delete the pods of sealers that started before it was set, one at a time"
+                 backup has a block, run `kubectl althing namespace start-group` (docs/guides/disaster-recovery.md)"
                     .to_owned(),
+            ),
+            Self::Denied => Some(
+                "the group is recorded as new; delete the pods of sealers that had it before that, one at a time".to_owned(),
             ),
             Self::New | Self::Known => None,
         }

@@ -60,7 +60,7 @@ fn restored_namespace_keeps_a_recovery_once_a_checkpoint_records_it() {
     fixture.publish_reports();
     assert!(!is_missed(&mut fixture, Some(&second)));
     let accepted = fixture.plan().desired.accepted;
-    fixture.edge.observed.restore = Some("r-1".to_owned());
+    fixture.edge.observed.restore = Some(althing_planner::plan::Restore::default());
     for (recorded, written, is_kept) in [(2, None, true), (2, Some(&first), true), (1, Some(&first), false)] {
         let mut file = CheckpointFile::new(second.genesis);
         file.checkpoint = Some(Checkpoint {
