@@ -9,7 +9,7 @@ use crate::v1alpha1::{
     Agency, AgencySpec, Agreed, AgreedMember, Approval, Bridge, BridgeLimits, BridgeSigner, BridgeSpec, BridgeToken,
     Consortium, ConsortiumSpec, Cryptography, ExternalAgency, ExternalNode, ForeignChain, GenesisCommittee,
     GenesisConsensus, GenesisSeat, Group, GroupGenesis, GroupLocal, GroupSpec, ManagedRegistrar, MemberRole, Node,
-    NodeLog, NodeP2p, NodeSpec, NodeStorage, Predeploy, Registrar, StateType, StorageEngine,
+    NodeP2p, NodeSpec, NodeStorage, Predeploy, Registrar, StateType, StorageEngine,
 };
 
 /// Returns an example Consortium whose root CA key the operator generates.
@@ -102,10 +102,7 @@ pub fn node() -> Node {
             advertise: Some("node-0.agency-a.example:30300".into()),
             ..NodeP2p::default()
         }),
-        log: Some(NodeLog {
-            level: Some(crate::v1alpha1::LogLevel::Info),
-            ..NodeLog::default()
-        }),
+        settings: [("log.level".into(), "info".into())].into(),
         ..NodeSpec::of("agency-a")
     };
     Node::new("node-0", spec)

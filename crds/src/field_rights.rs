@@ -25,7 +25,7 @@ struct FieldGuard {
 const GOVERNANCE: [&str; 3] = [GROUP, "ledgergroups", "patch"];
 const GOVERNANCE_REASON: &str = "decides about trust or votes. Setting, changing or deleting it needs the right to patch ledgergroups in this namespace (the governance role)";
 
-const GUARDS: [FieldGuard; 10] = [
+const GUARDS: [FieldGuard; 8] = [
     FieldGuard {
         name: "governed-consortiums",
         plurals: &["consortiums"],
@@ -121,23 +121,6 @@ const GUARDS: [FieldGuard; 10] = [
         only_value: Some("Delete"),
         right: ["", "secrets", "delete"],
         reason: "decides whether the node's key and ledgers are destroyed with it. Setting it to Delete needs the right to delete secrets in this namespace",
-    },
-    // The host of the Ingress is in `url`, so the whole field is guarded.
-    FieldGuard {
-        name: "console-hosts",
-        plurals: &["consortiums"],
-        fields: &["console"],
-        only_value: None,
-        right: ["networking.k8s.io", "ingresses", "create"],
-        reason: "can claim a host name. Setting, changing or deleting it needs the right to create ingresses in this namespace",
-    },
-    FieldGuard {
-        name: "console-routes",
-        plurals: &["consortiums"],
-        fields: &["console.httpRoute"],
-        only_value: None,
-        right: ["gateway.networking.k8s.io", "httproutes", "create"],
-        reason: "attaches to a Gateway. Setting, changing or deleting it needs the right to create httproutes in this namespace",
     },
 ];
 

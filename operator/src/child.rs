@@ -36,17 +36,13 @@ pub enum ChildKind {
     NetworkPolicy,
     /// Controls whether a node's pod may be evicted.
     PodDisruptionBudget,
-    /// Publishes the shared web console.
-    Ingress,
-    /// Publishes the shared web console through the Gateway API, which a cluster may lack.
-    HttpRoute,
     /// Runs the single pod of a node, a bridge agent or the shared web console.
     StatefulSet,
 }
 
 impl ChildKind {
     /// All kinds of generated objects, in the order in which they are applied.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 9] = [
         Self::ServiceAccount,
         Self::RoleBinding,
         Self::Service,
@@ -55,22 +51,14 @@ impl ChildKind {
         Self::PersistentVolumeClaim,
         Self::NetworkPolicy,
         Self::PodDisruptionBudget,
-        Self::Ingress,
-        Self::HttpRoute,
         Self::StatefulSet,
     ];
-
-    /// Returns whether objects of this kind only publish a pod, which can therefore start without them.
-    pub const fn is_route(self) -> bool {
-        matches!(self, Self::Ingress | Self::HttpRoute)
-    }
 
     /// Returns the kind's API group, which is empty for the core group.
     pub const fn group(self) -> &'static str {
         match self {
             Self::RoleBinding => "rbac.authorization.k8s.io",
-            Self::NetworkPolicy | Self::Ingress => "networking.k8s.io",
-            Self::HttpRoute => "gateway.networking.k8s.io",
+            Self::NetworkPolicy => "networking.k8s.io",
             Self::PodDisruptionBudget => "policy",
             Self::StatefulSet => "apps",
             _ => "",
@@ -86,8 +74,7 @@ impl ChildKind {
     pub const fn api_version(self) -> &'static str {
         match self {
             Self::RoleBinding => "rbac.authorization.k8s.io/v1",
-            Self::NetworkPolicy | Self::Ingress => "networking.k8s.io/v1",
-            Self::HttpRoute => "gateway.networking.k8s.io/v1",
+            Self::NetworkPolicy => "networking.k8s.io/v1",
             Self::PodDisruptionBudget => "policy/v1",
             Self::StatefulSet => "apps/v1",
             _ => "v1",
@@ -99,8 +86,6 @@ impl ChildKind {
         match self {
             Self::ServiceAccount => "ServiceAccount",
             Self::RoleBinding => "RoleBinding",
-            Self::Ingress => "Ingress",
-            Self::HttpRoute => "HTTPRoute",
             Self::Service => "Service",
             Self::Secret => "Secret",
             Self::ConfigMap => "ConfigMap",
@@ -116,8 +101,6 @@ impl ChildKind {
         match self {
             Self::ServiceAccount => "serviceaccounts",
             Self::RoleBinding => "rolebindings",
-            Self::Ingress => "ingresses",
-            Self::HttpRoute => "httproutes",
             Self::Service => "services",
             Self::Secret => "secrets",
             Self::ConfigMap => "configmaps",

@@ -3,7 +3,7 @@ templates: [admission-policies.yaml]
 tests:
   - it: keeps what is live, what cannot be made again, and the definitions from being deleted
     asserts:
-      - hasDocuments: {count: 46}
+      - hasDocuments: {count: 42}
       - isKind: {of: ValidatingAdmissionPolicy}
         documentIndex: 0
       - equal: {path: "spec.matchConstraints.resourceRules[0].resources", value: [ledgernodes]}

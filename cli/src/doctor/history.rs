@@ -103,7 +103,7 @@ fn missing_states(status: &NamespaceStatus, group: &GroupState) -> Option<Findin
             Subject::Group(group.id),
             Symptom::OldStatesMissing,
             format!("your nodes have no states before block {first}, so calls, balances and traces at older blocks fail"),
-            "bring back a member that has them, or add a node with spec.storage.archive: true while a member still has all blocks (docs/guides/history.md)",
+            "bring back a member that has them, or add a node with storage.archive in its spec.settings while a member still has all blocks (docs/guides/history.md)",
         )
     })
 }
@@ -127,7 +127,7 @@ fn lost_archive(status: &NamespaceStatus, group: &GroupState) -> Option<Finding>
             Subject::Group(group.id),
             Symptom::NoArchiveNode,
             format!("{what}, and any other member that loses its disk loses its old states for good"),
-            format!("bring an archive node back, or set spec.storage.archive: true on a member that still has all states{dismissal} \
+            format!("bring an archive node back, or set storage.archive in spec.settings of a member that still has all states{dismissal} \
                 (docs/guides/history.md)"),
         )
     })
@@ -204,9 +204,8 @@ mod tests {
             .get_mut("node-0")
             .unwrap()
             .spec
-            .storage
-            .get_or_insert_default()
-            .archive = Some(true);
+            .settings
+            .insert("storage.archive".to_owned(), "true".to_owned());
         for (nodes, expected) in [
             (vec![whole(sealer("node-1"))], None),
             (vec![archive(sealer("node-0")), joined("node-1")], None),

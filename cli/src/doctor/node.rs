@@ -363,7 +363,7 @@ fn disk_runs_out(node: &str, metrics: &[Sample]) -> Option<Finding> {
         Subject::node(node),
         Symptom::DiskRunsOut,
         format!("at the present rate it lasts {disk}"),
-        "enlarge the disk, on a cluster by spec.storage.size of the Node, or set spec.storage.retention (docs/guides/history.md)",
+        "enlarge the disk, on a cluster by spec.storage.size of the Node, or set retention.days in spec.settings (docs/guides/history.md)",
     ))
 }
 

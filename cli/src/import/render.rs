@@ -104,10 +104,7 @@ fn node(node: &Node<'_>, namespace: &str) -> String {
             .is_some_and(|(section, key)| is_setting(section, key));
         is_taken && defaults.get(name) != Some(value)
     });
-    let level = config.log.level;
-    let megabytes = config.log.max_file_mb;
-    format!("{text}  log:\n    level: {level:?}\n    maxFileSizeMb: {megabytes}\n")
-        + &map("  settings:\n", "    ", &settings)
+    text + &map("  settings:\n", "    ", &settings)
 }
 
 fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {

@@ -33,7 +33,7 @@ type Reason<'a> = &'a dyn Fn(&str, &str) -> Option<&'static str>;
 
 pub(super) fn node(file: &str, text: &str) -> anyhow::Result<Converted<NodeConfig>> {
     convert(file, text, parse_node_config, &|section, key| match (section, key) {
-        ("chain", "id" | "sm_crypto") | ("log", "level" | "max_log_file_size") => None,
+        ("chain", "id" | "sm_crypto") => None,
         ("network_security" | "secure", "check_cert_issuer") => {
             Some("a node accepts only the certificates of its own agency; althing sdk writes them")
         }

@@ -72,11 +72,11 @@ pub struct NodeBackup {
 pub struct BackupSchedule {
     /// The time between two backups, such as `15m`. Defaults to `1h`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 2, max = 32))]
+    #[schemars(length(min = 2, max = 32), transform = super::schemas::duration)]
     pub every: Option<String>,
     /// The time between two full backups. The backups in between hold only new blocks. Defaults to `7d`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 2, max = 32))]
+    #[schemars(length(min = 2, max = 32), transform = super::schemas::duration)]
     pub full_every: Option<String>,
     /// The number of full backups to keep, each with its incremental backups. Defaults to 2.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -85,7 +85,7 @@ pub struct BackupSchedule {
     /// The time between two trial restores, each of which runs in a pod of its own. Defaults to `7d`. Ignored by `althing
     /// up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 2, max = 32))]
+    #[schemars(length(min = 2, max = 32), transform = super::schemas::duration)]
     pub verify_every: Option<String>,
 }
 

@@ -1,7 +1,5 @@
 //! The type of a Consortium's `spec.console`, which makes the operator run a web console that a team shares.
 
-use std::collections::BTreeMap;
-
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +8,8 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "camelCase")]
 pub struct Console {
     /// The address at which people open the console, without a path. It must begin with `https://`, unless it is on a
-    /// loopback address. Register it with the provider as a redirect URI, followed by `/sign-in`.
+    /// loopback address. Register it with the provider as a redirect URI, followed by `/sign-in`. Route its host to port 80
+    /// of the Service `althing-console`, with an Ingress or HTTPRoute of your own.
     #[schemars(
         length(max = 300),
         regex(pattern = "^https?://[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?/?$")
@@ -27,12 +26,6 @@ pub struct Console {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 300), regex(pattern = "^https?://[^\\s@?#]+$"))]
     pub rpc_url: Option<String>,
-    /// Creates an Ingress for the host of `url`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ingress: Option<ConsoleIngress>,
-    /// Creates an HTTPRoute of the Gateway API for the host of `url`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub http_route: Option<ConsoleRoute>,
 }
 
 /// An OpenID Connect provider, and the console's registration there.
@@ -77,39 +70,4 @@ pub struct ConsoleGrant {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 40)))]
     pub groups: Option<Vec<String>>,
-}
-
-/// The settings of the console's Ingress.
-#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct ConsoleIngress {
-    /// The name of the IngressClass. Defaults to the cluster's default class.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
-    pub class_name: Option<String>,
-    /// The name of the Secret with the host's TLS certificate. Defaults to the ingress controller's own certificate.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
-    pub tls_secret_name: Option<String>,
-    /// The annotations of the Ingress, such as `cert-manager.io/cluster-issuer`, each at most 1,024 bytes.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(extend("maxProperties" = 32))]
-    pub annotations: BTreeMap<String, String>,
-}
-
-/// The Gateway to which the console's HTTPRoute attaches.
-#[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct ConsoleRoute {
-    /// The name of the Gateway.
-    #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
-    pub gateway: String,
-    /// The namespace of the Gateway. Defaults to that of the Consortium.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 63), regex(pattern = "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$"))]
-    pub namespace: Option<String>,
-    /// The name of the Gateway's listener. Defaults to all that accept the host.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
-    pub listener: Option<String>,
 }

@@ -155,7 +155,7 @@ pub struct Registrar {
 pub struct ManagedRegistrar {
     /// The validity period of a root CA certificate, such as `87600h` (ten years).
     #[serde(default = "chain_validity")]
-    #[schemars(length(min = 2, max = 32), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
+    #[schemars(length(min = 2, max = 32), transform = super::schemas::duration)]
     pub validity: String,
     /// The numbers of the trusted chain keys (root CA keys), in ascending order; initially `[1]`. To rotate the key,
     /// first set `[1, 2]`: the operator generates a second key and signs with it once every node trusts it. Then set

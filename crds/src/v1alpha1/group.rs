@@ -258,17 +258,17 @@ pub struct GenesisConsensus {
     pub max_transactions: i32,
     /// The timeout of the first consensus round for a block, such as `3s`; from 100 ms to 60 s.
     #[serde(default = "timeout")]
-    #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
+    #[schemars(length(min = 2, max = 16), transform = super::schemas::duration)]
     pub timeout: String,
     /// The idle time after which an empty block is produced, such as `10s`. If unset, blocks are produced only when
     /// there are transactions. Not allowed with Aura.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
+    #[schemars(length(min = 2, max = 16), transform = super::schemas::duration)]
     pub heartbeat: Option<String>,
     /// The time between two blocks with Aura, such as `2s`; from 100 ms to 10 s. Required with Aura, and not allowed
     /// otherwise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(length(min = 2, max = 16), regex(pattern = "^([0-9]{1,9}(ms|s|m|h|d))+$"))]
+    #[schemars(length(min = 2, max = 16), transform = super::schemas::duration)]
     pub step_duration: Option<String>,
 }
 
@@ -444,11 +444,15 @@ pub struct AgreedSeat {
 }
 
 /// The value a system-configuration key should have.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct AgreedSetting {
     /// The key, such as `tx_count_limit`, or `protocol_version` for an upgrade.
-    #[schemars(length(min = 1, max = 64), regex(pattern = "^[a-z][a-z0-9_]*$"))]
+    #[schemars(length(min = 1, max = 64))]
+    #[x_kube(
+        validation = Rule::new("self in ['tx_count_limit', 'tx_gas_limit', 'consensus_timeout', 'heartbeat', 'snapshot_interval', 'protocol_version']")
+            .message("must be one of tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, snapshot_interval, protocol_version")
+    )]
     pub key: String,
     /// The desired value of the setting, as a string.
     #[schemars(length(min = 1, max = 64))]

@@ -21,6 +21,7 @@ mod hsm;
 mod node;
 mod opaque;
 mod permissions;
+mod schemas;
 mod storage;
 mod template;
 mod timestamp;
@@ -41,7 +42,7 @@ pub use bridge::{
     BridgeSpec, BridgeStatus, BridgeToken, FinalityTag, ForeignChain,
 };
 pub use common::{Attestation, DeletionPolicy, PublicDataSource};
-pub use console::{Console, ConsoleGrant, ConsoleIngress, ConsoleProvider, ConsoleRoute};
+pub use console::{Console, ConsoleGrant, ConsoleProvider};
 pub use consortium::{
     AcceptedRevocations, Admission, Consortium, ConsortiumSpec, ConsortiumStatus, Cryptography, KeyBackupStatus,
     KeyConfirmation, ManagedRegistrar, REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
@@ -54,13 +55,10 @@ pub use group::{
     GroupLocal, GroupService, GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
 };
 pub use hsm::{Hsm, KEY_IN_FILE};
-pub use node::{
-    ExternalNode, LogLevel, Node, NodeListener, NodeLog, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService,
-    ServiceType,
-};
+pub use node::{ExternalNode, Node, NodeListener, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService, ServiceType};
 pub use opaque::opaque_content;
 pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
-pub use storage::{NodeStorage, NodeStoreStatus, Retention, StorageEngine, StoreConnection, StorePhase};
+pub use storage::{NodeStorage, NodeStoreStatus, StorageEngine, StoreConnection, StorePhase};
 pub use template::{Apart, Egress, EgressRule, PullSecret, Template, Toleration};
 pub use timestamp::parse_timestamp;
 pub use tokens::{AgencyTokens, ClaimGrant, ServiceAccountGrant, TokenIssuer, TokenRole};

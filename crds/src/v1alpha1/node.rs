@@ -25,11 +25,9 @@ macro_rules! ports {
 }
 const PORTS_DIFFER: &str = concat!(ports!(), ".all(one, ", ports!(), ".exists_one(other, other == one))");
 
-/// A CEL rule that limits the number of entries in `spec.resources`. The Kubernetes type has no bounds, and many small
-/// entries take ten times the size of their text in the operator's memory.
-const RESOURCES_ARE_BOUNDED: &str = "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) \
-    && (!has(self.resources.requests) || size(self.resources.requests) <= 16) \
-    && (!has(self.resources.claims) || size(self.resources.claims) <= 16))";
+/// A CEL rule that refuses a retention on a node with an external database, where it would prune nothing.
+const DATABASE_HAS_NO_RETENTION: &str = "!has(self.storage) || !has(self.storage.connection) || !has(self.settings) \
+    || !('retention.blocks' in self.settings || 'retention.days' in self.settings)";
 
 /// A CEL rule that makes the public key of a node managed elsewhere (`spec.external.nodeId`) immutable once the
 /// operator has accepted it into the status. A value that was never accepted can still be corrected.
@@ -74,15 +72,16 @@ const IDENTITY_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.sp
     validation = Rule::new("self.agency == oldSelf.agency").message("spec.agency is immutable: the node's certificate is the agency's"),
     validation = Rule::new("has(self.external) == has(oldSelf.external)")
         .message("spec.external: a node cannot change between local and external"),
-    validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.settings) || has(self.deletionPolicy))")
-        .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"),
+    validation = Rule::new("!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.settings) || has(self.deletionPolicy))")
+        .message("spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, settings and deletionPolicy: they apply only to a local node"),
     validation = Rule::new("!has(self.external) || !has(self.suspend)").message("spec.external excludes spec.suspend: only its own agency stops a node"),
     validation = Rule::new("!has(self.external) || !has(self.allowEviction)").message("spec.external excludes spec.allowEviction: the node has no pod here"),
     validation = Rule::new("!has(self.external) || !has(self.template)").message("spec.external excludes spec.template: another company does not choose this cluster's metadata"),
     validation = Rule::new("!has(self.external) || !has(self.serviceAccountName)").message("spec.external excludes spec.serviceAccountName: the node has no pod here"),
     validation = Rule::new("!has(self.external) || !has(self.encryption)").message("spec.external excludes spec.encryption: only its own agency has the node's disk"),
     validation = Rule::new("!has(self.external) || !has(self.backup)").message("spec.external excludes spec.backup: only its own agency has the node's ledgers"),
-    validation = Rule::new(RESOURCES_ARE_BOUNDED).message("spec.resources: at most 16 entries each in limits, requests and claims"),
+    validation = Rule::new(DATABASE_HAS_NO_RETENTION)
+        .message("spec.settings: an external database keeps all blocks; remove retention.blocks and retention.days, and limit the local copy with storage.local_blocks"),
     validation = Rule::new(PORTS_DIFFER).message("spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and metrics.port (9545) must differ"),
 )]
 #[serde(rename_all = "camelCase")]
@@ -102,6 +101,7 @@ pub struct NodeSpec {
     /// Resource requests and limits of the node's container. Without this field it requests `100m` and `256Mi`, and is limited to 2 cores and
     /// `1Gi`; with it, none of these defaults applies. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "super::schemas::resources")]
     pub resources: Option<ResourceRequirements>,
     /// Metadata and scheduling settings of the objects created for the node. They override the Agency's template. A
     /// change causes a rolling restart. Ignored by `althing up`.
@@ -114,7 +114,7 @@ pub struct NodeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 253), regex(pattern = "^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$"))]
     pub service_account_name: Option<String>,
-    /// Where the node keeps its ledgers (on a volume or in an external database), and how much history it keeps.
+    /// Where the node keeps its ledgers: on a volume, or in an external database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub storage: Option<NodeStorage>,
     /// Encrypts the ledgers and consensus vote logs on the node's disk. Set it before the first start. An existing
@@ -138,12 +138,11 @@ pub struct NodeSpec {
     /// The listener for metrics and health probes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<NodeListener>,
-    /// Logging settings of the node.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub log: Option<NodeLog>,
-    /// Settings for the node's `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The
-    /// allowed keys are `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit` and `flow_control.*`. A change
-    /// causes a rolling restart.
+    /// The node's settings, as `section.key: value`, such as `log.level: debug`. The allowed keys of `config.ini` are
+    /// `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit`, `flow_control.*`, `log.level`, `log.max_log_file_size`
+    /// and `log.access_lines_per_minute`. The keys `storage.archive`, `storage.index_accounts`, `storage.local_blocks` and
+    /// `retention.*` apply to all of the node's groups, and override their `spec.local.settings`. A change causes a
+    /// rolling restart.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 64))]
     pub settings: BTreeMap<String, String>,
@@ -182,7 +181,6 @@ impl NodeSpec {
             rpc: None,
             channel: None,
             metrics: None,
-            log: None,
             settings: BTreeMap::new(),
             deletion_policy: None,
             allow_delete: false,
@@ -302,41 +300,6 @@ pub struct NodeListener {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
-}
-
-/// Logging settings of the node.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct NodeLog {
-    /// The minimum log level. Defaults to `Info`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("default" = "Info"))]
-    pub level: Option<LogLevel>,
-    /// The size in megabytes at which the log file is rotated. Defaults to 200. Only nodes of `althing up` write log files.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 4096))]
-    #[schemars(extend("default" = 200))]
-    pub max_file_size_mb: Option<i32>,
-    /// Enables the access log, which records who reads and sends what. The node logs up to this many calls and this many
-    /// transactions per client and minute, and counts the rest. By default, there is no access log.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 1_000_000))]
-    pub access_lines_per_minute: Option<i32>,
-}
-
-/// The minimum severity of logged messages. Defaults to `Info`.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LogLevel {
-    /// All messages.
-    Trace,
-    /// Details for troubleshooting.
-    Debug,
-    /// Informational messages about normal operation.
-    Info,
-    /// Conditions that may lead to a failure.
-    Warning,
-    /// Operations that failed.
-    Error,
 }
 
 /// The public data of a node that is managed outside this namespace.

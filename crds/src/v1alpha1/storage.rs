@@ -1,16 +1,20 @@
-//! The storage settings of a Node: volume, external database and retention.
+//! The storage settings of a Node: volume and external database.
 
 use kube_derive::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+/// A CEL rule that refuses a `maxSize` below the volume's first size. Malformed sizes have a message of their own.
+const MAX_SIZE_COVERS_SIZE: &str = "!has(self.maxSize) || !isQuantity(self.maxSize) || (has(self.size) && !isQuantity(self.size)) \
+    || quantity(self.maxSize).compareTo(quantity(has(self.size) ? self.size : '10Gi')) >= 0";
 
 /// Where a node keeps its ledgers: on a volume, or in an external database with a disposable copy on the local disk.
 #[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[x_kube(
     validation = Rule::new("!has(self.engine) || self.engine == 'RocksDB' || has(self.connection)")
         .message("spec.storage.engine: PostgreSQL and MongoDB need spec.storage.connection.secretName, a Secret with the key uri"),
-    validation = Rule::new("!has(self.retention) || !has(self.connection)")
-        .message("spec.storage.retention: an external database keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks")
+    validation = Rule::new(MAX_SIZE_COVERS_SIZE)
+        .message("spec.storage.maxSize must be at least spec.storage.size (10Gi unless given): raise maxSize, or remove it")
 )]
 #[serde(rename_all = "camelCase")]
 pub struct NodeStorage {
@@ -19,16 +23,16 @@ pub struct NodeStorage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
-        regex(pattern = "^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$")
+        transform = super::schemas::size
     )]
     pub size: Option<String>,
-    /// The size up to which the operator enlarges the volume when it runs short of space, such as `200Gi`. By default
-    /// the volume grows only with `size`, which this field does not limit. It has no effect with an external database
-    /// or with `althing up`.
+    /// The size up to which the operator enlarges the volume when it runs short of space, such as `200Gi`. It must be at
+    /// least `size`. By default the volume grows only with `size`. It has no effect with an external database or with
+    /// `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 1, max = 32),
-        regex(pattern = "^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$")
+        transform = super::schemas::size
     )]
     pub max_size: Option<String>,
     /// The storage class of the volume. Defaults to the cluster's default class. An existing volume keeps its class.
@@ -44,11 +48,6 @@ pub struct NodeStorage {
     /// from the database to its volume; remove the field once `status.store.phase` is `MovedOut`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub connection: Option<StoreConnection>,
-    /// With an external database, the number of most recent blocks of each group that are also kept on the local disk.
-    /// Defaults to 10000.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 16, max = 1_000_000_000))]
-    pub local_blocks: Option<i64>,
     /// The number of times that the external database was restored from a backup. Raise it by one before the node uses
     /// a restored database, so that the node treats its log of consensus votes as lost and does not vote twice.
     /// Defaults to 0.
@@ -56,39 +55,6 @@ pub struct NodeStorage {
     #[schemars(range(min = 0, max = 1_000_000))]
     #[schemars(extend("default" = 0))]
     pub restored: Option<i64>,
-    /// Makes the node an archive node, which keeps all blocks, receipts and states, and rebuilds them on an empty disk. It cannot have a
-    /// retention. Overrides `storage.archive` in the `spec.local.settings` of its groups.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub archive: Option<bool>,
-    /// How much history of each ledger the node keeps; older transactions, receipts and states are pruned. If both
-    /// `blocks` and `days` are set, the longer period applies. By default nothing is pruned. Overrides `retention.*` in
-    /// the `spec.local.settings` of its groups.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub retention: Option<Retention>,
-    /// Whether the node indexes the transactions of new blocks by sender and recipient. Overrides `storage.index_accounts` in the
-    /// `spec.local.settings` of its groups.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub index_accounts: Option<bool>,
-}
-
-/// The blocks whose transactions, receipts and states a node keeps. With both limits, the longer one applies. With neither, it keeps everything.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Retention {
-    /// The number of most recent blocks to keep.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1_000, max = 1_000_000_000))]
-    pub blocks: Option<i64>,
-    /// The number of days of history to keep, counted back from the newest block.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 1, max = 36_500))]
-    pub days: Option<i32>,
-    /// The number of non-pruning members that must have a block before this node prunes it. All members of another
-    /// agency count as one. One node of the same agency with an external database is always enough. With 0, a block may
-    /// be lost from all members. Defaults to 2.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0, max = 256))]
-    #[schemars(extend("default" = 2))]
-    pub copies: Option<i32>,
 }
 
 /// The database in which a node stores its ledgers: `RocksDB` (the default) on its volume, or an external `PostgreSQL`

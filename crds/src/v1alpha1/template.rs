@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// Metadata and scheduling settings of created objects. An Agency inherits its Consortium's template, and a Node its
-/// Agency's. Maps are merged, and other fields are replaced.
+/// Agency's. Maps of strings are merged, and other fields are replaced.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct Template {
@@ -26,6 +27,15 @@ pub struct Template {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16))]
     pub tolerations: Option<Vec<Toleration>>,
+    /// The affinity of the pods, as in a pod spec. `nodeAffinity` applies to all pods, and `podAffinity` and
+    /// `podAntiAffinity` to those of nodes. It is added to the rules that keep sealers apart, and replaces none of them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "super::schemas::kubernetes_object")]
+    pub affinity: Option<Value>,
+    /// The topology spread constraints of the nodes' pods, as in a pod spec.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "super::schemas::kubernetes_objects")]
+    pub topology_spread_constraints: Option<Vec<Value>>,
     /// The PriorityClass of pods.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
@@ -42,6 +52,13 @@ pub struct Template {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 32))]
     pub env: BTreeMap<String, String>,
+    /// Environment variables of the nodes' containers whose values are in Secrets, as `VARIABLE: secret-name`. The value is
+    /// the Secret's entry with the variable's name. That name must be in capitals, must not be one of those for `env`, and
+    /// must not begin with `ALTHING_` or `LD_`. The Secret needs the label `althing.dev/secret-of`: `consortium.NAME` in a
+    /// Consortium's template, and otherwise `agency.NAME` or `node.NAME`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("maxProperties" = 32))]
+    pub secret_env: BTreeMap<String, String>,
     /// The anti-affinity between the pods of a group's sealers. Defaults to `Preferred`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sealers_apart: Option<Apart>,

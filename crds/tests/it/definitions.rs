@@ -128,10 +128,6 @@ fn every_field_is_documented() {
 fn every_list_and_text_of_a_spec_is_bounded() {
     for (kind, schema) in spec_schemas() {
         walk(&kind, &schema, &mut |path, schema| {
-            // Resources are Kubernetes' own type.
-            if path.starts_with("Node.resources") {
-                return;
-            }
             let has = |name: &str| schema.get(name).is_some();
             match schema.get("type").and_then(Value::as_str) {
                 Some("string") => {

@@ -159,3 +159,13 @@ fn only_aura_has_steps_and_it_has_no_heartbeat() {
         .validate_cel()
         .unwrap();
 }
+
+#[test]
+fn unknown_key_of_the_system_configuration_is_refused() {
+    let checked = |key| {
+        let settings = json!([{"key": key, "value": "2", "change": 1}]);
+        with(&examples::group(), &[("/spec/agreed/systemConfig", settings)]).validate_cel()
+    };
+    checked("heartbeat").unwrap();
+    refused(checked("moons"), "must be one of tx_count_limit");
+}

@@ -80,7 +80,6 @@ fn public_facts_exclude_an_own_nodes_fields() {
         ("/spec/rpc", json!({})),
         ("/spec/channel", json!({})),
         ("/spec/metrics", json!({})),
-        ("/spec/log", json!({})),
         ("/spec/settings", json!({"rpc.max_connections": "4096"})),
         ("/spec/deletionPolicy", json!("Retain")),
         ("/spec/allowEviction", json!(true)),
@@ -118,4 +117,34 @@ fn a_port_is_used_once() {
     }
     let swapped = [("/spec/rpc/port", json!(9545)), ("/spec/metrics/port", json!(8545))];
     with(&examples::node(), &swapped).validate_cel().unwrap();
+}
+
+#[test]
+fn volume_limit_is_at_least_the_first_size() {
+    let checked = |storage| with(&examples::node(), &[("/spec/storage", storage)]).validate_cel();
+    checked(json!({"size": "1Gi", "maxSize": "1024Mi"})).unwrap();
+    checked(json!({"maxSize": "1T"})).unwrap();
+    refused(checked(json!({"size": "1Gi", "maxSize": "1G"})), "must be at least");
+    refused(checked(json!({"maxSize": "9Gi"})), "10Gi unless given");
+    refused(checked(json!({"size": "huge", "maxSize": "9Gi"})), "as in 20Gi");
+}
+
+#[test]
+fn schedule_takes_only_durations() {
+    for field in ["every", "fullEvery", "verifyEvery"] {
+        let checked = |text| with(&examples::node(), &[("/spec/backup/schedule", json!({field: text}))]).validate_cel();
+        checked("1h30m").unwrap();
+        refused(checked("banana"), "must be a duration");
+    }
+}
+
+#[test]
+fn node_with_an_external_database_has_no_retention() {
+    let pruning = with(
+        &examples::node(),
+        &[("/spec/settings", json!({"retention.days": "90"}))],
+    );
+    pruning.validate_cel().unwrap();
+    let stored = with(&pruning, &[("/spec/storage/connection/secretName", json!("database"))]);
+    refused(stored.validate_cel(), "keeps all blocks");
 }

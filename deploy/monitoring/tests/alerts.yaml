@@ -248,7 +248,7 @@ tests:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
               summary: "The volume of node trade/node-0 lasts 2.5 days at the present rate"
-              description: "Raise spec.storage.size of the node, or set spec.storage.retention. See docs/reference/alerts.md#althingdiskrunsout"
+              description: "Raise spec.storage.size of the node, or set retention.days in spec.settings. See docs/reference/alerts.md#althingdiskrunsout"
 
   - name: an operator that is gone, and one that does not lead
     interval: 1m

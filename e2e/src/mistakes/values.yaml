@@ -45,7 +45,6 @@ around:
     hsm: *hsm
     console: {url: "https://console.example", provider: {url: "https://login.invalid", clientId: althing}, grants: [&seen {claim: groups, value: auditors}]}
     "console.grants[]": *seen
-    console.httpRoute: {gateway: public}
     "registrar.admit[]": {agency: agency-b, csrFingerprint: &fingerprint aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa}
     "confirmedKeys[]": {agency: agency-b, keyHashes: [*fingerprint]}
     revocations: {sequence: 1}
@@ -64,7 +63,6 @@ around:
   Node:
     encryption.vault: &vault {address: "https://nowhere.example", key: disk, caSecretName: nothing, auth: {kubernetes: {role: node}}}
     encryption.previous.vault: *vault
-    "resources.claims[]": {name: device}
     backup: {target: {s3: {bucket: ledgers}, credentialsSecretName: nothing}, encryptionKeySecretName: nothing}
     backup.target.azure: {account: bank, container: ledgers}
     backup.target.gcs: {bucket: ledgers}
@@ -80,8 +78,8 @@ unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, confirmedKeys, forceRevocations]
   Agency: [approval, caKey, image, suspend, tokens.sequence]
   Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil]
-  # rpc.dnsNames changes only certificates, which are not compared. storage.localBlocks applies once the node has an external database.
-  Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, storage.engine, storage.localBlocks, storage.maxSize, suspend]
+  # rpc.dnsNames changes only certificates, which are not compared.
+  Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, storage.engine, storage.maxSize, suspend]
 
 values:
   Bridge:
@@ -122,13 +120,6 @@ values:
     "console.grants[].claim": {usual: realm_access.roles}
     "console.grants[].value": {usual: traders}
     "console.grants[].groups": {usual: [group-1], wrong: [nothing]}
-    console.ingress.className: {usual: nginx}
-    console.ingress.tlsSecretName: {usual: console-tls}
-    console.ingress.annotations: {usual: {cert-manager.io/cluster-issuer: bank}, wrong: {"no key": x}}
-    # The cluster of the tests has no Gateway API.
-    console.httpRoute.gateway: {wrong: public}
-    console.httpRoute.namespace: {wrong: gateways}
-    console.httpRoute.listener: {wrong: https}
     backup.schedule.every: {wrong: often, small: 1s, large: 366d}
     backup.schedule.fullEvery: {wrong: weekly, small: 1s, large: 366d}
     backup.schedule.keep: {small: 1, large: 1000}
@@ -179,6 +170,7 @@ values:
     revocations.nodeIds: {wrong: [&stranger cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc]}
     revocations.sequence: {usual: 2, large: 9007199254740991}
     revocations.signature: {wrong: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
+    template.affinity: {usual: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, preference: {matchExpressions: [{key: pool, operator: Exists}]}}]}}, wrong: {nodeAfinity: {}}}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     "template.egress.allow[].namespace": {usual: monitoring}
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
@@ -190,6 +182,8 @@ values:
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
     template.priorityClassName: {usual: system-cluster-critical}
     template.sealersApart: {usual: Preferred}
+    template.secretEnv: {wrong: {ALTHING_PORTS: nothing}}
+    template.topologySpreadConstraints: {usual: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: ScheduleAnyway}], wrong: [{maxSkew: 0}]}
     "template.tolerations[].effect": {usual: NoSchedule}
     "template.tolerations[].key": {usual: ledgers, wrong: no key}
     "template.tolerations[].operator": {usual: Exists}
@@ -240,6 +234,7 @@ values:
     external.certificateSigningRequest: {wrong: *nothing}
     external.governanceAccount: {usual: "0x5555555555555555555555555555555555555555", others: "$agency/agency-a/status/governanceAccount"}
     external.governanceProof: {wrong: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb}
+    template.affinity: {usual: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, preference: {matchExpressions: [{key: pool, operator: Exists}]}}]}}, wrong: {nodeAfinity: {}}}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     "template.egress.allow[].namespace": {usual: monitoring}
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
@@ -251,6 +246,8 @@ values:
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
     template.priorityClassName: {usual: system-cluster-critical}
     template.sealersApart: {usual: Preferred}
+    template.secretEnv: {wrong: {ALTHING_PORTS: nothing}}
+    template.topologySpreadConstraints: {usual: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: ScheduleAnyway}], wrong: [{maxSkew: 0}]}
     "template.tolerations[].effect": {usual: NoSchedule}
     "template.tolerations[].key": {usual: ledgers, wrong: no key}
     "template.tolerations[].operator": {usual: Exists}
@@ -332,9 +329,6 @@ values:
     external.nodeId: {wrong: *stranger, others: "$ledgernode/node-0/status/nodeId"}
     image: {wrong: "localhost/althing/node:0.1.O", others: "localhost/althing/operator:0.1.0"}
     suspend: {usual: false}
-    log.accessLinesPerMinute: {usual: 600, small: 1, large: 1000000}
-    log.level: {usual: Debug}
-    log.maxFileSizeMb: {usual: 100, small: 1, large: 4096}
     metrics.port: {usual: 9546, small: 1, large: 65535, others: 8545}
     p2p.advertise: {usual: "node.example:30300", wrong: "node:99999", others: "$ledgernode/node-1/status/address"}
     p2p.allow: {wrong: [*stranger], others: ["$ledgernode/node-1/status/nodeId"]}
@@ -345,15 +339,13 @@ values:
     p2p.service.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     p2p.service.sourceRanges: {wrong: [bank.example]}
     p2p.service.type: {usual: NodePort, wrong: LoadBalancer}
-    "resources.claims[].name": {wrong: device}
-    "resources.claims[].request": {wrong: request}
     resources.limits: {usual: {memory: 900Mi}, small: {memory: 1Mi}, large: {memory: 900Ti}, wrong: {moons: "1"}}
     resources.requests: {usual: {cpu: 15m, memory: 32Mi}, small: {cpu: "0", memory: "0"}, large: {cpu: "1000"}, wrong: {memory: "-1"}, others: {cpu: "0.0155"}}
     rpc.clientNamespaces: {usual: [shop]}
     rpc.dnsNames: {usual: [ledger.bank.example]}
     rpc.port: {usual: 8546, small: 1, large: 65535, others: 9545}
     serviceAccountName: {wrong: nothing, others: althing-operator}
-    settings: {usual: {rpc.max_connections: "2048"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
+    settings: {usual: {rpc.max_connections: "2048", log.level: debug, retention.days: "30"}, wrong: {p2p.listen_port: "1"}, small: {rpc.max_batch_requests: "1"}, large: {p2p.max_nodes_limit: "99999999999999999999"}}
     encryption.previous.secretName: {wrong: nothing}
     encryption.previous.vault.address: {wrong: "https://nowhere.example"}
     encryption.previous.vault.auth.kubernetes.path: {wrong: nothing}
@@ -400,16 +392,11 @@ values:
     storage.connection.caSecretName: {wrong: nothing}
     storage.connection.secretName: {wrong: nothing}
     storage.engine: {usual: RocksDB, wrong: PostgreSQL}
-    storage.archive: {usual: true}
-    storage.indexAccounts: {usual: true}
-    storage.localBlocks: {usual: 5000, small: 16, large: 1000000000}
     storage.maxSize: {usual: 20Gi, small: "1", large: 999999Ti}
     storage.restored: {usual: 1, large: 1000000}
-    storage.retention.blocks: {usual: 100000, small: 1000, large: 1000000000}
-    storage.retention.copies: {usual: 1, small: 0, large: 256}
-    storage.retention.days: {usual: 30, small: 1, large: 36500}
     storage.size: {usual: 2Gi, small: "1", large: 999999Ti}
     storage.storageClassName: {wrong: none}
+    template.affinity: {usual: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 1, preference: {matchExpressions: [{key: pool, operator: Exists}]}}]}}, wrong: {nodeAfinity: {}}}
     template.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     "template.egress.allow[].namespace": {usual: monitoring}
     "template.egress.allow[].network": {usual: 192.0.2.0/24, wrong: 192.0.2.7/24}
@@ -421,6 +408,8 @@ values:
     template.nodeSelector: {usual: {kubernetes.io/os: linux}, wrong: {"no key": x}}
     template.priorityClassName: {usual: system-cluster-critical}
     template.sealersApart: {usual: Preferred}
+    template.secretEnv: {wrong: {ALTHING_PORTS: nothing}}
+    template.topologySpreadConstraints: {usual: [{maxSkew: 1, topologyKey: rack, whenUnsatisfiable: ScheduleAnyway}], wrong: [{maxSkew: 0}]}
     "template.tolerations[].effect": {usual: NoSchedule}
     "template.tolerations[].key": {usual: ledgers, wrong: no key}
     "template.tolerations[].operator": {usual: Exists}

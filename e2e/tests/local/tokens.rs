@@ -50,7 +50,7 @@ async fn log_shows_the_creation_of_a_token_and_what_it_read() {
     let _room = room::enter().await;
     let folder = tempfile::tempdir().unwrap();
     let manifests = Manifests::uniform(1, 1).render();
-    let logging = "spec: {agency: agency-a, log: {level: Error, accessLinesPerMinute: 600}}";
+    let logging = "spec: {agency: agency-a, settings: {log.level: error, log.access_lines_per_minute: '600'}}";
     let manifests = manifests.replace("spec: {agency: agency-a}", logging);
     std::fs::write(folder.path().join("all.yaml"), manifests).unwrap();
     let consortium = Consortium::start_folder(folder.path()).await.unwrap();

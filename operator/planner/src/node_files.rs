@@ -83,11 +83,7 @@ pub fn node_files(
     let mut settings_digests = BTreeMap::new();
     for group in groups {
         let id = group.group.id;
-        let settings = group_text(&group_config(
-            &own.spec.storage,
-            &own.endpoint,
-            group.group.config.clone(),
-        ))?;
+        let settings = group_text(&group_config(&own.spec, &own.endpoint, group.group.config.clone()))?;
         settings_digests.insert(id, keccak256(without_allowlist(&settings)));
         texts.push((folders.configured(&format!("group.{id}.genesis")), genesis_text(group)?));
         texts.push((folders.configured(&format!("group.{id}.ini")), settings));

@@ -11,7 +11,6 @@
 //! - An older version of an object never replaces a newer one, so a lagging watch does not hide the operator's writes.
 //! - A warning that a pod could not be created is dropped once the pod appears.
 
-mod http_route;
 mod item;
 mod karpenter;
 mod list_watch;

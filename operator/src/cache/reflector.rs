@@ -70,8 +70,8 @@ struct WatchState {
 
 impl<K: WatchedResource> Reflector<K> {
     /// Runs the watch until it detects that etcd was restored. `first` tells the operator's startup that the initial
-    /// list has finished, and is `None` if the startup does not wait for this kind.
-    pub(super) async fn run(self, first: Option<FirstList>) -> StoreRestored {
+    /// list has finished.
+    pub(super) async fn run(self, first: FirstList) -> StoreRestored {
         let is_warning = matches!(self.kind, Kind::Warning(_));
         let warnings_deadline = tokio::time::Instant::now() + WARNINGS_TIMEOUT;
         let client = detect_stalls(self.client.clone(), &self.config);
@@ -81,7 +81,7 @@ impl<K: WatchedResource> Reflector<K> {
         };
         let mut list_watch = ListWatch::new(api, self.config.clone());
         let mut state = WatchState {
-            first,
+            first: Some(first),
             list_started: self.cache.now(),
             listed: BTreeSet::new(),
             unconfirmed: BTreeSet::new(),

@@ -12,7 +12,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
     ConfigMap, Node as Machine, PersistentVolumeClaim, Pod, Secret, Service, ServiceAccount,
 };
-use k8s_openapi::api::networking::v1::{Ingress, NetworkPolicy};
+use k8s_openapi::api::networking::v1::NetworkPolicy;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;
 use k8s_openapi::api::rbac::v1::RoleBinding;
 use kube::core::PartialObjectMeta;
@@ -23,7 +23,6 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tracing::warn;
 
-use super::http_route::{self, HttpRoute};
 use super::item::{Entry, Item, Kind, ObservedPod, ObservedStatefulSet, SecretMetadata, child_entry};
 use super::list_watch::{ListWatch, StoreRestored};
 use super::machine::ObservedMachine;
@@ -134,8 +133,6 @@ impl WatchBuilder {
         self.children::<NetworkPolicy>(scope, ChildKind::NetworkPolicy);
         self.children::<PodDisruptionBudget>(scope, ChildKind::PodDisruptionBudget);
         self.children::<RoleBinding>(scope, ChildKind::RoleBinding);
-        self.children::<Ingress>(scope, ChildKind::Ingress);
-        self.http_routes(scope);
         self.watch(scope, Kind::Child(ChildKind::StatefulSet), self.owned(), stateful_set);
         self.watch(
             scope,
@@ -183,18 +180,6 @@ impl WatchBuilder {
         });
     }
 
-    /// Starts the watch of HTTPRoutes as soon as the cluster has the Gateway API. Startup does not wait for it.
-    fn http_routes(&mut self, scope: Option<&str>) {
-        let kind = ChildKind::HttpRoute;
-        let read = move |route: &HttpRoute| child(kind, route, None);
-        let reflector = self.reflector(scope, Kind::Child(kind), self.owned(), read);
-        let client = self.client.clone();
-        self.watches.tasks.spawn(async move {
-            http_route::await_api(&client).await;
-            reflector.run(None).await
-        });
-    }
-
     fn watch<K: WatchedResource>(
         &mut self,
         scope: Option<&str>,
@@ -204,7 +189,7 @@ impl WatchBuilder {
     ) {
         let reflector = self.reflector(scope, kind, config, read);
         let first = FirstList::begin(&self.watches.outstanding, &self.watches.first_list);
-        self.watches.tasks.spawn(reflector.run(Some(first)));
+        self.watches.tasks.spawn(reflector.run(first));
     }
 
     fn reflector<K: WatchedResource>(

@@ -34,9 +34,7 @@ pub(super) fn conflicts(child: &Child, live: &Value) -> Vec<(String, &'static st
         ChildKind::RoleBinding
         | ChildKind::ServiceAccount
         | ChildKind::NetworkPolicy
-        | ChildKind::PodDisruptionBudget
-        | ChildKind::Ingress
-        | ChildKind::HttpRoute => vec![],
+        | ChildKind::PodDisruptionBudget => vec![],
     }
 }
 

@@ -231,13 +231,12 @@ impl Writes {
     }
 
     /// Drops the StatefulSet write of every manifest that has a name collision, so that no pod mounts another owner's
-    /// Secret or ConfigMap. Likewise, no route leads to another owner's Service, and no role is bound to its account.
+    /// Secret or ConfigMap. Likewise, no role is bound to another owner's account.
     fn withhold_pods(&mut self) {
-        let needed = self.taken.iter().filter(|taken| !taken.kind.is_route());
-        let lacking: BTreeSet<&Owner> = needed.map(|taken| &taken.owner).collect();
+        let lacking: BTreeSet<&Owner> = self.taken.iter().map(|taken| &taken.owner).collect();
         self.apply.retain(|apply| {
             let Child { kind, owner, .. } = &apply.child;
-            let uses_others = kind.is_route() || matches!(kind, ChildKind::StatefulSet | ChildKind::RoleBinding);
+            let uses_others = matches!(kind, ChildKind::StatefulSet | ChildKind::RoleBinding);
             !uses_others || !lacking.contains(owner) || apply.changes_console()
         });
     }
@@ -302,9 +301,7 @@ const fn may_be_pruned(kind: ChildKind) -> bool {
         | ChildKind::ConfigMap
         | ChildKind::NetworkPolicy
         | ChildKind::PodDisruptionBudget
-        | ChildKind::RoleBinding
-        | ChildKind::Ingress
-        | ChildKind::HttpRoute => true,
+        | ChildKind::RoleBinding => true,
         ChildKind::Secret | ChildKind::PersistentVolumeClaim | ChildKind::StatefulSet => false,
     }
 }

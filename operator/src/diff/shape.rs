@@ -72,12 +72,7 @@ pub(super) fn extras(kind: ChildKind, path: &str) -> Extras {
         ChildKind::Service if path == "spec.ports[]" => Extras::Drift(&["appProtocol", "nodePort"]),
         ChildKind::Service if path.starts_with("spec.") => Extras::Drift(&[]),
         ChildKind::RoleBinding if path.starts_with("subjects") => Extras::Drift(&[]),
-        ChildKind::Ingress if path.starts_with("spec") => Extras::Drift(&["ingressClassName"]),
-        ChildKind::NetworkPolicy | ChildKind::PodDisruptionBudget | ChildKind::HttpRoute
-            if path.starts_with("spec") =>
-        {
-            Extras::Drift(&[])
-        }
+        ChildKind::NetworkPolicy | ChildKind::PodDisruptionBudget if path.starts_with("spec") => Extras::Drift(&[]),
         ChildKind::StatefulSet if path == "spec.selector.matchLabels" || path == "spec.updateStrategy" => {
             Extras::Drift(&[])
         }

@@ -55,7 +55,7 @@ fn decide(volume: &Volume, disk: DiskStatus, limit: &str, now: Timestamp) -> Opt
             volume.request
         )
     } else if capacity_bytes >= limit_bytes {
-        "has reached spec.storage.maxSize: raise that, or set spec.storage.retention".to_owned()
+        "has reached spec.storage.maxSize: raise that, or set retention.days in spec.settings".to_owned()
     } else if let Some(next) = next.filter(|next| now < *next) {
         format!("grows again at {next:.0}: raise spec.storage.size if that is too late")
     } else if disk_bytes < capacity_bytes / 5 * 4 {

@@ -130,9 +130,7 @@ impl<'a> Round<'a> {
     }
 
     fn note_missing(&mut self, child: &Child) {
-        if !child.kind.is_route() {
-            self.incomplete.insert(child.owner.object.clone());
-        }
+        self.incomplete.insert(child.owner.object.clone());
     }
 
     fn back_off(&mut self, child: &Child, status: Option<(ObjectRef, Progress)>) {

@@ -7,7 +7,7 @@ use althing_planner::backup::access::BackupAccess;
 use althing_planner::backup::target;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::kinds::bridge::recorded_agents;
-use althing_planner::kinds::console;
+use althing_planner::kinds::{console, template};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::NodeName;
 use althing_planner::plan::{self, SecretFaults, SecretLabel, UserSecret, UserServiceAccount};
@@ -17,8 +17,8 @@ use super::snapshot::NamespaceSnapshot;
 use crate::apply::{WriteError, Writer};
 use crate::cache::NamespaceObjects;
 use crate::child::ChildKind;
-use crate::lower::mounts_secret;
 use crate::lower::pod_identity::bound_account;
+use crate::lower::{has_variable, mounts_secret};
 use crate::names::{self, annotation, label};
 use crate::observe::child;
 
@@ -49,7 +49,7 @@ pub(super) async fn secret_faults(
     Ok(faults)
 }
 
-/// Lists the user-provided Secrets that the StatefulSet of a node, bridge agent or signer should mount and does not,
+/// Lists the user-provided Secrets that the StatefulSet of a node, bridge agent or signer should use and does not,
 /// each with the manifest that uses it. Those of a Consortium's `spec.backup` are also listed for the Consortium, until any
 /// node mounts them.
 fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTreeSet<(ObjectRef, UserSecret)> {
@@ -65,6 +65,14 @@ fn unmounted(objects: &NamespaceObjects, manifests: &NamespaceManifests) -> BTre
                 .any(|node| is_mounted(&names::node(node), &secret))
             {
                 unmounted.insert((ObjectRef::Consortium(name.clone()), secret));
+            }
+        }
+    }
+    for name in manifests.nodes.keys() {
+        for (variable, secret) in template::secret_variables(manifests, name) {
+            let set = child(objects, ChildKind::StatefulSet, &names::node(name));
+            if !set.is_some_and(|set| has_variable(&set, &variable, &secret)) {
+                unmounted.insert((ObjectRef::Node(name.clone()), secret));
             }
         }
     }
@@ -238,7 +246,9 @@ pub(super) async fn lacking(writer: &Writer, snapshot: &NamespaceSnapshot, node:
             return Some(format!("its next pod cannot use {}: {fault}", account.field()));
         }
     }
-    for secret in snapshot.plan.desired.secrets.get(node)? {
+    let variables = template::secret_variables(manifests, node);
+    let mounted = snapshot.plan.desired.secrets.get(node).into_iter().flatten();
+    for secret in mounted.chain(variables.values()) {
         let field = secret.field;
         let labels = match writer.secret_labels(manifests.namespace.as_str(), &secret.name).await {
             Ok(labels) => labels,
@@ -282,8 +292,9 @@ fn label_value(user: &ObjectRef) -> String {
 
 /// Returns the manifest that the label `needed` must name, so that `user` may use an object.
 fn labelled_for(manifests: &NamespaceManifests, user: &ObjectRef, needed: SecretLabel) -> ObjectRef {
-    match target::declared(manifests) {
-        Some((name, _)) if needed == SecretLabel::Consortium => ObjectRef::Consortium(name.clone()),
+    let declared = target::declared(manifests).map(|(name, _)| name.clone());
+    match declared.or_else(|| manifests.consortium_of(user)) {
+        Some(name) if needed == SecretLabel::Consortium => ObjectRef::Consortium(name),
         _ => user.clone(),
     }
 }
@@ -356,6 +367,26 @@ mod tests {
         ] {
             let labels = [(label::SECRET_OF.to_owned(), value.to_owned())];
             assert_eq!(usable(Some(labels.into())), expected, "{value}");
+        }
+    }
+
+    #[test]
+    fn variable_comes_only_from_a_secret_that_is_labelled_for_the_template() {
+        let mut manifests = Fixture::four_agencies().manifests;
+        let template = |variables| from_value(json!({"secretEnv": variables})).unwrap();
+        manifests.consortiums.get_mut("trade").unwrap().spec.template = template(json!({"SHARED": "a", "OWN": "a"}));
+        manifests.nodes.get_mut("node-0").unwrap().spec.template = template(json!({"OWN": "a"}));
+        let user = ObjectRef::Node(node("node-0"));
+        for (value, expected) in [
+            ("consortium.trade", vec!["SHARED"]),
+            ("agency.agency-a", vec!["OWN"]),
+            ("node.node-0", vec!["OWN"]),
+            ("node.node-1", vec![]),
+        ] {
+            let labels = BTreeMap::from([(label::SECRET_OF.to_owned(), value.to_owned())]);
+            let mut variables = template::secret_variables(&manifests, &node("node-0"));
+            variables.retain(|_, secret| label_fault(&manifests, &user, secret, Some(&labels)).is_none());
+            assert_eq!(Vec::from_iter(variables.into_keys()), expected, "{value}");
         }
     }
 

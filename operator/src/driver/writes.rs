@@ -18,7 +18,7 @@ use super::state::Reconciliation;
 use super::{history, keys};
 use crate::apply::{CONCURRENCY, StepExecutor, Target, WriteError, object_of};
 use crate::cache::Kind;
-use crate::child::{Child, ChildKind};
+use crate::child::Child;
 use crate::diff::{self, Apply, Delete, Deviation, Effect, LiveChildren, Writes};
 use crate::lower::{LoweringContext, lower, pod_identity};
 use crate::metrics::Failure;
@@ -231,23 +231,9 @@ async fn apply_one(
         results.push(Deviation::of(child, &stored));
     }
     let known = live.get(&(child.kind, child.name.clone()));
-    let stored = context.writer.child_as_stored(namespace, child, known).await;
-    let stored = stored.map_err(|error| explain_missing_api(child.kind, error))?;
+    let stored = context.writer.child_as_stored(namespace, child, known).await?;
     results.push(Deviation::of(child, &stored));
     Ok(Effect::of(child, known, &results))
-}
-
-/// Replaces the API server's bare "404 page not found" for a kind that it does not serve.
-fn explain_missing_api(kind: ChildKind, error: WriteError) -> WriteError {
-    match error {
-        WriteError::Refused { why, .. } if kind == ChildKind::HttpRoute && why.starts_with("404") => {
-            WriteError::Missing {
-                what: "spec.console.httpRoute".to_owned(),
-                why: "this cluster has no Gateway API; install its CRDs, or use spec.console.ingress".to_owned(),
-            }
-        }
-        other => other,
-    }
 }
 
 fn describe_difference(apply: &Apply) -> String {

@@ -1,11 +1,11 @@
 //! Builds the Kubernetes objects of the shared web console.
 //!
 //! The pod gets no key. It reads the namespace with the ClusterRole `althing-console`, and the ledgers with projected
-//! tokens of its ServiceAccount, which have the role `read` (ADR 0107).
+//! tokens of its ServiceAccount, which have the role `read` (ADR 0107). Users publish its Service with an Ingress or
+//! HTTPRoute of their own.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_crds::v1alpha1::{ConsoleIngress, ConsoleRoute};
 use althing_planner::health::status::ObjectRef;
 use althing_planner::kinds::agency::tokens::audience;
 use althing_planner::plan::console::{CONFIG_VARIABLE, Console, FOLDER, HEALTH_PATH, NAME, PORT, token_file};
@@ -36,7 +36,7 @@ pub(super) fn children(lowering: &LoweringContext<'_>) -> Vec<Child> {
     let Some(builder) = lowering.builder(&ObjectRef::Consortium(console.consortium.clone())) else {
         return vec![];
     };
-    let mut children = vec![
+    vec![
         identity::account(&builder, NAME.to_owned()),
         child(&builder, ChildKind::RoleBinding, role_binding(&builder)),
         child(&builder, ChildKind::Service, spec(&service())),
@@ -50,20 +50,7 @@ pub(super) fn children(lowering: &LoweringContext<'_>) -> Vec<Child> {
             ChildKind::StatefulSet,
             spec(&stateful_set(lowering, &builder, console)),
         ),
-    ];
-    let host = console.config.host();
-    if let Some(settings) = &console.ingress {
-        // Annotations configure the ingress controller, so they come only from a field that needs the right to create
-        // Ingresses.
-        let mut builder = builder.clone();
-        builder.template.annotations.clone_from(&settings.annotations);
-        children.push(child(&builder, ChildKind::Ingress, spec(&ingress(host, settings))));
-    }
-    if let Some(settings) = &console.http_route {
-        let route = http_route(&builder, host, settings);
-        children.push(child(&builder, ChildKind::HttpRoute, spec(&route)));
-    }
-    children
+    ]
 }
 
 fn child(builder: &ChildBuilder<'_>, kind: ChildKind, content: Map<String, Value>) -> Child {
@@ -89,7 +76,8 @@ fn service() -> Value {
     })
 }
 
-/// Builds the spec of the console's NetworkPolicy. Its port is open to everybody, because it demands a sign-in itself.
+/// Builds the spec of the console's NetworkPolicy. Its port is open to everybody, which includes any ingress controller,
+/// because it demands a sign-in itself.
 fn policy(lowering: &LoweringContext<'_>, builder: &ChildBuilder<'_>, console: &Console) -> Value {
     let mut ports = BTreeSet::from(API_SERVER_PORTS);
     ports.insert(endpoint_port(&console.config.provider.url));
@@ -137,40 +125,4 @@ fn stateful_set(lowering: &LoweringContext<'_>, builder: &ChildBuilder<'_>, cons
         files: files.iter().map(|it| json!(it)).collect(),
     };
     workload.stateful_set(builder, lowering.settings)
-}
-
-fn ingress(host: &str, settings: &ConsoleIngress) -> Value {
-    let backend = json!({"service": {"name": NAME, "port": {"name": HTTP}}});
-    let mut ingress = json!({
-        "rules": [{"host": host, "http": {"paths": [{"path": "/", "pathType": "Prefix", "backend": backend}]}}],
-        "tls": [{"hosts": [host]}],
-    });
-    if let Some(class) = &settings.class_name {
-        ingress["ingressClassName"] = json!(class);
-    }
-    if let Some(secret) = &settings.tls_secret_name {
-        ingress["tls"][0]["secretName"] = json!(secret);
-    }
-    ingress
-}
-
-/// Builds the spec of the HTTPRoute. It repeats the API's defaults, which would otherwise look like somebody's edits.
-fn http_route(builder: &ChildBuilder<'_>, host: &str, settings: &ConsoleRoute) -> Value {
-    let mut gateway = json!({
-        "group": ChildKind::HttpRoute.group(),
-        "kind": "Gateway",
-        "name": settings.gateway,
-        "namespace": settings.namespace.as_deref().unwrap_or(builder.namespace.as_str()),
-    });
-    if let Some(listener) = &settings.listener {
-        gateway["sectionName"] = json!(listener);
-    }
-    json!({
-        "parentRefs": [gateway],
-        "hostnames": [host],
-        "rules": [{
-            "matches": [{"path": {"type": "PathPrefix", "value": "/"}}],
-            "backendRefs": [{"group": "", "kind": "Service", "name": NAME, "port": SERVICE_PORT, "weight": 1}],
-        }],
-    })
 }

@@ -39,6 +39,7 @@ mod node;
 mod pod;
 pub(crate) mod pod_identity;
 mod process;
+mod scheduling;
 mod security;
 mod service;
 mod signer;
@@ -70,7 +71,7 @@ pub use pod::{CONTAINER, DATA_VOLUME, default_resources};
 pub use process::PodProcess;
 pub(crate) use signer::SIGNER_CONTAINER;
 pub(crate) use store::with_ephemeral_storage;
-pub(crate) use user_secrets::mounts_secret;
+pub(crate) use user_secrets::{has_variable, mounts_secret};
 
 use crate::cache::NamespaceObjects;
 use crate::child::Child;

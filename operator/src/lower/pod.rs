@@ -20,7 +20,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::node::{NodeContext, json};
-use super::{security, store, user_secrets};
+use super::{scheduling, security, store, user_secrets};
 use crate::names::{self, MountedIdentity, label};
 use crate::settings::Settings;
 
@@ -61,6 +61,8 @@ pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
     let base = base_pod(&node.builder.template, node.lowering.settings);
     let template = &node.builder.template;
     let account = node.account().map(|it| it.name);
+    let consortium = node.builder.consortium.as_ref();
+    let apart = consortium.map(|it| anti_affinity(it.as_str(), &sealer_labels(node), template.sealers_apart));
     PodSpec {
         tolerations: store::tolerations(node.store(), base.tolerations),
         service_account_name: Some(account.unwrap_or_else(|| names::node(&node.process.node))),
@@ -74,11 +76,8 @@ pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
             }),
             ..security::context(node.lowering.settings)
         }),
-        affinity: node
-            .builder
-            .consortium
-            .as_ref()
-            .map(|consortium| anti_affinity(consortium.as_str(), &sealer_labels(node), template.sealers_apart)),
+        affinity: scheduling::affinity(template, apart),
+        topology_spread_constraints: serde_json::from_value(json(&template.topology_spread_constraints)).ok(),
         containers: vec![container(node, image)],
         volumes: Some(volumes(node)),
         ..base
@@ -89,6 +88,7 @@ pub(super) fn pod(node: &NodeContext<'_>, image: &str) -> PodSpec {
 pub(crate) fn base_pod(template: &Template, settings: &Settings) -> PodSpec {
     PodSpec {
         node_selector: Some(template.node_selector.clone()).filter(|labels| !labels.is_empty()),
+        affinity: scheduling::machine_affinity(template),
         // The manifest's types have the same JSON form as Kubernetes' own, and only add size limits.
         tolerations: serde_json::from_value(json(&template.tolerations)).ok(),
         image_pull_secrets: serde_json::from_value(json(&template.image_pull_secrets)).ok(),
@@ -233,6 +233,8 @@ fn environment(node: &NodeContext<'_>) -> Vec<EnvVar> {
     }
     let declared = node.builder.template.env.iter();
     variables.extend(declared.map(|(name, value)| variable(name, value.clone())));
+    let from_secrets = node.builder.template.secret_env.iter();
+    variables.extend(from_secrets.map(|(name, secret)| user_secrets::variable(name, secret)));
     variables
 }
 

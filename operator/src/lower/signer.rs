@@ -160,7 +160,7 @@ fn stateful_set(
     let pod = &mut set["template"]["spec"];
     let apart = json!({"topologyKey": pod::HOSTNAME, "labelSelector": matching(selector(name))});
     let apart = json!([{"weight": 100, "podAffinityTerm": apart}]);
-    pod["affinity"] = json!({"podAntiAffinity": {"preferredDuringSchedulingIgnoredDuringExecution": apart}});
+    pod["affinity"]["podAntiAffinity"] = json!({"preferredDuringSchedulingIgnoredDuringExecution": apart});
     mount(
         pod,
         SCRATCH_FOLDER,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::network::matching;
-use super::{pod, security};
+use super::{pod, scheduling, security};
 use crate::child::ChildBuilder;
 use crate::names;
 use crate::settings::Settings;
@@ -42,6 +42,7 @@ impl Stateless {
         container["volumeMounts"] = json!([{"name": "config", "mountPath": self.folder, "readOnly": true}]);
         let mut pod = json!({
             "nodeSelector": Some(&template.node_selector).filter(|it| !it.is_empty()),
+            "affinity": scheduling::machine_affinity(template),
             "tolerations": template.tolerations,
             "imagePullSecrets": template.image_pull_secrets,
             "priorityClassName": template.priority_class_name,

@@ -1,9 +1,13 @@
-//! Mounts the Secrets that manifests name into the pods of nodes and bridge agents (relayers).
+//! Delivers the Secrets that manifests name to the pods of nodes and bridge agents (relayers), as files or as environment
+//! variables.
 
 use althing_planner::backup::access::BackupAccess;
 use althing_planner::plan::UserSecret;
 use althing_types::backup::TOKEN_FILE;
-use k8s_openapi::api::core::v1::{KeyToPath, SecretProjection, ServiceAccountTokenProjection, VolumeProjection};
+use k8s_openapi::api::core::v1::{
+    EnvVar, EnvVarSource, KeyToPath, SecretKeySelector, SecretProjection, ServiceAccountTokenProjection,
+    VolumeProjection,
+};
 use serde_json::{Value, json};
 
 /// The lifetime of a projected token. The kubelet replaces the file before the token expires.
@@ -54,4 +58,28 @@ pub(crate) fn mounts_secret(set: &Value, secret: &UserSecret) -> bool {
     let mut sources = sources.and_then(Value::as_array).into_iter().flatten();
     let wanted = json!(projection(secret).secret);
     sources.any(|source| source["secret"]["name"] == wanted["name"] && source["secret"]["items"] == wanted["items"])
+}
+
+/// Returns the environment variable `name`, whose value is the entry of the same name in `secret`. It stays unset if the
+/// entry is missing, so that a deleted Secret does not keep a sealer from starting again.
+pub(super) fn variable(name: &str, secret: &str) -> EnvVar {
+    EnvVar {
+        name: name.to_owned(),
+        value: None,
+        value_from: Some(EnvVarSource {
+            secret_key_ref: Some(SecretKeySelector {
+                name: secret.to_owned(),
+                key: name.to_owned(),
+                optional: Some(true),
+            }),
+            ..EnvVarSource::default()
+        }),
+    }
+}
+
+/// Returns whether the pod template of the StatefulSet `set` already takes the variable `name` from this Secret.
+pub(crate) fn has_variable(set: &Value, name: &str, secret: &UserSecret) -> bool {
+    let variables = set.pointer("/spec/template/spec/containers/0/env");
+    let variables = variables.and_then(Value::as_array);
+    variables.is_some_and(|it| it.contains(&json!(variable(name, &secret.name))))
 }

@@ -43,7 +43,8 @@ fn settings_of_build_chain_are_carried_over_or_named() {
     replace(&folder.path().join(NODE).join("config.ini"), "[log]", unknown);
     let words = [
         "chainId: 7\n  cryptography: Standard",
-        "name: node-3\n  namespace: fisco\nspec:\n  agency: agency-b\n  log:\n    level: Debug",
+        "name: node-3\n  namespace: fisco\nspec:\n  agency: agency-b\n  settings:",
+        "log.level: \"debug\"",
         "flow_control.limit_req: \"900\"\n    flow_control.outgoing_bandwidth_limit: \"20.5\"",
         "#   network_security.check_cert_issuer=false: ",
         "\"2020-09-13T12:26:40Z\"\n    sealers: [node-0, node-1, node-2]",

@@ -75,7 +75,7 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         FolderForbidden => "请把该目录的所有权和读写权限交还给运行节点的用户。",
         DiskFull | DiskFilling => "请释放磁盘空间。因磁盘写满而中止的群组会自行恢复。",
         VolumeFilling => "请调大节点的 `spec.storage.size`。",
-        DiskRunsOut => "请扩大磁盘，或通过 `spec.storage.retention` 只保留较新的区块。",
+        DiskRunsOut => "请扩大磁盘，或通过 `spec.settings` 中的 `retention.days` 只保留较新的区块。",
         KeyUnavailable => "请按详细信息修正 `spec.encryption`、其引用的 Secret 或密钥服务；之后群组会自行启动。",
         CannotSign => "请按详细信息修复签名服务或硬件安全模块。节点会自动恢复签名。",
         KeyUntested => "测试密钥需要签名服务正在运行，并且需要读取该密钥的 Secret 和进行端口转发的权限。",
@@ -87,7 +87,7 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         OldStatesMissing => {
             "较早区块上的调用、余额查询和跟踪会失败。请恢复拥有历史状态的成员，或趁区块齐全时添加归档节点。"
         }
-        NoArchiveNode => "请恢复归档节点，或在仍有全部状态的成员上设置 `spec.storage.archive`。",
+        NoArchiveNode => "请恢复归档节点，或在仍有全部状态的成员上设置 `spec.settings` 中的 `storage.archive`。",
         ArchiveIncomplete => {
             "该设置不会重建已有的账本。请先确认其他成员拥有全部区块，再给此节点一个空账本，让它重新执行。"
         }

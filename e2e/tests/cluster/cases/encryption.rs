@@ -29,7 +29,7 @@ pub(crate) async fn key_of_a_disk_is_awaited_and_rotated_in_its_secret(case: Cas
     let fields = "encryption: {secretName: node-0-disk}, serviceAccountName: cloud";
     case.kubectl(&["create", "serviceaccount", "cloud"]).await?;
     let git = manifests(1).replace(NODE_0, &format!("{NODE_0}{fields}, "));
-    case.apply(&git.replace("size: 1Gi", "size: 1Gi, retention: {days: 90}"))
+    case.apply(&git.replace(NODE_0, &format!("{NODE_0}settings: {{retention.days: '90'}}, ")))
         .await?;
 
     let commands = block("guides/encryption.md", "## Use a key from a Secret", "sh")?;

@@ -183,7 +183,8 @@ impl Park {
         let copied = self.files().await?;
         let copy = cluster.copy_store().await?;
         let node = Object::node(self.case(), "node-0");
-        node.change(&json!({"spec": {"log": {"level": "Debug"}}})).await?;
+        node.change(&json!({"spec": {"settings": {"log.level": "debug"}}}))
+            .await?;
         node.is_ready(CONVERGED).await?;
         cluster.put_store_back(copy.path()).await?;
         self.scene.operator.restart_after_exit().await?;

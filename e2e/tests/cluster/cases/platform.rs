@@ -13,12 +13,19 @@ const CHILDREN: &str = "secrets,configmaps,services,serviceaccounts,persistentvo
 pub(crate) async fn node_runs_when_policies_demand_labels(case: Case) -> anyhow::Result<()> {
     let audit = Audit::begin(&case)?;
     let operator = Operator::start(&case).await?;
+    case.kubectl(&["create", "secret", "generic", "site", "--from-literal=SITE_TOKEN=4711"])
+        .await?;
     demand_a_cost_centre(&case).await?;
     let template = json!({
         "labels": {"cost-centre": "4711", "tier": "gold"},
         "nodeSelector": {"kubernetes.io/os": "linux"},
         "tolerations": [{"key": "ledgers", "operator": "Exists"}],
         "imagePullSecrets": [{"name": "mirror"}],
+        "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {
+            "nodeSelectorTerms": [{"matchExpressions": [{"key": "pool", "operator": "NotIn", "values": ["spot"]}]}],
+        }}},
+        "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway"}],
+        "secretEnv": {"SITE_TOKEN": "site"},
     });
     let mut objects = althing_e2e::cluster::documents(&manifests(1))?;
     for object in &mut objects {
@@ -31,12 +38,30 @@ pub(crate) async fn node_runs_when_policies_demand_labels(case: Case) -> anyhow:
     }
     let rpc = "storage: {size: 1Gi}, rpc: {dnsNames: [ledger.bank.example, 192.0.2.1], clientNamespaces: [shop]}";
     case.apply(&node("node-0", rpc)).await?;
+    let label = "althing.dev/secret-of=consortium.trade";
+    case.eventually("the node to wait for the Secret's label", CONVERGENCE, || async {
+        let conditions = field(&case, "ledgernode/node-0", "/status/conditions").await?;
+        ensure!(conditions.to_string().contains(label), "{conditions}");
+        Ok(())
+    })
+    .await?;
+    ensure!(
+        case.get("statefulset/node-0").await?.is_none(),
+        "it got a foreign Secret"
+    );
+    case.kubectl(&["label", "secret/site", label]).await?;
     whole(&case, CONVERGENCE).await?;
     let pod = field(&case, "pod/node-0-0", "/spec").await?;
-    for name in ["nodeSelector", "imagePullSecrets"] {
+    for name in ["nodeSelector", "imagePullSecrets", "topologySpreadConstraints"] {
         ensure!(pod[name] == template[name], "{pod}");
     }
     ensure!(pod["tolerations"][0] == template["tolerations"][0], "{pod}");
+    ensure!(
+        pod["affinity"]["nodeAffinity"] == template["affinity"]["nodeAffinity"],
+        "{pod}"
+    );
+    ensure!(pod["affinity"]["podAntiAffinity"].is_object(), "{pod}");
+    ensure!(pod["containers"][0]["env"].to_string().contains("SITE_TOKEN"), "{pod}");
     let certificate = field(&case, "ledgernode/node-0", "/status/certificate").await?;
     let names = inspect::first(certificate.as_str().unwrap_or_default())?.dns_names;
     ensure!(names.contains(&"ledger.bank.example".to_owned()), "{names:?}");

@@ -43,7 +43,29 @@ fn refused() -> Vec<(&'static str, String, &'static str)> {
             node("node-0", "").replace("agency-a", "agency-b"),
             "spec.agency is immutable",
         ),
-        ("a level that is none", node("n", "log: {level: Loud}"), supported),
+        (
+            "an interval that is none",
+            node("n", "backup: {schedule: {every: banana}}"),
+            "must be a duration with its unit",
+        ),
+        (
+            "a limit below the size",
+            node("n", "storage: {size: 2Gi, maxSize: 2G}"),
+            "maxSize must be at least spec.storage.size",
+        ),
+        (
+            "an amount that is none",
+            node("n", "resources: {limits: {memory: plenty}}"),
+            "spec.resources.limits.memory",
+        ),
+        (
+            "a key that the chain does not have",
+            changed(
+                "groupId: 1",
+                "groupId: 1\n  agreed: {systemConfig: [{key: moons, value: '1', change: 1}]}",
+            ),
+            "must be one of tx_count_limit",
+        ),
         (
             "a service type that is none",
             node("n", "p2p: {service: {type: NodePorts}}"),

@@ -14,7 +14,7 @@ use tokio::process::{Child, Command};
 use super::consortium::{CONVERGENCE, RESOURCES, whole};
 
 const CONSORTIUM: &str = "consortium/trade";
-const OBJECTS: &str = "statefulset,service,serviceaccount,rolebinding,networkpolicy,ingress";
+const OBJECTS: &str = "statefulset,service,serviceaccount,rolebinding,networkpolicy";
 
 pub(crate) async fn people_sign_in_and_see_the_groups_of_their_claims(case: Case) -> anyhow::Result<()> {
     let operator = Operator::start(&case).await?;
@@ -55,12 +55,7 @@ pub(crate) async fn people_sign_in_and_see_the_groups_of_their_claims(case: Case
     whole(&case, CONVERGENCE).await?;
     let ready = ["rollout", "status", "statefulset/althing-console", "--timeout=170s"];
     case.kubectl(&ready).await?;
-    let ingress = [
-        "get",
-        "ingress/althing-console",
-        "--output=jsonpath={.spec.rules[0].host}",
-    ];
-    ensure!(case.kubectl(&ingress).await? == "console.example");
+    sample_ingress_leads_to_the_service(&case).await?;
 
     let change = json!({"systemConfig": [{"key": "tx_count_limit", "value": "900", "change": 1}]});
     case.patch("ledgergroup/group-1", &json!({"spec": {"agreed": change}}))
@@ -103,11 +98,9 @@ pub(crate) async fn people_sign_in_and_see_the_groups_of_their_claims(case: Case
         .await?;
     pod_has(&case, &uid).await?;
 
-    // This cluster has no Gateway API. That does not keep the old grants in force.
     let grants = json!([{"claim": "groups", "value": "nobody-else"}]);
-    let route = json!({"spec": {"console": {"httpRoute": {"gateway": "public"}, "grants": grants}}});
-    case.patch(CONSORTIUM, &route).await?;
-    says(&case, "no Gateway API").await?;
+    case.patch(CONSORTIUM, &json!({"spec": {"console": {"grants": grants}}}))
+        .await?;
     pod_has(&case, "nobody-else").await?;
     case.patch(CONSORTIUM, &json!({"spec": {"console": null}})).await?;
     case.eventually("the console to be removed", CONVERGENCE, || async {
@@ -117,6 +110,21 @@ pub(crate) async fn people_sign_in_and_see_the_groups_of_their_claims(case: Case
     })
     .await?;
     operator.stop().await
+}
+
+/// Applies the sample's Ingress, and checks that its backend is the console's port. This cluster has no ingress controller.
+async fn sample_ingress_leads_to_the_service(case: &Case) -> anyhow::Result<()> {
+    let sample = std::fs::read_to_string(repository().join("deploy/samples/console/ingress.yaml"))?;
+    case.apply(&sample.replace("  namespace: trade\n", "")).await?;
+    let ingress = case.get("ingress/althing-console").await?.context("the Ingress")?;
+    let backend = &ingress["spec"]["rules"][0]["http"]["paths"][0]["backend"]["service"];
+    let name = backend["name"].as_str().context("the backend's name")?;
+    let service = case.get(&format!("service/{name}")).await?.context("the backend")?;
+    ensure!(
+        service["spec"]["ports"][0]["port"] == backend["port"]["number"],
+        "{service}"
+    );
+    Ok(())
 }
 
 /// Checks that the console's ServiceAccount can neither read a key nor change anything.
@@ -240,7 +248,6 @@ impl Login {
                 {"claim": "groups", "value": "auditors", "groups": ["group-1"]},
                 {"claim": "groups", "value": "traders", "groups": ["group-2"]},
             ],
-            "ingress": {},
         })
     }
 

@@ -141,7 +141,12 @@ pub(crate) async fn guarded_fields_need_a_second_right(case: Case) -> anyhow::Re
         })
     };
     grant("edit", "consortiums,agencies,ledgernodes").await?;
-    answers("ledgernode/node-0", json!({"log": {"level": "Debug"}}), "patched").await?;
+    answers(
+        "ledgernode/node-0",
+        json!({"settings": {"log.level": "debug"}}),
+        "patched",
+    )
+    .await?;
     let template = json!({"template": {"annotations": {"inject": "true"}}});
     answers("ledgernode/node-0", template.clone(), "right to create pods").await?;
     let backup = json!({"backup": {"target": {"s3": {"bucket": "theirs"}}, "recipients": ["age1a"]}});

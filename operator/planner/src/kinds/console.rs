@@ -7,7 +7,7 @@ use althing_crds::v1alpha1;
 use althing_types::tokens::{Grant, Issuer, Rights, Role};
 
 use super::issuer::{check_authorities, check_url, group_named};
-use super::{Context, Outcome, PlanError, template};
+use super::{Context, Outcome, PlanError};
 use crate::health::status::{ObjectRef, Reason};
 use crate::manifest::NamespaceManifests;
 use crate::name::ConsortiumName;
@@ -50,9 +50,6 @@ fn plan(ctx: &Context<'_>, consortium: &ConsortiumName, spec: &v1alpha1::Console
         "spec.console.provider.caCertificates",
         provider.ca_certificates.as_deref(),
     )?;
-    if let Some(ingress) = &spec.ingress {
-        template::check_annotations("spec.console.ingress.annotations", &ingress.annotations)?;
-    }
     let client_secret = provider.client_secret_name.as_deref().map(UserSecret::client_secret);
     if let Some(secret) = &client_secret {
         let user = (ObjectRef::Consortium(consortium.clone()), secret.clone());
@@ -79,8 +76,6 @@ fn plan(ctx: &Context<'_>, consortium: &ConsortiumName, spec: &v1alpha1::Console
         },
         client_secret,
         agencies: local.map(|(name, _)| name.clone()).collect(),
-        ingress: spec.ingress.clone(),
-        http_route: spec.http_route.clone(),
     })
 }
 

@@ -22,6 +22,7 @@ pub mod inherited;
 mod issuer;
 pub mod key;
 pub mod node;
+mod scheduling;
 mod settings;
 pub(crate) mod signer;
 pub mod template;

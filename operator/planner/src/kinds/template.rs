@@ -6,9 +6,11 @@ use std::net::IpAddr;
 
 use althing_crds::v1alpha1::{Egress, EgressRule, Template, Toleration};
 
-use super::{Outcome, PlanError};
+use super::{Outcome, PlanError, scheduling};
 use crate::health::status::ObjectRef;
 use crate::manifest::NamespaceManifests;
+use crate::name::NodeName;
+use crate::plan::{SecretLabel, UserSecret};
 
 /// Label and annotation keys that a template may not use, because the operator or Kubernetes sets them. All keys under
 /// `althing.dev` are reserved too.
@@ -31,15 +33,42 @@ const VARIABLES: [(&str, u32, u32); 4] = [
     ("RUST_BACKTRACE", 0, 1),
     ("TOKIO_WORKER_THREADS", 1, 256),
 ];
+/// The prefixes of the variables that cannot come from a Secret: those of the operator, and those that load code.
+const RESERVED_PREFIXES: [&str; 2] = ["ALTHING_", "LD_"];
 const NAME: &str = "up to 63 letters, digits, '-', '_' and '.', with a letter or digit at both ends";
 
 /// Returns an object's effective `spec.template`: its own, merged over those of its parents. Invalid templates are
 /// skipped.
 pub fn inherited(manifests: &NamespaceManifests, object: &ObjectRef) -> Template {
-    let lineage = manifests.lineage(object);
-    let layers: Vec<_> = lineage.filter_map(|it| manifests.get(&it)?.template()).collect();
-    let layers = layers.into_iter().rev().filter(|layer| check(Some(layer)).is_ok());
-    layers.cloned().fold(Template::default(), merge)
+    let templates = layers(manifests, object).map(|(_, template)| template.clone());
+    templates.fold(Template::default(), merge)
+}
+
+/// Returns the valid templates of `object` and its parents, from the Consortium's down, each with the object that has it.
+fn layers<'a>(
+    manifests: &'a NamespaceManifests,
+    object: &ObjectRef,
+) -> impl Iterator<Item = (ObjectRef, &'a Template)> {
+    let layer = |owner: ObjectRef| manifests.get(&owner)?.template().map(|template| (owner, template));
+    let layers: Vec<_> = manifests.lineage(object).filter_map(layer).collect();
+    layers.into_iter().rev().filter(|(_, it)| check(Some(it)).is_ok())
+}
+
+/// Returns the environment variables that a node takes from Secrets, each with its Secret.
+///
+/// A Secret that is labelled for the Consortium counts only if the Consortium's own template names it.
+pub fn secret_variables(manifests: &NamespaceManifests, node: &NodeName) -> BTreeMap<String, UserSecret> {
+    let mut variables = BTreeMap::new();
+    for (owner, template) in layers(manifests, &ObjectRef::Node(node.clone())) {
+        let label = match owner {
+            ObjectRef::Consortium(_) => SecretLabel::Consortium,
+            _ => SecretLabel::UserOrAgency,
+        };
+        for (variable, secret) in &template.secret_env {
+            variables.insert(variable.clone(), UserSecret::variable(secret, label));
+        }
+    }
+    variables
 }
 
 fn merge(base: Template, layer: Template) -> Template {
@@ -49,9 +78,12 @@ fn merge(base: Template, layer: Template) -> Template {
         annotations: both(base.annotations, layer.annotations),
         node_selector: both(base.node_selector, layer.node_selector),
         tolerations: layer.tolerations.or(base.tolerations),
+        affinity: layer.affinity.or(base.affinity),
+        topology_spread_constraints: layer.topology_spread_constraints.or(base.topology_spread_constraints),
         priority_class_name: layer.priority_class_name.or(base.priority_class_name),
         image_pull_secrets: layer.image_pull_secrets.or(base.image_pull_secrets),
         env: both(base.env, layer.env),
+        secret_env: both(base.secret_env, layer.secret_env),
         sealers_apart: layer.sealers_apart.or(base.sealers_apart),
         egress: layer.egress.or(base.egress),
     }
@@ -65,6 +97,8 @@ pub(super) fn check(template: Option<&Template>) -> Outcome<()> {
     check_labels("spec.template.nodeSelector", &template.node_selector)?;
     check_annotations("spec.template.annotations", &template.annotations)?;
     check_environment(&template.env)?;
+    check_secret_environment(&template.secret_env)?;
+    scheduling::check(template)?;
     template.egress.iter().try_for_each(check_egress)?;
     template.tolerations.iter().flatten().try_for_each(check_toleration)
 }
@@ -111,6 +145,31 @@ fn check_environment(variables: &BTreeMap<String, String>) -> Outcome<()> {
             let found = format!("{:?}", format!("{value:.100}"));
             let accepted = format!("a whole number from {min} to {max}");
             return Err(PlanError::field(&format!("{field}[{name}]"), found, &accepted));
+        }
+    }
+    Ok(())
+}
+
+/// Validates `spec.template.secretEnv`. A variable's name is also the key of its value in the Secret. It must be in
+/// capitals, which the keys of private keys, PINs and credentials are not, so a template cannot take those from a Secret
+/// that was labelled for another purpose.
+fn check_secret_environment(variables: &BTreeMap<String, String>) -> Outcome<()> {
+    let field = "spec.template.secretEnv";
+    for (name, secret) in variables {
+        let is_in_capitals = is_name(name)
+            && name.starts_with(|c: char| c.is_ascii_uppercase())
+            && !name.contains(|c: char| c.is_ascii_lowercase() || "-.".contains(c));
+        let is_reserved = RESERVED_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
+            || VARIABLES.iter().any(|(known, ..)| known == name);
+        if !is_in_capitals || is_reserved {
+            let found = format!("the name {:?}", format!("{name:.100}"));
+            let accepted = "up to 63 capitals, digits and '_', except names that begin with ALTHING_ or LD_, and those of spec.template.env";
+            return Err(PlanError::field(field, found, accepted));
+        }
+        if !is_domain(secret) {
+            // The value is not quoted, because it may be the password itself.
+            let field = format!("{field}[{name}]");
+            return Err(PlanError::field(&field, "another text", "the name of a Secret"));
         }
     }
     Ok(())
@@ -171,11 +230,6 @@ fn check_key(field: &str, key: &str) -> Outcome<()> {
     let (prefix, name) = key
         .split_once('/')
         .map_or((None, key), |(prefix, name)| (Some(prefix), name));
-    let is_domain = |text: &str| {
-        text.len() <= 253
-            && text.split('.').all(is_name)
-            && !text.contains(|c: char| c == '_' || c.is_ascii_uppercase())
-    };
     let accepted = if !is_name(name) || !prefix.is_none_or(is_domain) {
         format!("{NAME}, optionally after a DNS name and '/'")
     } else if RESERVED.contains(&key) || prefix.is_some_and(|it| it == "althing.dev" || it.ends_with(".althing.dev")) {
@@ -188,6 +242,10 @@ fn check_key(field: &str, key: &str) -> Outcome<()> {
         format!("the key {:?}", format!("{key:.100}")),
         &accepted,
     ))
+}
+
+fn is_domain(text: &str) -> bool {
+    text.len() <= 253 && text.split('.').all(is_name) && !text.contains(|c: char| c == '_' || c.is_ascii_uppercase())
 }
 
 fn is_name(text: &str) -> bool {
@@ -259,6 +317,25 @@ mod tests {
         for value in ["$(TOKEN)", "", "0", "04", "257"] {
             assert!(!is_accepted("TOKIO_WORKER_THREADS", value), "{value}");
         }
+    }
+
+    #[test]
+    fn secret_cannot_set_a_reserved_variable_or_give_away_another_entry() {
+        let is_accepted =
+            |name: &str, secret: &str| check(Some(&template(json!({"secretEnv": {name: secret}})))).is_ok();
+        assert!(is_accepted("HTTPS_PROXY", "proxy"));
+        for name in [
+            "ALTHING_PORTS",
+            "LD_PRELOAD",
+            "RUST_BACKTRACE",
+            "pin",
+            "tls.key",
+            "TLS.KEY",
+            "",
+        ] {
+            assert!(!is_accepted(name, "proxy"), "{name}");
+        }
+        assert!(!is_accepted("HTTPS_PROXY", "../proxy"));
     }
 
     #[test]

@@ -27,9 +27,11 @@ const ENTRY: &str = "everybody, agency/NAME, certificate/AGENCY/NAME, account/0x
 const PERMISSION: &str = "a list of entries; write [] for nobody, or [everybody]";
 /// Plain descriptions that replace hard-to-read regular expressions in error messages. Each pair is a fragment that
 /// identifies the pattern, and its description.
-const FORMS: [(&str, &str); 2] = [
+const FORMS: [(&str, &str); 4] = [
     ("^(everybody|", ENTRY),
     ("(ms|s|m|h|d)", "a duration with its unit, such as 2s, 500ms or 24h"),
+    ("(Ki|Mi|Gi|", "a size in whole numbers with its unit, such as 20Gi"),
+    ("[KMGTPE]i|", "a quantity that is not negative, such as 2, 500m or 4Gi"),
 ];
 
 /// Validates `value` against `schema`, and returns an error for each violation.
@@ -67,8 +69,8 @@ impl SchemaValidator {
             }
             return;
         }
-        if schema.get("x-kubernetes-int-or-string") == Some(&Value::Bool(true)) {
-            if !(value.is_string() || value.is_i64() || value.is_u64()) {
+        if schema.get("x-kubernetes-int-or-string") == Some(&Value::Bool(true)) && !value.is_string() {
+            if !(value.is_i64() || value.is_u64()) {
                 self.refuse(field, show(value), "a whole number or a text");
             }
             return;

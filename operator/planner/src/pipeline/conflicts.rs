@@ -16,7 +16,7 @@ use serde::de::DeserializeOwned;
 
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::group::PlannedGroup;
-use crate::kinds::node::{NodeForm, group_config};
+use crate::kinds::node::{GroupOverrides, NodeForm, group_config};
 use crate::kinds::{Context, PlanError};
 use crate::manifest::read_spec;
 use crate::name::{GroupName, NodeName};
@@ -75,8 +75,8 @@ impl Outcomes {
             .extend(groups.into_iter().map(|(name, text)| (name, Err(invalid_spec(text)))));
     }
 
-    /// Checks each member's complete `group.N.ini`, in which the Node's `spec.storage` overrides the Group's settings.
-    /// A conflict stalls the Node if its storage is new or edited, and otherwise the Group.
+    /// Checks each member's complete `group.N.ini`, in which the Node's settings override the Group's.
+    /// A conflict stalls the Node if those settings are new or edited, and otherwise the Group.
     pub(super) fn refuse_storage_conflicts(&mut self, ctx: &Context<'_>) {
         let mut conflicts = vec![];
         for node in self.nodes.values().flatten() {
@@ -85,16 +85,19 @@ impl Outcomes {
                 let Some(Ok(group)) = self.groups.get(&name) else {
                     continue;
                 };
-                let config = group_config(&own.spec.storage, &own.endpoint, group.group.config.clone());
+                let config = group_config(&own.spec, &own.endpoint, group.group.config.clone());
                 if let Err(conflict) = ChainSettings::from(&group.genesis.genesis).check_group(&config) {
                     let before: Option<NodeSpec> = accepted_spec(ctx, &ObjectRef::Node(node.name.clone()));
-                    let is_edited = before.is_none_or(|it| it.storage.unwrap_or_default() != own.spec.storage);
+                    let is_edited = before.is_none_or(|it| {
+                        it.storage.unwrap_or_default() != own.spec.storage
+                            || GroupOverrides::parse(&it.settings) != Ok(own.spec.overrides)
+                    });
                     conflicts.push((node.name.clone(), name, is_edited, conflict));
                 }
             }
         }
         for (node, group, is_edited, conflict) in conflicts {
-            let text = format!("spec.storage of Node {node}, with the settings of Group {group}: {conflict}");
+            let text = format!("spec.settings of Node {node}, with the settings of Group {group}: {conflict}");
             let error = PlanError::stalled(Reason::InvalidSpec, text);
             if is_edited {
                 self.nodes.insert(node, Err(error));

@@ -1,6 +1,5 @@
 //! The desired state of a namespace's shared web console (docs/guides/web-console.md).
 
-use althing_crds::v1alpha1::{ConsoleIngress, ConsoleRoute};
 use althing_types::tokens::{Issuer, Rights, Role, groups_of};
 use serde::{Deserialize, Serialize};
 
@@ -34,8 +33,6 @@ pub struct Console {
     pub client_secret: Option<UserSecret>,
     /// The namespace's local agencies, whose nodes the console reads from.
     pub agencies: Vec<AgencyName>,
-    pub ingress: Option<ConsoleIngress>,
-    pub http_route: Option<ConsoleRoute>,
 }
 
 /// The settings that the console's program starts with.
@@ -54,12 +51,6 @@ pub struct Config {
 }
 
 impl Config {
-    /// Returns the host name in the console's URL.
-    pub fn host(&self) -> &str {
-        let authority = self.url.split_once("://").map_or("", |(_, rest)| rest);
-        authority.split(':').next().unwrap_or_default()
-    }
-
     /// Returns the rights that the console needs at the nodes: to read each group that it shows to somebody.
     pub fn rights(&self) -> Rights {
         Rights {

@@ -34,7 +34,7 @@ impl PodProblem {
         if why.contains("anti-affinity") {
             "the sealers of a group must run apart: add a machine or zone that has none of them, or relax spec.template.sealersApart"
         } else if why.contains("node affinity/selector") {
-            "label a machine for spec.template.nodeSelector, or with its zone for spec.template.sealersApart; else uncordon one, or lower spec.resources"
+            "label a machine for spec.template.nodeSelector or affinity, or with its zone for spec.template.sealersApart; else uncordon one, or lower spec.resources"
         } else {
             "uncordon a machine, make room, or lower spec.resources"
         }

@@ -24,8 +24,8 @@ pub enum SecretLabel {
     User,
     /// The Node that uses the Secret, or its Agency, whose nodes may then all use it.
     UserOrAgency,
-    /// Only the Consortium that has `spec.backup` or `spec.console`. Its backup pods, the nodes that use its target, and
-    /// its console may then use it.
+    /// Only the Consortium whose `spec.backup`, `spec.console` or `spec.template` names the Secret. Its backup pods, its
+    /// console and the nodes that inherit the field may then use it.
     Consortium,
 }
 
@@ -168,6 +168,19 @@ impl UserSecret {
             required_key: Some(CLIENT_SECRET_FILE),
             // The console would otherwise take itself for a public client, which the provider explains poorly.
             blocks_start: true,
+        }
+    }
+
+    /// Describes the Secret `name` as the source of an environment variable. It has no files, and is never mounted.
+    pub(crate) fn variable(name: &str, label: SecretLabel) -> Self {
+        Self {
+            field: "spec.template.secretEnv",
+            name: name.to_owned(),
+            label: Some(label),
+            folder: "",
+            files: &[],
+            required_key: None,
+            blocks_start: false,
         }
     }
 

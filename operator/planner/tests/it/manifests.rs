@@ -247,3 +247,30 @@ proptest::proptest! {
         let _ = read(&[SourceFile { name: "x".into(), text: format!("{GROUP}    {field}: {value}\n") }], &namespace);
     }
 }
+
+#[test]
+fn malformed_durations_and_quantities_are_refused_as_by_the_api_server() {
+    for (field, words) in [
+        ("backup: {schedule: {every: banana}}", "a duration with its unit"),
+        ("storage: {size: huge}", "such as 20Gi"),
+        ("storage: {size: 2Gi, maxSize: 2G}", "at least spec.storage.size"),
+        ("resources: {limits: {cpu: 2, memory: plenty}}", "limits.memory: found"),
+    ] {
+        check(&format!("{NODE}  {field}\n"), &[words]);
+    }
+}
+
+#[test]
+fn system_configuration_takes_exactly_the_keys_of_the_chain() {
+    let with_key = |key: &str| format!("{GROUP}  agreed: {{systemConfig: [{{key: {key}, value: '1', change: 1}}]}}\n");
+    let keys = Vec::from_iter(althing_governance::setting_names());
+    let message = refusal(&with_key("moons"));
+    assert!(message.ends_with(&format!("one of {}", keys.join(", "))), "{message}");
+    for key in keys {
+        let file = SourceFile {
+            name: "x.yaml".into(),
+            text: with_key(key),
+        };
+        read(&[file], &Namespace::new("default").unwrap()).unwrap();
+    }
+}

@@ -203,13 +203,13 @@ fn group_names_a_store_with_more_sealers_than_may_fail() {
 
 #[test]
 fn archive_with_a_retention_is_refused_before_any_restart() {
-    let with_storage = |storage| {
+    let with_settings = |settings| {
         changed(&sample(), "trade", |namespace| {
-            namespace.nodes.get_mut("node-0").unwrap().spec.storage = serde_json::from_value(storage).unwrap();
+            namespace.nodes.get_mut("node-0").unwrap().spec.settings = serde_json::from_value(settings).unwrap();
         })
     };
-    let archive = with_storage(serde_json::json!({"archive": true}));
-    let in_node = with_storage(serde_json::json!({"archive": true, "retention": {"days": 1}}));
+    let archive = with_settings(serde_json::json!({"storage.archive": "true"}));
+    let in_node = with_settings(serde_json::json!({"storage.archive": "true", "retention.days": "1"}));
     let in_group = changed(&archive, "trade", |namespace| {
         let local = namespace
             .groups

@@ -63,7 +63,7 @@ fn changes_wait_while_the_data_key_fails() {
     let all = with_key_backups(&all);
     for (field, value) in [
         ("image", json!("node:2")),
-        ("log", json!({"maxFileSizeMb": 7})),
+        ("settings", json!({"log.max_log_file_size": "7"})),
         (
             "backup",
             json!({"target": {"s3": {"bucket": "ledgers"}, "credentialsSecretName": "s3"}, "encryptionKeySecretName": "key"}),

@@ -13,7 +13,6 @@ use crate::testing::{Fixture, applied};
 pub(super) fn with_console(grants: Value, url: &str) -> Fixture {
     let console = json!({
         "url": url, "provider": {"url": "https://login.bank.example", "clientId": "$(HOME)"}, "grants": grants,
-        "ingress": {"annotations": {"cert-manager.io/cluster-issuer": "bank"}}, "httpRoute": {"gateway": "public"},
     });
     let mut fixture = Fixture::four_agencies();
     let consortium = fixture.manifests.consortiums.values_mut().next().unwrap();
@@ -62,8 +61,6 @@ fn console_gets_tokens_that_read_only_the_granted_groups_and_no_key() {
     let policy: AccessPolicy = serde_json::from_str(files["data"][POLICY_FILE].as_str().unwrap()).unwrap();
     let grant = json!({"claim": "sub", "value": "system:serviceaccount:trade:althing-console", "rights": {"role": "read", "groups": [2]}});
     assert_eq!(json!(policy.tokens.issuers[0].grants), json!([grant]));
-    let route = fixture.child(ChildKind::HttpRoute, NAME).body;
-    assert_eq!(route["spec"]["hostnames"], json!(["ledger.bank.example"]));
 }
 
 #[test]
@@ -75,20 +72,20 @@ fn mistake_removes_the_console_and_nothing_else() {
     assert!(stall(&after).unwrap().starts_with("spec.console.url"));
     let deleted = writes(&after.children(), &live).delete;
     assert!(
-        deleted.len() == 7 && deleted.iter().all(|it| it.name == NAME),
+        deleted.len() == 5 && deleted.iter().all(|it| it.name == NAME),
         "{deleted:?}"
     );
 }
 
 #[test]
-fn foreign_object_gets_no_route_or_role_and_keeps_no_old_grant_in_force() {
+fn foreign_object_gets_no_role_and_keeps_no_old_grant_in_force() {
     let url = "https://ledger.bank.example";
     let mut live = applied(&with_console(auditors_of(&["group-1"]), url).children());
     let after = with_console(auditors_of(&["group-2"]), url);
     let mut foreign = after.child(ChildKind::Service, NAME);
     foreign.body["metadata"] = json!({"name": NAME});
     live.extend(applied(&[foreign]));
-    live.retain(|(kind, _), _| !kind.is_route() && *kind != ChildKind::RoleBinding);
+    live.retain(|(kind, _), _| *kind != ChildKind::RoleBinding);
     let written = writes(&after.children(), &live).apply;
     let written = written
         .iter()

@@ -1,5 +1,6 @@
 //! Children under a platform's demands: assigned ids, both IP families, narrow egress, sealers apart.
 
+use althing_planner::kinds::template::secret_variables;
 use althing_planner::plan::{Peer, PodProblem};
 use serde_json::{Value, json};
 
@@ -83,6 +84,47 @@ fn sealers_are_required_to_stand_apart_only_on_demand() {
             !topology.is_null()
         );
         assert_eq!(affinity["nodeAffinity"][required].is_object(), needs_zone);
+    }
+}
+
+#[test]
+fn affinity_of_a_template_adds_to_the_rules_that_keep_sealers_apart() {
+    let required = "requiredDuringSchedulingIgnoredDuringExecution";
+    let pool = |name| json!({"matchExpressions": [{"key": "pool", "operator": "In", "values": [name]}]});
+    let avoided = json!({"topologyKey": "rack", "labelSelector": {"matchLabels": {"app": "batch"}}});
+    let spread = json!([{"maxSkew": 1, "topologyKey": "rack", "whenUnsatisfiable": "ScheduleAnyway"}]);
+    let fixture = with_template(json!({
+        "sealersApart": "Zones",
+        "affinity": {
+            "nodeAffinity": {required: {"nodeSelectorTerms": [pool("a"), pool("b")]}},
+            "podAntiAffinity": {required: [avoided]},
+        },
+        "topologySpreadConstraints": spread,
+    }));
+    let spec = &pod(&fixture, "node-0")["spec"];
+    assert_eq!(spec["topologySpreadConstraints"], spread);
+    let rules = &spec["affinity"]["podAntiAffinity"][required];
+    assert_eq!(rules[0], avoided);
+    assert_eq!(rules[1]["topologyKey"], "topology.kubernetes.io/zone");
+    let terms = spec["affinity"]["nodeAffinity"][required]["nodeSelectorTerms"].as_array();
+    let keys = |term: &Value| [0, 1].map(|index| term["matchExpressions"][index]["key"].clone());
+    let keys: Vec<_> = terms.unwrap().iter().map(keys).collect();
+    assert_eq!(keys, [["pool", "topology.kubernetes.io/zone"]; 2]);
+}
+
+#[test]
+fn secret_gives_one_variable_and_overrides_none_of_the_operator() {
+    let pod = pod(&with_template(json!({"secretEnv": {"HTTPS_PROXY": "proxy"}})), "node-0");
+    assert!(!pod["spec"]["volumes"].to_string().contains("proxy"));
+    let variables = pod["spec"]["containers"][0]["env"].as_array().unwrap();
+    let source = json!({"secretKeyRef": {"name": "proxy", "key": "HTTPS_PROXY", "optional": true}});
+    let declared = json!({"name": "HTTPS_PROXY", "valueFrom": source});
+    assert!(variables.contains(&declared), "{variables:?}");
+    for variable in variables.iter().filter(|it| **it != declared) {
+        let mut manifests = Fixture::four_agencies().manifests;
+        let template = json!({"secretEnv": {variable["name"].as_str().unwrap(): "proxy"}});
+        manifests.nodes.get_mut("node-0").unwrap().spec.template = serde_json::from_value(template).unwrap();
+        assert!(secret_variables(&manifests, &node("node-0")).is_empty(), "{variable}");
     }
 }
 

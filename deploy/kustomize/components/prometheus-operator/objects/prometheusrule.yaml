@@ -247,7 +247,7 @@ spec:
             severity: warning
           annotations:
             summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} lasts {{ $value | printf \"%.1f\" }} days at the present rate"
-            description: "Raise spec.storage.size of the node, or set spec.storage.retention. See docs/reference/alerts.md#althingdiskrunsout"
+            description: "Raise spec.storage.size of the node, or set retention.days in spec.settings. See docs/reference/alerts.md#althingdiskrunsout"
         - alert: AlthingDiskFull
           expr: max by (namespace, consortium, agency, node) (althing_data_free_bytes / althing_data_size_bytes) < 0.05
           for: 5m

@@ -168,7 +168,7 @@ impl Year {
     /// Something is changed after the backup and forgotten with it; then the manifests are applied again.
     async fn put_store_back(&mut self) -> anyhow::Result<()> {
         let copy = self.cluster.copy_store().await?;
-        let louder = json!({"spec": {"log": {"level": "Debug"}}});
+        let louder = json!({"spec": {"settings": {"log.level": "debug"}}});
         self.world.case.patch("ledgernode/node-4", &louder).await?;
         self.world.case.delete("service/node-3").await?;
         self.world.settles().await?;

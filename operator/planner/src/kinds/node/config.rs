@@ -5,11 +5,12 @@
 
 use std::collections::BTreeSet;
 
-use althing_crds::v1alpha1::{GroupSpec, LogLevel as SpecLogLevel, NodeSpec, NodeStorage};
+use althing_crds::v1alpha1::{GroupSpec, NodeSpec, NodeStorage};
 use althing_types::NodeId;
-use althing_types::config::{GroupConfig, LogLevel, NodeConfig, StorageEngine};
+use althing_types::config::{GroupConfig, NodeConfig, StorageEngine};
 
-use super::settings::node_config;
+use super::settings::{GroupOverrides, node_config};
+use super::validate::OwnNodeSpec;
 use crate::kinds::{Outcome, PlanError, group};
 use crate::plan::{Endpoint, connection_folder};
 
@@ -32,44 +33,32 @@ pub(super) fn partial_config(spec: &NodeSpec) -> Outcome<NodeConfig> {
         config.blacklist.node_ids = node_ids("spec.p2p.deny", &p2p.deny)?;
         config.whitelist = node_ids("spec.p2p.allow", &p2p.allow)?;
     }
-    if let Some(log) = &spec.log {
-        set(&mut config.log.level, log.level.map(log_level));
-        set(&mut config.log.max_file_mb, log.max_file_size_mb);
-        config.log.access_lines_per_minute = log.access_lines_per_minute.and_then(|lines| lines.try_into().ok());
-    }
     Ok(config)
 }
 
-/// Returns a group's configuration for one node, by applying the Node's `spec.storage` to the Group's `config`. The
-/// Node takes precedence, because the Group's settings apply to all local nodes.
-pub fn group_config(storage: &NodeStorage, endpoint: &Endpoint, mut config: GroupConfig) -> GroupConfig {
+/// Returns a group's configuration for one node, by applying the Node's `spec.storage` and `spec.settings` to the Group's
+/// `config`. The Node takes precedence, because the Group's settings apply to all local nodes.
+pub fn group_config(node: &OwnNodeSpec, endpoint: &Endpoint, mut config: GroupConfig) -> GroupConfig {
+    let storage = &node.storage;
     if storage.connection.is_some() {
         connection_folder(storage, endpoint.container.is_some()).clone_into(&mut config.store.connection);
     }
-    with_storage(storage, config)
+    node.overrides.apply(with_storage(storage, config))
 }
 
 /// Returns whether the manifests make a local node an archive node of a group. Invalid settings count as absent.
 pub fn is_archive(node: &NodeSpec, group: Option<&GroupSpec>) -> bool {
     let local = group.and_then(|it| it.local.as_ref());
     let config = local.and_then(|it| group::settings::group_config(&it.settings).ok());
-    with_storage(&node.storage.clone().unwrap_or_default(), config.unwrap_or_default()).archive
+    let overrides = GroupOverrides::parse(&node.settings).unwrap_or_default();
+    overrides.apply(config.unwrap_or_default()).archive
 }
 
 /// Overrides a group's configuration with those fields of a Node's `spec.storage` that do not depend on where the node
 /// runs.
 fn with_storage(storage: &NodeStorage, mut config: GroupConfig) -> GroupConfig {
     set(&mut config.storage, engine(storage));
-    set(&mut config.store.local_blocks, storage.local_blocks);
     set(&mut config.store.restored, storage.restored);
-    set(&mut config.archive, storage.archive);
-    set(&mut config.index_accounts, storage.index_accounts);
-    if let Some(retention) = storage.retention {
-        config.retention = Default::default();
-        config.retention.blocks = retention.blocks.and_then(|blocks| blocks.try_into().ok());
-        config.retention.days = retention.days.and_then(|days| days.try_into().ok());
-        set(&mut config.retention.copies, retention.copies);
-    }
     config
 }
 
@@ -90,16 +79,6 @@ fn engine(storage: &NodeStorage) -> Option<StorageEngine> {
         .iter()
         .find(|(name, _)| name.eq_ignore_ascii_case(wanted));
     found.map(|(_, engine)| *engine)
-}
-
-const fn log_level(level: SpecLogLevel) -> LogLevel {
-    match level {
-        SpecLogLevel::Trace => LogLevel::Trace,
-        SpecLogLevel::Debug => LogLevel::Debug,
-        SpecLogLevel::Info => LogLevel::Info,
-        SpecLogLevel::Warning => LogLevel::Warning,
-        SpecLogLevel::Error => LogLevel::Error,
-    }
 }
 
 fn node_ids(field: &str, list: &[String]) -> Outcome<BTreeSet<NodeId>> {
@@ -140,15 +119,6 @@ mod tests {
         );
     }
 
-    #[test]
-    fn manifest_overrides_only_the_fields_that_it_has() {
-        let mut spec = NodeSpec::of("agency-a");
-        spec.log.get_or_insert_default().max_file_size_mb = Some(7);
-        let mut expected = NodeConfig::default();
-        expected.log.max_file_mb = 7;
-        assert_eq!(partial_config(&spec), Ok(expected));
-    }
-
     /// The API server fills in the schema's defaults and `althing up` does not, so they must equal an absent field.
     #[test]
     fn schema_defaults_equal_those_of_the_node() {
@@ -162,17 +132,9 @@ mod tests {
         for (name, field) in schema.as_object().unwrap() {
             assert!(field.get("default").is_none(), "an external Node would get spec.{name}");
         }
-        let mut spec = NodeSpec::of("agency-a");
-        spec.log = serde_json::from_value(defaults(&schema["log"])).unwrap();
-        assert!(spec.log.as_ref().unwrap().level.is_some());
-        assert_eq!(partial_config(&spec), Ok(NodeConfig::default()));
-
-        let mut storage: NodeStorage = serde_json::from_value(defaults(&schema["storage"])).unwrap();
-        storage.retention = serde_json::from_value(defaults(&schema["storage"]["properties"]["retention"])).unwrap();
+        let storage: NodeStorage = serde_json::from_value(defaults(&schema["storage"])).unwrap();
         assert!(storage.engine.is_some());
-        let mut inherited = GroupConfig::default();
-        inherited.store.local_blocks = 77;
-        assert_eq!(with_storage(&storage, inherited.clone()), inherited);
+        assert_eq!(with_storage(&storage, GroupConfig::default()), GroupConfig::default());
     }
 
     #[test]
@@ -180,8 +142,6 @@ mod tests {
         let spec = schema();
         let settings = althing_types::config::node_settings();
         for (object, field, key) in [
-            ("log", "maxFileSizeMb", ("log", "max_log_file_size")),
-            ("log", "accessLinesPerMinute", ("log", "access_lines_per_minute")),
             ("p2p", "port", ("p2p", "listen_port")),
             ("rpc", "port", ("rpc", "jsonrpc_listen_port")),
             ("channel", "port", ("rpc", "channel_listen_port")),

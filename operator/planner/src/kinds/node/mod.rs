@@ -12,5 +12,5 @@ pub mod validate;
 pub use config::{group_config, is_archive};
 pub use external::{Acceptance, accept};
 pub use plan::{OwnNode, PlannedNode, identity, plan};
-pub use settings::is_setting;
+pub use settings::{GroupOverrides, is_setting};
 pub use validate::{NodeForm, OwnNodeSpec, ValidatedNode, external_id, validate};

@@ -13,7 +13,7 @@ use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::agency::{Orders, PlannedAgency};
 use crate::kinds::certificate::{self, Certificate, DesiredCertificate, Issuer};
 use crate::kinds::key::{self, KeyEvidence};
-use crate::kinds::{Context, Outcome, PlanError, edition, inherited};
+use crate::kinds::{Context, Outcome, PlanError, edition, inherited, template};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{Profile, Role};
 use crate::plan::{Endpoint, Identity, SecretLabel, UserSecret};
@@ -200,10 +200,12 @@ fn account_error(ctx: &Context<'_>, node: &NodeName) -> Option<PlanError> {
     Some(PlanError::pending(Reason::ReferenceMissing, text))
 }
 
-/// Returns the Secrets that a Node names or inherits. Fails if one of them was observed to be unusable.
+/// Returns the Secrets whose files a Node gets. Fails if one of them, or a Secret of its environment, was observed to be
+/// unusable.
 fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> Outcome<Vec<UserSecret>> {
     let secrets = target::node_secrets(ctx.manifests, node, is_in_container);
-    for secret in &secrets {
+    let variables = template::secret_variables(ctx.manifests, node);
+    for secret in secrets.iter().chain(variables.values()) {
         let key = (ObjectRef::Node(node.clone()), secret.clone());
         if let Some(fault) = ctx.observed.secret_faults.get(&key) {
             let text = match secret.label {

@@ -8,6 +8,7 @@ use althing_types::NodeId;
 use althing_types::config::{NodeConfig, PeerAddress};
 
 use super::config::partial_config;
+use super::settings::GroupOverrides;
 use crate::backup::target;
 use crate::kinds::certificate::Certificate;
 use crate::kinds::{Outcome, PlanError, template};
@@ -51,6 +52,8 @@ pub struct OwnNodeSpec {
     pub config: NodeConfig,
     /// The Node's `spec.storage`, which overrides the `[storage]` settings of each of its groups.
     pub storage: NodeStorage,
+    /// The keys of `group.N.ini` in the Node's `spec.settings`.
+    pub overrides: GroupOverrides,
     /// The image and resources of the node's container, used where nodes run in containers.
     pub container: Container,
 }
@@ -93,6 +96,7 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
                 advertise: address("spec.p2p.advertise", p2p.advertise.as_deref())?,
                 config: partial_config(spec)?,
                 storage: spec.storage.clone().unwrap_or_default(),
+                overrides: GroupOverrides::parse(&spec.settings)?,
                 container: container(spec)?,
             }))
         }

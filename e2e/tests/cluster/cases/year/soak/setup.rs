@@ -94,7 +94,7 @@ async fn configure_node(case: &Case, node: &str, spec: &mut Value) -> anyhow::Re
         spec["storage"] = stores::storage(node);
     }
     if PRUNING_NODES.contains(&node) {
-        spec["storage"] = json!({"retention": {"blocks": RETAINED_BLOCKS}});
+        spec["settings"]["retention.blocks"] = json!(RETAINED_BLOCKS.to_string());
     }
     if !["bank-0", "exporter-0"].contains(&node) {
         spec["backup"] = json!({"disabled": true});
