@@ -38,6 +38,7 @@
 #   scripts/setup.sh helm3     the Helm before the current one
 #   scripts/setup.sh gitops    the controller of the GitOps cases
 #   scripts/setup.sh cert-manager  cert-manager's controllers, for a case of disaster recovery
+#   scripts/setup.sh traefik   the Gateway behind which a company's nodes share one address
 #   scripts/setup.sh scale     what plays thousands of pods
 #   scripts/setup.sh book      mdBook, and Mermaid for its diagrams, for make book
 #   scripts/setup.sh java-older  every SDK in e2e/clients/java/sdks
@@ -387,6 +388,7 @@ for part in "$@"; do
     mongodb) step 'MongoDB' conda_program mongodb mongod mongos ;;
     vault) step 'Vault' conda_program vault vault ;;
     seaweedfs) step 'SeaweedFS' conda_program seaweedfs weed ;;
+    traefik) step 'Traefik' conda_program traefik traefik ;;
     azurite) step 'npm packages (Azurite)' npm_packages azurite ;;
     fake-gcs) step 'fake-gcs-server (the first time takes some minutes)' fake_gcs ;;
     faketime) step 'libfaketime' debian_packages faketime ;;

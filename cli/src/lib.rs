@@ -39,6 +39,7 @@
 //! - `group_arg` resolves a group that is given by its name or its number, and `node_arg` a node. `lifetime` parses `--expires-in`.
 //! - `metrics` parses a node's metrics, and `yaml_text` edits YAML while preserving its comments.
 //! - `phrase` computes and parses the fingerprints that agencies compare by telephone.
+//! - `peer_probe` finds out which node answers at a peer address.
 //! - `key_file` reads and writes private keys, and `paths` finds the state directory and manifest files.
 
 // The test fixtures are also compiled into the programs, so they refer to this crate by its name.
@@ -67,6 +68,7 @@ pub mod metrics;
 pub mod node_arg;
 mod outcome;
 pub mod paths;
+pub mod peer_probe;
 pub mod phrase;
 pub mod privacy;
 pub mod recover;

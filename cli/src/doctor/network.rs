@@ -74,7 +74,8 @@ fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
         ),
         "self_signed" => (
             "the peer's certificate is self-signed",
-            "have the peer's certificate issued by its agency",
+            "if the peer is behind a proxy, this may be the proxy's own certificate: its agency must pass TLS through for the advertised \
+             name. Otherwise have the peer's certificate issued by its agency",
         ),
         "blacklisted" => (
             "the peer is on this node's blacklist",
@@ -103,7 +104,7 @@ fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
         "limit" => (
             "a limit is reached, on the number of peers or of simultaneous handshakes",
             "if the log names the limit on peers and you need more peers, raise p2p.max_nodes_limit in the Node's spec.settings; otherwise \
-             find out what connects from the address in the log",
+             find out what connects from the address in the log, or through your proxy if the address is the proxy's",
         ),
         "penalty" => (
             "the peer sent malformed or false messages, and was kept out for a while",

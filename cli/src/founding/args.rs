@@ -132,6 +132,10 @@ pub(super) struct NodeArgs {
     /// only within this cluster or machine]
     #[arg(long, value_name = "HOST")]
     pub(super) advertise: Option<String>,
+    /// On a cluster, create no load balancer for each node: your own Gateway or ingress controller passes TLS for each
+    /// advertised name through to the Service NODE-p2p. The advertised port then defaults to 443
+    #[arg(long, requires = "advertise")]
+    pub(super) passthrough: bool,
     /// The size of each node's volume on a cluster, such as 100Gi
     #[arg(long, value_name = "SIZE")]
     pub(super) storage: Option<String>,

@@ -32,6 +32,7 @@ pub(crate) fn letter(text: &str) -> anyhow::Result<()> {
                 nodes: NodeArgs {
                     nodes: None,
                     advertise: None,
+                    passthrough: false,
                     storage: None,
                 },
                 out: None,

@@ -1,6 +1,8 @@
 //! Generates the manifests of a new consortium for `init`, and those of an agency and its nodes for `init` and `join`.
 //! This module performs no I/O.
 
+use std::net::IpAddr;
+
 use althing_planner::name::{AgencyName, NodeName};
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
@@ -13,6 +15,8 @@ use crate::status::Platform;
 pub(super) const FIRST_GROUP: &str = "group-1";
 /// The number of sealers that the default node counts aim for. With fewer, a single failure stops a group.
 const SEALERS_WANTED: usize = 4;
+/// The port on which Gateways and ingress controllers usually accept TLS.
+const PASSTHROUGH_PORT: u16 = 443;
 const DAY_SECONDS: i64 = 86_400;
 
 const CONSORTIUM: &str = "The chain. This namespace is its registrar: it keeps the chain key, which gives no vote.\n\
@@ -91,8 +95,8 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
     Ok(folder)
 }
 
-/// Checks that `--nodes`, `--advertise` and `--storage` match the Nodes that are already in the folder. A repeated
-/// command keeps those Nodes, so different options would otherwise be silently ignored.
+/// Checks that `--nodes`, `--advertise`, `--passthrough` and `--storage` match the Nodes that are already in the folder.
+/// A repeated command keeps those Nodes, so different options would otherwise be silently ignored.
 pub(super) fn check_node_options(
     folder: &Folder,
     agencies: &[AgencyName],
@@ -122,9 +126,10 @@ pub(super) fn check_node_options(
             siblings.join(", ")
         );
         if let Some(advertise) = &args.advertise {
-            let wanted = p2p(advertise, &NodeName::new(name)?, index, ground)?;
+            let wanted = p2p(advertise, args.passthrough, &NodeName::new(name)?, index, ground)?;
+            let has_unwanted_balancer = args.passthrough && spec["p2p"]["service"]["type"] == "LoadBalancer";
             ensure!(
-                spec["p2p"]["advertise"] == wanted["advertise"],
+                spec["p2p"]["advertise"] == wanted["advertise"] && !has_unwanted_balancer,
                 "--advertise differs from the folder, whose Nodes stay as they are; set spec.p2p of Node/{name} in {file} to {wanted}, and repeat this command"
             );
         }
@@ -178,7 +183,7 @@ pub(super) fn add_agency(
         let p2p = args
             .advertise
             .as_deref()
-            .map(|it| p2p(it, name, placed + index, ground));
+            .map(|it| p2p(it, args.passthrough, name, placed + index, ground));
         let storage = args.storage.as_ref().map(|size| json!({"size": size}));
         let spec = json!({"agency": agency, "p2p": p2p.transpose()?, "storage": storage});
         folder.add("nodes.yaml", NODE, ("Node", name.as_str()), spec)?;
@@ -186,9 +191,15 @@ pub(super) fn add_agency(
     Ok(names)
 }
 
-/// Builds a Node's `spec.p2p` from the value of `--advertise`. On a cluster each node gets its own load balancer. On a
-/// machine, `index` is added to the port.
-fn p2p(advertise: &str, node: &NodeName, index: usize, (platform, first_port): Ground) -> anyhow::Result<Value> {
+/// Builds a Node's `spec.p2p` from the values of `--advertise` and `--passthrough`. On a cluster each node gets its own
+/// load balancer, unless it is behind the user's proxy. On a machine, `index` is added to the port.
+fn p2p(
+    advertise: &str,
+    passthrough: bool,
+    node: &NodeName,
+    index: usize,
+    (platform, first_port): Ground,
+) -> anyhow::Result<Value> {
     let (host, port) = match advertise.rsplit_once(':') {
         Some((host, port)) if !advertise.ends_with(']') => {
             let port = port.parse::<u16>();
@@ -197,14 +208,27 @@ fn p2p(advertise: &str, node: &NodeName, index: usize, (platform, first_port): G
                 port.with_context(|| format!("--advertise {advertise}: accepted are HOST and HOST:PORT"))?,
             )
         }
+        _ if passthrough => (advertise, PASSTHROUGH_PORT),
         _ => (advertise, first_port),
     };
     let address = |port: usize| format!("{}:{port}", host.replace("{node}", node.as_str()));
     let port = usize::from(port);
     Ok(match platform {
         Platform::Machine => {
+            ensure!(
+                !passthrough,
+                "--passthrough is for clusters; on a machine, the nodes share one host with a port each, so leave it out"
+            );
             let listen = if host.starts_with('[') { "::" } else { "0.0.0.0" };
             json!({"listen": listen, "port": port + index, "advertise": address(port + index)})
+        }
+        Platform::Cluster if passthrough => {
+            let is_ip_address = host.trim_matches(['[', ']']).parse::<IpAddr>().is_ok();
+            ensure!(
+                !is_ip_address && (index == 0 || host.contains("{node}")),
+                "--advertise {advertise}: with --passthrough each node needs its own DNS name, such as {{node}}.bank.example"
+            );
+            json!({"advertise": address(port)})
         }
         Platform::Cluster => {
             ensure!(
@@ -214,4 +238,33 @@ fn p2p(advertise: &str, node: &NodeName, index: usize, (platform, first_port): G
             json!({"service": {"type": "LoadBalancer"}, "port": port, "advertise": address(port)})
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn behind_a_proxy(advertise: &str, index: usize, platform: Platform) -> anyhow::Result<Value> {
+        p2p(advertise, true, &NodeName::new("node-1")?, index, (platform, 30_300))
+    }
+
+    #[test]
+    fn node_behind_a_proxy_keeps_its_port_and_gets_no_load_balancer() {
+        for (advertise, address) in [
+            ("{node}.bank.example", "node-1.bank.example:443"),
+            ("{node}.bank.example:8443", "node-1.bank.example:8443"),
+        ] {
+            let found = behind_a_proxy(advertise, 1, Platform::Cluster).unwrap();
+            assert_eq!(found, json!({"advertise": address}));
+        }
+    }
+
+    #[test]
+    fn address_that_a_proxy_cannot_route_is_refused() {
+        for (advertise, index) in [("bank.example", 1), ("192.0.2.7", 0), ("[2001:db8::7]:443", 0)] {
+            let error = behind_a_proxy(advertise, index, Platform::Cluster).unwrap_err();
+            assert!(error.to_string().contains("its own DNS name"), "{error}");
+        }
+        assert!(behind_a_proxy("{node}.bank.example", 0, Platform::Machine).is_err());
+    }
 }

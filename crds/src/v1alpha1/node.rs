@@ -206,7 +206,8 @@ pub struct NodeP2p {
     /// The Service through which other agencies reach the node. Ignored by `althing up`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<PeerService>,
-    /// The `host:port` other agencies dial. Defaults to the Service's own address.
+    /// The `host:port` other agencies dial. Defaults to the Service's own address. They send the host as the TLS server
+    /// name (SNI), so nodes with different names can share one proxy that passes TLS through.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(
         length(min = 3, max = 261),

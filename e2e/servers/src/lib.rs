@@ -31,6 +31,7 @@ use tempfile::TempDir;
 
 pub use azurite::Azurite;
 pub use gcs::Gcs;
+pub use process::program;
 use process::{Process, output};
 pub use s3::S3;
 pub use soft_hsm::{HsmFault, SoftHsm};

@@ -140,8 +140,8 @@ pub(crate) fn free_port() -> anyhow::Result<u16> {
     free.context("no free port from 14000 to 20000")
 }
 
-/// A program that `scripts/setup.sh PACKAGE` has installed, or else the one on the path.
-pub(crate) fn program(package: &str, name: &str) -> anyhow::Result<PathBuf> {
+/// Returns the path of a program that `scripts/setup.sh PACKAGE` has installed, or else of the one on the path.
+pub fn program(package: &str, name: &str) -> anyhow::Result<PathBuf> {
     let home = || std::env::home_dir().unwrap_or_default().join(".cache/althing");
     let cache = std::env::var_os("ALTHING_CACHE").map_or_else(home, PathBuf::from);
     let path = std::env::var_os("PATH").unwrap_or_default();

@@ -13,6 +13,7 @@ use kube::core::GroupVersionKind;
 use kube::{Api, Client, Resource, ResourceExt};
 use serde_json::json;
 use tokio::process::Command;
+use tokio::sync::Mutex;
 
 use super::down::down;
 use super::layout::KUBECONFIG_VARIABLE;
@@ -33,6 +34,9 @@ const REMOVAL: Duration = Duration::from_secs(420);
 const LONGEST: usize = 44;
 /// On each namespace of a case, with the name of its first.
 const CASE_LABEL: &str = "althing.dev/e2e-case";
+
+/// Held by the case that has the second cluster. Starting that cluster removes any other of its name.
+static SECOND_TURN: Mutex<()> = Mutex::const_new(());
 
 /// One case on a cluster.
 ///
@@ -137,6 +141,7 @@ impl Case {
     /// Starts a second cluster of this machine, which shares nothing with the first one but the wires, and does something there as
     /// the same case. The cluster is gone when this returns.
     pub async fn on_a_second_cluster<T>(&self, work: impl AsyncFnOnce(Self) -> anyhow::Result<T>) -> anyhow::Result<T> {
+        let _turn = SECOND_TURN.lock().await;
         let progress = |line: &str| eprintln!("    second cluster: {line}");
         let first = self.target.cluster();
         let first = first.context("a second cluster is wired to one of this machine; unset ALTHING_E2E_KUBECONFIG")?;

@@ -46,11 +46,8 @@ impl Config {
 pub struct Limits {
     /// The maximum number of connected peers.
     pub peers: usize,
-    /// The maximum number of inbound handshakes in progress at once.
+    /// The maximum number of inbound handshakes in progress at once. A further one evicts one of them.
     pub handshakes: usize,
-    /// The maximum number of inbound handshakes in progress from one IP address, so that a single host cannot use them
-    /// all.
-    pub handshakes_per_address: usize,
     /// The maximum payload of a frame in bytes, for receiving components (modules) that have no entry in
     /// `module_payload_bytes`. The default has room for a block of 4 MiB with its proof.
     pub payload_bytes: usize,
@@ -78,7 +75,6 @@ impl Default for Limits {
         Self {
             peers: 256,
             handshakes: 128,
-            handshakes_per_address: 32,
             payload_bytes: 8 << 20,
             module_payload_bytes: BTreeMap::new(),
             queue_frames: 8_192,

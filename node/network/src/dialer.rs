@@ -167,7 +167,7 @@ async fn dial_name(context: &Arc<NetworkContext>, peer: &DialTarget, lane: Lane)
     };
     let mut why = "its name has no address".to_owned();
     for address in addresses {
-        match dial(context, address, peer.node_id, lane).await {
+        match dial(context, peer, address, lane).await {
             Ok(DialOutcome::Connected(node_id)) => {
                 context.metrics.dials_ok.inc();
                 return DialRound::Known(node_id);
@@ -184,7 +184,8 @@ async fn dial_name(context: &Arc<NetworkContext>, peer: &DialTarget, lane: Lane)
     DialRound::Failed(why)
 }
 
-async fn resolve(name: &str, timeout: Duration) -> std::io::Result<Vec<SocketAddr>> {
+/// Resolves a `host:port` to the addresses that may be dialled.
+pub(crate) async fn resolve(name: &str, timeout: Duration) -> std::io::Result<Vec<SocketAddr>> {
     let resolved = tokio::time::timeout(timeout, tokio::net::lookup_host(name)).await??;
     resolved.take(MAX_ADDRESSES).map(check_address).collect()
 }

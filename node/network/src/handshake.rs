@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use althing_types::NodeId;
 use bytes::BytesMut;
-use rustls::pki_types::ServerName;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
@@ -21,6 +20,7 @@ use crate::context::{NetworkContext, unix_ms};
 use crate::frame::{CONTROL_GROUP, CONTROL_PAYLOAD_BYTES, Frame, control, take_frame};
 use crate::hello::{Hello, decode_refusal, encode_refusal};
 use crate::refusal::{Direction, Refusal, RefusalReason};
+use crate::settings::DialTarget;
 use crate::table::Admission;
 use crate::tls::{self, Credentials, HandshakeFailure, VerifiedPeer, Verifier};
 
@@ -207,12 +207,12 @@ async fn admit_inbound<S: Stream + 'static>(
     Ok(())
 }
 
-/// Connects to `address` and performs the handshake for one of the peer's two connections (consensus or bulk data). If
-/// `expected` is given, the peer must have that nodeID.
+/// Connects to `address`, one of the IP addresses of `target`, and performs the handshake for one of the peer's two
+/// connections (consensus or bulk data).
 pub(crate) async fn dial(
     context: &Arc<NetworkContext>,
+    target: &DialTarget,
     address: SocketAddr,
-    expected: Option<NodeId>,
     lane: Lane,
 ) -> Result<DialOutcome, HandshakeFailure> {
     let timeout = context.config.timing.handshake;
@@ -220,7 +220,7 @@ pub(crate) async fn dial(
     let tcp = tokio::time::timeout(timeout, TcpStream::connect(address)).await;
     let tcp = tcp.map_err(|_| late("TCP connection"))?.map_err(lost)?;
     let attempt = HandshakeAttempt::new(context, address, Direction::Outbound);
-    tokio::time::timeout(timeout, handshake_outbound(&attempt, tcp, expected, lane))
+    tokio::time::timeout(timeout, handshake_outbound(&attempt, tcp, target, lane))
         .await
         .map_err(|_| late("handshake"))?
 }
@@ -228,14 +228,12 @@ pub(crate) async fn dial(
 async fn handshake_outbound(
     attempt: &HandshakeAttempt,
     tcp: TcpStream,
-    expected: Option<NodeId>,
+    target: &DialTarget,
     lane: Lane,
 ) -> Result<DialOutcome, HandshakeFailure> {
     tcp.set_nodelay(true).map_err(lost)?;
-    let (config, verifier) = tls::client(&attempt.credentials, expected).map_err(lost)?;
-    // rustls requires a server name, but it is never sent or compared: peers are identified by their keys, and may be
-    // dialled by IP address.
-    let name = ServerName::try_from("peer.althing.dev").map_err(lost)?;
+    let (config, verifier) = tls::client(&attempt.credentials, target.node_id).map_err(lost)?;
+    let name = tls::server_name(&target.address, attempt.address);
     let mut stream = TlsConnector::from(config)
         .connect(name, tcp)
         .await

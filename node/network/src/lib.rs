@@ -16,7 +16,8 @@
 //!
 //! # Invariants
 //!
-//! - A peer is identified by its public key, the *nodeID*, and never by a name or an address.
+//! - A peer is identified by its public key, the *nodeID*, and never by a name or an address. Behind a proxy, many
+//!   peers share one address in both directions, so nobody is refused because of an address.
 //! - Every peer passes [`verify_peer`], and every client with a certificate passes [`verify_client`].
 //! - Reading from a peer never waits for a module, and sending never waits for a peer. Full queues drop frames.
 //! - Everything that a peer can cause to grow is bounded; see [`Limits`].
@@ -26,7 +27,8 @@
 //! - `handle` and `api` are the public interface. `config` holds the fixed configuration, and `settings` the reloadable
 //!   part.
 //! - `dialer` and `listener` open TCP connections, and `handshake` authenticates them with `tls` and `hello`. `edition`
-//!   selects the standard or the SM algorithms.
+//!   selects the standard or the SM algorithms. `probe` finds out which node answers at an address, without connecting as
+//!   a peer.
 //! - `verify` and `agency` check certificates against the roots in `trust` and the blacklist and whitelist in `lists`.
 //!   `refusal` has the reasons for rejecting a peer, and `certificate_update` renews certificates on an open
 //!   connection.
@@ -66,6 +68,7 @@ mod listener;
 mod metrics;
 mod non_members;
 mod outgoing;
+mod probe;
 mod queue;
 mod routes;
 mod table;
@@ -82,6 +85,7 @@ pub use handle::{Network, NetworkHandle, ReloadOutcome, StartError};
 pub use hello::PEER_PROTOCOLS;
 pub use inbox::Inbox;
 pub use lists::{Lists, Serial};
+pub use probe::presented_node_id;
 pub use refusal::{Direction, Refusal, RefusalReason, RefusalRecord};
 pub use routes::Listener;
 pub use rustls::pki_types::CertificateDer;

@@ -1,4 +1,4 @@
-//! Accepts inbound TCP connections, and limits the number of concurrent handshakes in total and per IP address.
+//! Accepts inbound TCP connections, and limits the number of concurrent handshakes.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use rand::seq::IteratorRandom as _;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_util::sync::CancellationToken;
 
@@ -16,43 +17,46 @@ use crate::refusal::{Direction, Refusal, RefusalReason};
 /// The pause after `accept` fails, for example for lack of file descriptors, so that the system can recover.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// The inbound handshakes in progress, oldest first, each with its remote address and a token that cancels it.
+/// The inbound handshakes in progress, each with its remote address and a token that cancels it.
 #[derive(Debug, Default)]
 struct PendingHandshakes(Mutex<Vec<(IpAddr, Arc<CancellationToken>)>>);
 
 /// One of the limited number of places for concurrent inbound handshakes. Dropping it frees the place.
 struct Slot {
     pending: Arc<PendingHandshakes>,
-    /// Cancelled when this handshake is evicted to make room for one from another IP address.
+    /// Cancelled when this handshake is evicted to make room for a new one.
     displaced: Arc<CancellationToken>,
 }
 
 impl PendingHandshakes {
-    /// Reserves a handshake slot for `address`, or returns `None` if a limit forbids it.
+    /// Reserves one of `max` handshake slots for `address`. When all are taken, a random handshake of the address with
+    /// the most is evicted, so that a few addresses cannot keep other peers out.
     ///
-    /// When all slots are taken, the address with the most handshakes loses its oldest to an address with fewer, so
-    /// that a few addresses cannot keep other peers out.
-    fn enter(self: &Arc<Self>, address: IpAddr, max: usize, max_per_address: usize) -> Option<Slot> {
+    /// A new connection is never refused. Behind a proxy, all peers have the same address, and one of them could
+    /// otherwise hold every slot with idle connections. The choice is random because a fast enough flood would make
+    /// every genuine handshake the oldest before it ends.
+    fn enter(self: &Arc<Self>, address: IpAddr, max: usize) -> Slot {
         let mut pending = self.0.lock();
-        let mut counts: HashMap<IpAddr, usize> = HashMap::new();
-        for (address, _) in pending.iter() {
-            *counts.entry(*address).or_default() += 1;
-        }
-        let same = counts.get(&address).copied().unwrap_or(0);
-        if same >= max_per_address {
-            return None;
-        }
         if pending.len() >= max {
-            let most = counts.values().max().filter(|most| **most > same)?;
-            let oldest = pending.iter().position(|(other, _)| counts.get(other) == Some(most))?;
-            pending.remove(oldest).1.cancel();
+            let mut counts = HashMap::from([(address, 1_usize)]);
+            for (other, _) in pending.iter() {
+                *counts.entry(*other).or_default() += 1;
+            }
+            let most = counts.values().max();
+            let candidates = pending
+                .iter()
+                .enumerate()
+                .filter(|(_, (other, _))| counts.get(other) == most);
+            if let Some((index, _)) = candidates.choose(&mut rand::rng()) {
+                pending.swap_remove(index).1.cancel();
+            }
         }
         let displaced = Arc::new(CancellationToken::new());
         pending.push((address, Arc::clone(&displaced)));
-        Some(Slot {
+        Slot {
             pending: Arc::clone(self),
             displaced,
-        })
+        }
     }
 }
 
@@ -86,19 +90,7 @@ pub(crate) async fn run(context: Arc<NetworkContext>, listener: TcpListener) {
 }
 
 fn enter(context: &Arc<NetworkContext>, pending: &Arc<PendingHandshakes>, tcp: TcpStream, address: SocketAddr) {
-    let limits = &context.config.limits;
-    let Some(slot) = pending.enter(address.ip(), limits.handshakes, limits.handshakes_per_address) else {
-        let detail = format!(
-            "more than {} handshakes at once, or {} from this address",
-            limits.handshakes, limits.handshakes_per_address
-        );
-        context.refuse(
-            &Refusal::new(RefusalReason::Limit, detail),
-            address.ip(),
-            Direction::Inbound,
-        );
-        return;
-    };
+    let slot = pending.enter(address.ip(), context.config.limits.handshakes);
     if let Err(error) = tcp.set_nodelay(true) {
         tracing::debug!(%address, %error, "inbound connection lost");
         return;
@@ -120,30 +112,34 @@ fn enter(context: &Arc<NetworkContext>, pending: &Arc<PendingHandshakes>, tcp: T
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
-    #[test]
-    fn handshakes_are_bounded_in_all_and_by_address() {
+    /// Starts a handshake from each of `hosts` in turn, and returns which of them were evicted.
+    fn evicted<const N: usize>(hosts: [u8; N], max: usize) -> [bool; N] {
         let pending = Arc::new(PendingHandshakes::default());
-        let [first, second] = [IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2])];
-        let held = pending.enter(first, 2, 1).unwrap();
-        assert!(pending.enter(first, 2, 1).is_none());
-        let other = pending.enter(second, 2, 1).unwrap();
-        assert!(pending.enter(second, 2, 2).is_none(), "nobody has more than it");
+        let held = hosts.map(|host| pending.enter(IpAddr::from([10, 0, 0, host]), max));
+        assert_eq!(pending.0.lock().len(), max.min(N));
+        let evicted = held.each_ref().map(|slot| slot.displaced.is_cancelled());
         drop(held);
-        let again = pending.enter(first, 2, 1);
-        assert!(again.is_some());
-        drop((other, again));
         assert!(pending.0.lock().is_empty());
+        evicted
     }
 
     #[test]
-    fn newcomer_displaces_a_handshake_when_all_places_are_taken() {
-        let pending = Arc::new(PendingHandshakes::default());
-        let enter = |host| pending.enter(IpAddr::from([10, 0, 0, host]), 4, 3);
-        let held = [1, 2, 2, 2, 3].map(|host| enter(host).unwrap());
-        let displaced = held.each_ref().map(|slot| slot.displaced.is_cancelled());
-        assert_eq!(displaced, [false, true, false, false, false]);
-        assert_eq!(pending.0.lock().len(), 4);
+    fn address_with_the_most_handshakes_loses_one_when_all_slots_are_taken() {
+        assert_eq!(evicted([1, 2, 2, 3], 4), [false; 4]);
+        assert!(matches!(
+            evicted([1, 2, 2, 3], 3),
+            [false, true, false, false] | [false, false, true, false]
+        ));
+        assert_eq!(evicted([1, 2, 2], 2), [false, true, false], "the newcomer counts");
+    }
+
+    #[test]
+    fn any_handshake_of_a_shared_address_can_outlast_a_newcomer() {
+        let outcomes: BTreeSet<_> = (0..200).map(|_| evicted([1, 1, 1], 2)).collect();
+        assert_eq!(outcomes, BTreeSet::from([[true, false, false], [false, true, false]]));
     }
 }

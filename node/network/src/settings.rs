@@ -51,7 +51,8 @@ impl fmt::Debug for PemText {
 /// Where to dial a peer: a host name or address with a port, resolved again on every dial.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct DialTarget {
-    /// The peer's host name or IP address with its port, such as `10.0.0.1:30300` or `[::1]:30300`.
+    /// The peer's host name or IP address with its port, such as `10.0.0.1:30300` or `[::1]:30300`. A host name
+    /// is also sent as the TLS server name (SNI).
     pub address: String,
     /// The nodeID that the peer at this address must have. `None` accepts any node that the blacklist and whitelist
     /// allow.

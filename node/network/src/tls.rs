@@ -4,6 +4,7 @@
 //! Each handshake gets its own verifier, which keeps the peer's identity or the exact reason for refusing it, because
 //! rustls cannot return either to the caller.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use althing_crypto::{CertifiedKey as Certified, is_signature_in_der};
@@ -380,9 +381,19 @@ pub(crate) fn client(
             &credentials.certified_outbound,
         ))));
     config.resumption = Resumption::disabled();
-    config.enable_sni = false;
     config.enable_early_data = false;
     Ok((Arc::new(config), verifier))
+}
+
+/// Returns the server name (SNI) to send to the peer at `host_and_port`, which has resolved to `resolved`.
+///
+/// The name only lets a proxy choose among the nodes behind it, and is never compared with a certificate. If the host
+/// is not a DNS name, the result is an IP address, for which rustls sends no name.
+pub(crate) fn server_name(host_and_port: &str, resolved: SocketAddr) -> ServerName<'static> {
+    let name = host_and_port
+        .rsplit_once(':')
+        .and_then(|(host, _)| ServerName::try_from(host.to_owned()).ok());
+    name.unwrap_or_else(|| resolved.ip().into())
 }
 
 /// The reason why a handshake with a peer failed.

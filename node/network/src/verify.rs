@@ -489,7 +489,7 @@ fn key_of(leaf: &X509Certificate<'_>) -> Option<CertifiedKey> {
 
 /// Returns the nodeID of a certificate: the coordinates X‖Y of its public key. Fails unless the key is an uncompressed
 /// point on `curve`.
-fn node_id_of(leaf: &X509Certificate<'_>, curve: Curve) -> Result<NodeId, Refusal> {
+pub(crate) fn node_id_of(leaf: &X509Certificate<'_>, curve: Curve) -> Result<NodeId, Refusal> {
     let subject = leaf.subject().to_string();
     let found = key_of(leaf);
     let refuse = |reason, what: String| Refusal::new(reason, format!("the key of {subject:?} {what}"));

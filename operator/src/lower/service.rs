@@ -54,8 +54,8 @@ pub(super) fn clients(node: &NodeContext<'_>) -> Child {
 /// Builds the Service through which peers in other clusters reach the node, or returns `None` if the manifest requests
 /// none.
 ///
-/// A load balancer uses the traffic policy `Local` to preserve the peers' IP addresses, by which the node limits
-/// handshakes. A node port cannot use it, because peers connect to a fixed machine and the pod may run on any.
+/// A load balancer uses the traffic policy `Local` to preserve the peers' IP addresses, by which the node shares
+/// out its handshake slots. A node port cannot use it, because peers connect to a fixed machine and the pod may run on any.
 pub(super) fn external(node: &NodeContext<'_>) -> Option<Child> {
     let wanted = node.spec.p2p.as_ref()?.service.as_ref()?;
     let (kind, traffic) = match wanted.type_? {

@@ -23,19 +23,26 @@ pub(crate) async fn founded(case: &Case) -> anyhow::Result<Vec<Home>> {
     )
     .await?;
     let b = Home::new(case, Edition::Standard, ("agency-b", &["node-3"]), Reach::Names).await?;
+    found((&a, &[]), (&b, &[])).await?;
+    Ok(vec![a, b])
+}
+
+/// Runs the five commands with which agency A and agency B found group-1. Each comes with further options for its `init`
+/// or `join`.
+pub(crate) async fn found((a, init): (&Home, &[&str]), (b, join): (&Home, &[&str])) -> anyhow::Result<()> {
     let file = |name: &str| a.inbox().join(name).display().to_string();
     let [invitation, application, welcome] = ["invitation", "application", "welcome"].map(file);
+    let [a_nodes, b_nodes] = [a, b].map(|home| format!("--nodes={}", home.nodes().join(",")));
+    types(a, &[&["init", "trade", "--agency=agency-a", &a_nodes], init].concat()).await?;
+    types(a, &["invite", "agency-b", "--out", &invitation]).await?;
     types(
-        &a,
-        &["init", "trade", "--agency=agency-a", "--nodes=node-0,node-1,node-2"],
+        b,
+        &[&["join", &invitation, &b_nodes, "--out", &application], join].concat(),
     )
     .await?;
-    types(&a, &["invite", "agency-b", "--out", &invitation]).await?;
-    types(&b, &["join", &invitation, "--nodes=node-3", "--out", &application]).await?;
     let phrase = std::fs::read_to_string(b.folder().join("application-phrase.txt"))?;
-    types(&a, &["admit", &application, "--phrase", &phrase, "--out", &welcome]).await?;
+    types(a, &["admit", &application, "--phrase", &phrase, "--out", &welcome]).await?;
     let phrase = std::fs::read_to_string(a.folder().join("phrase.txt"))?;
-    types(&b, &["accept", &welcome, "--phrase", &phrase]).await?;
-    a.is_ready("Group", &["group-1"]).await?;
-    Ok(vec![a, b])
+    types(b, &["accept", &welcome, "--phrase", &phrase]).await?;
+    a.is_ready("Group", &["group-1"]).await
 }

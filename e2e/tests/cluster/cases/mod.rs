@@ -35,6 +35,7 @@ mod mistakes;
 mod moving_state;
 mod neighbours;
 mod outages;
+mod passthrough;
 mod placement;
 mod platform;
 mod points;
@@ -188,6 +189,8 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(placement::node_runs_with_the_ids_that_openshift_assigns),
         case!(placement::sealers_wait_for_a_machine_and_work_with_narrow_egress),
         case!(platform::node_runs_when_policies_demand_labels),
+        // Far from the other case with a second cluster, for which it would wait.
+        case!(passthrough::two_clusters_found_a_ledger_behind_one_address_each),
         case!(tokens::pod_reads_with_its_projected_token),
         case!(workload_identity::node_backs_up_with_a_role_and_its_projected_token),
         case!(tenants::foreign_objects_are_refused_until_they_consent),

@@ -285,18 +285,15 @@ async fn full_table_evicts_its_lowest_rank_for_a_higher_one() {
 }
 
 #[tokio::test]
-async fn no_more_handshakes_at_once_than_configured_are_let_in() {
+async fn idle_handshakes_from_a_shared_address_keep_no_peer_out() {
     let (root, a, b) = parties();
     let mut small = config();
-    small.limits.handshakes_per_address = 2;
+    small.limits.handshakes = 2;
     let node = start_with(small, settings(&a, &root, &[])).await;
     let open = || tokio::net::TcpStream::connect(node.local_address());
-    // Two that never say a word take both places; the third is turned away at once.
-    let first = open().await.unwrap();
-    let second = open().await.unwrap();
-    let third = open().await.unwrap();
+    // These stay open and silent, and have the peer's address, as they would behind a proxy.
+    let _idle = [open().await.unwrap(), open().await.unwrap(), open().await.unwrap()];
     node.refuses(RefusalReason::Limit).await;
-    drop((first, second, third));
     let peer = start(&b, &root, &[&node]).await;
     peer.is_connected_to(&a.node_id).await;
 }

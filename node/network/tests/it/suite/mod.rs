@@ -6,8 +6,10 @@ pub(crate) mod running;
 
 mod lanes;
 mod limits;
+mod probe;
 mod refusals;
 mod reload;
+mod server_name;
 mod start;
 mod verify;
 
