@@ -93,7 +93,18 @@ pub async fn run(backend: &dyn Backend, command: &Command, format: Format) -> an
 }
 
 impl Ledgers {
-    fn select(&self, backend: &dyn Backend) -> anyhow::Result<Vec<NodeName>> {
+    /// Returns the argument of `--group`, if one was given.
+    pub fn group(&self) -> Option<&str> {
+        self.group.as_deref()
+    }
+
+    /// Returns the option that selects that group in `althing-node`. Fails if there is no such group.
+    pub fn group_option(&self, backend: &dyn Backend) -> anyhow::Result<Option<String>> {
+        group_argument(backend, self.group())
+    }
+
+    /// Returns the selected nodes. Fails if no node has backups, or a named node has none.
+    pub fn select(&self, backend: &dyn Backend) -> anyhow::Result<Vec<NodeName>> {
         let all = nodes_with(backend, |it| it.has_backups)?;
         ensure!(
             !all.is_empty(),
@@ -112,7 +123,7 @@ impl Ledgers {
         action: &str,
         options: Vec<Option<String>>,
     ) -> anyhow::Result<Vec<String>> {
-        let group = group_argument(backend, self.group.as_deref())?;
+        let group = self.group_option(backend)?;
         let words = ["backup", action].map(String::from).into_iter();
         Ok(words.chain(options.into_iter().flatten()).chain(group).collect())
     }

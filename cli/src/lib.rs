@@ -24,7 +24,7 @@
 //! - `founding` creates a consortium and invites agencies, and `bundle` exchanges their public data.
 //! - `vote` lists and casts governance votes, and `recover` prepares the recovery of a group that has lost its quorum.
 //! - `resume` decides which groups of a restored namespace can be recovered without other agencies.
-//! - `backup` backs up and restores ledgers, and `store` verifies external databases.
+//! - `backup` backs up and restores ledgers, `rehearsal` judges and reports trial restores, and `store` verifies external databases.
 //! - `fisco_console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect
 //!   with.
 //! - `token` issues and revokes the bearer tokens with which other applications connect.
@@ -72,6 +72,7 @@ pub mod peer_probe;
 pub mod phrase;
 pub mod privacy;
 pub mod recover;
+pub mod rehearsal;
 pub mod resume;
 mod revocation;
 pub mod sdk;

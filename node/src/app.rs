@@ -254,6 +254,11 @@ pub(crate) fn suite_of(cryptography: Cryptography) -> Arc<dyn Suite> {
     Edition::of(cryptography).suite
 }
 
+/// Returns the suffix of FISCO's version string in this edition.
+pub(crate) fn version_suffix_of(cryptography: Cryptography) -> &'static str {
+    Edition::of(cryptography).version_suffix
+}
+
 async fn start_network(
     config: &NodeConfig,
     tls: TlsEdition,
@@ -281,15 +286,9 @@ fn rpc_tls(
     Ok(config.rpc.tls.clone().map(load).transpose()?)
 }
 
-fn serve_config(
-    NodeConfig { rpc, flow, log, .. }: &NodeConfig,
-    tls: Option<Arc<RpcListenerTls>>,
-    channel_tls: Option<Arc<RpcListenerTls>>,
-    access: &Access,
-    connections: usize,
-) -> ServeConfig {
-    let origins = Origins::from_list(&rpc.cors_origins, tls.is_some());
-    let limits = RpcLimits {
+/// Returns the limits of the RPC server that `config.ini` sets, for at most `connections` clients.
+pub(crate) fn rpc_limits(NodeConfig { rpc, flow, log, .. }: &NodeConfig, connections: usize) -> RpcLimits {
+    RpcLimits {
         body_bytes: rpc.max_request_bytes,
         batch_length: rpc.max_batch_requests,
         response_bytes: rpc.max_response_bytes,
@@ -299,7 +298,19 @@ fn serve_config(
         requests_per_second: flow.requests_per_second,
         access_lines_per_minute: log.access_lines_per_minute,
         ..RpcLimits::default()
-    };
+    }
+}
+
+fn serve_config(
+    config: &NodeConfig,
+    tls: Option<Arc<RpcListenerTls>>,
+    channel_tls: Option<Arc<RpcListenerTls>>,
+    access: &Access,
+    connections: usize,
+) -> ServeConfig {
+    let rpc = &config.rpc;
+    let origins = Origins::from_list(&rpc.cors_origins, tls.is_some());
+    let limits = rpc_limits(config, connections);
     let listen = SocketAddr::new(rpc.listen_ip, rpc.listen_port);
     ServeConfig {
         listen,
@@ -310,6 +321,7 @@ fn serve_config(
         }),
         token: access.admin_token.clone(),
         tokens: Arc::clone(&access.tokens),
+        password_hash: None,
         origins,
         limits,
     }

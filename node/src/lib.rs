@@ -13,7 +13,7 @@
 //! # Modules
 //!
 //! - `program` parses the arguments, and `app` starts and stops the node. `commands` has the subcommands that do one
-//!   job and exit. `release` lists the protocols and formats that the program supports.
+//!   job and exit, and the read-only node of a rehearsal. `release` lists the protocols and formats that the program supports.
 //! - `files` reads the node's configuration, keys and certificates.
 //! - `supervisor` starts and stops groups, reloads changed files, and reopens groups after a temporary fault.
 //! - `group` runs one group's replica. Its documentation describes the threads.

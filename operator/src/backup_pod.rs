@@ -33,6 +33,10 @@ pub const RESULT_FILE: &str = "/dev/termination-log";
 /// The time that a pod may take to rebuild a node's ledgers from their backups.
 pub const LEDGER_DEADLINE_SECONDS: i64 = 3 * 86_400;
 
+/// The obstacle of a pod whose scratch volume has no PersistentVolumeClaim yet.
+pub const NO_CLAIM: &str = "the claim for its scratch volume has not been created; check that the namespace's ResourceQuota has room \
+                            for one more PersistentVolumeClaim and its storage";
+
 /// The termination grace period. It is short, because every command may be killed at any moment.
 const GRACE_SECONDS: i64 = 1;
 /// The permissions of the mounted files. They do not rely on `fsGroup`, which [`leave_ids_to_platform`] removes.
@@ -330,7 +334,11 @@ pub fn outcome(pod: &Pod) -> PodOutcome {
         _ => {
             let mut conditions = status.conditions.into_iter().flatten();
             let unscheduled = conditions.find(|it| it.type_ == "PodScheduled" && it.status == "False");
-            let unscheduled = unscheduled.map(|it| describe([it.reason, it.message]));
+            let unscheduled = unscheduled.map(|it| match it.message {
+                // The scheduler does not learn why the claim of an ephemeral volume is refused.
+                Some(message) if message.contains("ephemeral volume controller") => NO_CLAIM.to_owned(),
+                message => describe([it.reason, message]),
+            });
             // The ordinary steps of a start have a reason, but no message.
             let waiting = state.waiting.filter(|it| it.message.is_some());
             PodOutcome::Running {
@@ -437,5 +445,10 @@ mod tests {
         let waiting = json!({"waiting": {"reason": "ErrImagePull", "message": "not found"}});
         let obstacle = Some("ErrImagePull: not found".to_owned());
         assert_eq!(of(json!({}), waiting), PodOutcome::Running { obstacle });
+        let message =
+            "0/1 nodes are available: waiting for ephemeral volume controller to create the persistentvolumeclaim";
+        let unscheduled = json!({"conditions": [{"type": "PodScheduled", "status": "False", "message": message}]});
+        let obstacle = Some(NO_CLAIM.to_owned());
+        assert_eq!(of(unscheduled, json!({})), PodOutcome::Running { obstacle });
     }
 }

@@ -77,6 +77,8 @@ pub mod annotation {
     pub const POD_DIGEST: &str = "althing.dev/pod-digest";
     /// The annotation on the pod of a scheduled verification with the time at which that verification was due.
     pub const DUE: &str = "althing.dev/due";
+    /// The annotation on a command's pod that lets the operator delete it after it has ended, in case the command has died.
+    pub const DISPOSABLE: &str = "althing.dev/disposable";
     /// The annotation on a node's pod that runs under the ServiceAccount of the Consortium's `spec.backup`. It shows that the
     /// account's label was checked for the Consortium, and not for the Node.
     pub const INHERITED_ACCOUNT: &str = "althing.dev/inherited-account";

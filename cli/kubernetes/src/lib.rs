@@ -12,6 +12,7 @@
 //!   `extras` reads what only the web console needs.
 //! - `tunnels` keeps port-forwards open, over which `reports` queries nodes and `agents` queries bridge agents.
 //! - `shared_console` runs the shared web console in its pod, and `token_use` decides when that presents its token.
+//! - `local_port` forwards a port on this machine to a pod, for a signer or a rehearsal's read-only node.
 //! - `apply` applies manifests, and `exec` runs the node's program in its pod.
 //! - `doctor` adds the checks of Kubernetes resources, and `warnings` detects a missing operator.
 //! - `bundle`, `logs` and `sdk` implement the commands of those names, and `lifecycle` implements `restart` and `stop`.
@@ -37,6 +38,7 @@ mod exec;
 mod extras;
 mod index;
 mod lifecycle;
+mod local_port;
 mod logs;
 mod program;
 mod reports;

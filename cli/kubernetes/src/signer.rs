@@ -1,6 +1,5 @@
 //! Uses a key in an HSM from the user's machine, through port-forwards to its signer.
 
-use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use althing_crypto::{SignError, SigningKey};
@@ -12,9 +11,8 @@ use althing_signer_types::{KeyReference, PORT};
 use anyhow::{Context, anyhow};
 use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
-use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
 
+use crate::local_port::LocalPort;
 use crate::snapshot::describe_api_error;
 
 /// Connects `key`, which is in an HSM, to a pod of `signer`. The forwarding ends when the key is dropped.
@@ -24,20 +22,9 @@ use crate::snapshot::describe_api_error;
 /// Fails if no pod of the signer runs, or the user may not forward its port.
 pub(crate) async fn connect(key: PrivateKey, pods: Api<Pod>, signer: &SignerName) -> anyhow::Result<PrivateKey> {
     let pod = running_pod(&pods, signer).await?;
-    // The signer's client would report a refused port-forward only as a closed connection.
-    let trial = pods.portforward(&pod, &[PORT]).await;
-    let trial = trial.map_err(|error| anyhow!("port-forward to {pod}: {}", describe_api_error(&error)))?;
-    trial.abort();
     // Other users of this machine can connect too, but TLS keeps the key's credential from them.
-    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-    let signer_address = listener.local_addr()?.to_string();
-    let mut forwarding = JoinSet::new();
-    forwarding.spawn(async move {
-        let mut connections = JoinSet::new();
-        while let Ok((stream, _)) = listener.accept().await {
-            connections.spawn(forward(stream, pods.clone(), pod.clone()));
-        }
-    });
+    let forwarding = LocalPort::open(pods, pod, PORT).await?;
+    let signer_address = forwarding.address.to_string();
     Ok(key.connect(|reference| {
         Arc::new(ForwardedKey {
             key: RemoteKey::new(KeyReference {
@@ -69,19 +56,11 @@ async fn running_pod(pods: &Api<Pod>, signer: &SignerName) -> anyhow::Result<Str
     running.with_context(|| format!("no pod of the signer {} runs", names::signer(signer)))
 }
 
-async fn forward(mut local: TcpStream, pods: Api<Pod>, pod: String) -> anyhow::Result<()> {
-    local.set_nodelay(true)?;
-    let mut forwarder = pods.portforward(&pod, &[PORT]).await?;
-    let mut remote = forwarder.take_stream(PORT).context("the port is not forwarded")?;
-    tokio::io::copy_bidirectional(&mut local, &mut remote).await?;
-    Ok(())
-}
-
 /// A key in an HSM, with the task that forwards its connections.
 #[derive(Debug)]
 struct ForwardedKey {
     key: RemoteKey,
-    _forwarding: JoinSet<()>,
+    _forwarding: LocalPort,
 }
 
 impl SigningKey for ForwardedKey {

@@ -141,6 +141,7 @@ const CLUSTER: &[&str] = &[
     "backup now -n trade",
     "backup list -n trade node-0",
     "namespace rehearse -n trade --identity backup.key",
+    "namespace rehearse -n trade --identity backup.key --serve 30m node-0",
     "backup restore -n trade node-0 --group 1 --height 1200",
     "backup verify -n trade node-0",
     "namespace restore -n trade --identity backup.key --origin 5f1c0e7a9b3d4c6e8a2f7b1d0c9e4a63 --original-stopped trade --recover",

@@ -173,7 +173,7 @@ impl Builder {
                     summary.pages_of_rows += 1;
                     summary.largest_bytes = summary.largest_bytes.max(stored.len());
                 }
-                Entry::ContractWriters { .. } | Entry::TableWriters { .. } | Entry::Options(_) => {}
+                Entry::ContractWriters { .. } | Entry::TableWriters { .. } | Entry::Options(_) | Entry::Source(_) => {}
             }
             if entry
                 .required_account()

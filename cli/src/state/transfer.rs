@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use althing_client::jsonrpc;
+use althing_execution::ChainIds;
 use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader};
 use althing_planner::health::status::abridge_list;
 use althing_planner::name::{GroupName, NodeName};
@@ -64,6 +65,10 @@ pub struct LoadArgs {
     file: PathBuf,
     #[command(flatten)]
     selection: Selection,
+    /// Declare that the group from which the snapshot was exported is stopped for good, at every agency. Needed if this group has
+    /// the same evmChainId, or the same chainId and groupId
+    #[arg(long)]
+    original_stopped: bool,
 }
 
 /// A running node of a group, and the group's genesis.
@@ -144,6 +149,7 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
     let mut page: ExportPage = member.call("althing_exportState", &[json!(block)]).await?;
     let frozen_accounts = std::mem::take(&mut page.frozen);
     builder.add(0, &Entry::Options(Options::of(&member.genesis)))?;
+    builder.add(0, &Entry::Source(ChainIds::of(&member.genesis)))?;
     let block_hash = page.block_hash;
     let mut count = 0_u64;
     loop {
@@ -227,7 +233,7 @@ impl ReadAt for LocalFile {
 /// # Errors
 ///
 /// Fails if the file is not the snapshot that the genesis names, has an entry that the group refuses, the node refuses a
-/// chunk, or the group makes no blocks.
+/// chunk, or the group makes no blocks. Also fails if the group has the ids of the snapshot's source, unless that is declared stopped.
 pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> anyhow::Result<bool> {
     let member = Member::find(backend, &args.selection).await?;
     let name = &member.name;
@@ -239,6 +245,9 @@ pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> any
     let shown = || args.file.display().to_string();
     let reader =
         Reader::open(LocalFile(File::open(&args.file).with_context(shown)?), snapshot.hash).with_context(shown)?;
+    if !args.original_stopped {
+        reader.check_ids(&member.genesis).with_context(shown)?;
+    }
     // A group that refuses a later chunk would stay half loaded.
     reader.check(&member.genesis).with_context(shown)?;
     let count = reader.count();

@@ -45,6 +45,8 @@ pub(crate) struct ListenerContext {
     pub(crate) token: AdminToken,
     /// Checks the bearer tokens of applications and people.
     pub(crate) tokens: Arc<Authenticator>,
+    /// The hash of the password that every HTTP request must present, if there is one.
+    pub(crate) password_hash: Option<althing_types::B256>,
     /// The quotas of the access log, or `None` if that log is disabled.
     pub(crate) access_quotas: Option<Arc<AccessQuotas>>,
     pub(crate) filters: FilterStore,

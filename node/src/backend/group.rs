@@ -32,13 +32,15 @@ const HOLDERS_MAX: usize = 4;
 #[derive(Debug)]
 pub struct GroupRpc {
     pub(super) group: Arc<Group>,
-    network: NetworkHandle,
+    /// The node's connections to its peers, or `None` on a read-only node.
+    network: Option<NetworkHandle>,
     info: GroupInfo,
 }
 
 impl GroupRpc {
-    /// Creates the RPC backend of a running group.
-    pub fn new(group: Arc<Group>, network: NetworkHandle) -> Self {
+    /// Creates the RPC backend of a running group. Without a `network`, the group is a restored backup on a read-only node:
+    /// it refuses transactions, and every client that the listener admits may read it.
+    pub fn new(group: Arc<Group>, network: Option<NetworkHandle>) -> Self {
         let genesis = group.ledger().genesis();
         let info = GroupInfo {
             group: genesis.group_id,
@@ -52,6 +54,10 @@ impl GroupRpc {
             gas_limit: genesis.gas_limit,
         };
         Self { group, network, info }
+    }
+
+    const fn is_read_only(&self) -> bool {
+        self.network.is_none()
     }
 
     /// Passes a result through, adding to an error about pruned data the names of members that still have it.
@@ -85,7 +91,13 @@ impl GroupRpc {
         if found.is_empty() {
             found = with_first;
         }
-        let name = |id: &NodeId| Some(format!("{} ({})", self.network.identity_of(id)?.name, id.short()));
+        let name = |id: &NodeId| {
+            Some(format!(
+                "{} ({})",
+                self.network.as_ref()?.identity_of(id)?.name,
+                id.short()
+            ))
+        };
         found.iter().filter_map(name).take(HOLDERS_MAX).collect()
     }
 
@@ -153,6 +165,9 @@ impl GroupRpc {
 
     fn ready(&self) -> Result<(), BackendError> {
         match self.group.halted() {
+            _ if self.is_read_only() => Err(BackendError::Unsupported(
+                "this node is read-only: it serves a restored backup, and accepts no transactions".to_owned(),
+            )),
             // This also applies to administrators, because no member would accept the transaction from this node.
             None if !self.group.is_member() => Err(BackendError::NotReady(
                 GroupUnavailable::NotMember(self.info.group).to_string(),
@@ -187,7 +202,7 @@ impl GroupBackend for GroupRpc {
 
     fn is_member(&self) -> bool {
         // A forged ledger can list any members.
-        self.group.is_member() && !self.group.may_be_forged()
+        self.is_read_only() || (self.group.is_member() && !self.group.may_be_forged())
     }
 
     fn allows(&self, public_key: Option<&NodeId>) -> bool {
@@ -199,6 +214,9 @@ impl GroupBackend for GroupRpc {
     }
 
     fn readers(&self) -> Grantees {
+        if self.is_read_only() {
+            return Grantees::default();
+        }
         self.group.assembler().active_config().readers()
     }
 
@@ -362,6 +380,8 @@ impl GroupBackend for GroupRpc {
     fn submit(&self, client: u64, transactions: Vec<Bytes>) -> Vec<Result<B256, SubmitError>> {
         match self.ready() {
             Ok(()) => submit::submit(&self.group, client, transactions),
+            // Clients must not take this for a passing condition, and retry.
+            Err(BackendError::Unsupported(why)) => vec![Err(SubmitError::Invalid(why)); transactions.len()],
             Err(why) => vec![Err(SubmitError::NotReady(why.to_string())); transactions.len()],
         }
     }
@@ -465,7 +485,8 @@ impl GroupBackend for GroupRpc {
     }
 
     fn group_peers(&self) -> Vec<NodeId> {
-        self.network.peers_of(self.info.group)
+        let peers = self.network.as_ref().map(|network| network.peers_of(self.info.group));
+        peers.unwrap_or_default()
     }
 
     fn totals(&self) -> Totals {

@@ -5,6 +5,7 @@ pub(crate) mod client_threads;
 mod gaps;
 mod group;
 mod node;
+pub(crate) mod read_only;
 mod reads;
 mod simulation;
 mod state_transfer;

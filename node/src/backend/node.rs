@@ -67,6 +67,19 @@ impl NodeRpc {
     }
 }
 
+/// Describes this program to the clients of the consortium with `chain_id`.
+pub(super) fn client_version(chain_id: u64, version_suffix: &'static str) -> ClientVersion {
+    ClientVersion {
+        version: VERSION.to_owned(),
+        chain_id,
+        version_suffix,
+        build_time: String::new(),
+        build_type: format!("{}/{}", std::env::consts::OS, std::env::consts::ARCH),
+        git_branch: String::new(),
+        git_commit: String::new(),
+    }
+}
+
 fn own_certificates(network: &NetworkHandle) -> CertificateStatus {
     let identity = network.identity();
     CertificateStatus {
@@ -93,7 +106,7 @@ impl NodeBackend for NodeRpc {
     fn group(&self, id: GroupId) -> Result<Arc<dyn GroupBackend>, GroupUnavailable> {
         match self.inputs.groups.get(id) {
             // Created per request, so that the ledger is held only for the request's duration.
-            Some(group) => Ok(Arc::new(GroupRpc::new(group, self.inputs.network.clone()))),
+            Some(group) => Ok(Arc::new(GroupRpc::new(group, Some(self.inputs.network.clone())))),
             None if self.is_known(id) => Err(GroupUnavailable::NotReady(id)),
             None => Err(GroupUnavailable::Missing(id)),
         }
@@ -104,15 +117,7 @@ impl NodeBackend for NodeRpc {
     }
 
     fn client_version(&self) -> ClientVersion {
-        ClientVersion {
-            version: VERSION.to_owned(),
-            chain_id: self.inputs.chain_id,
-            version_suffix: self.inputs.version_suffix,
-            build_time: String::new(),
-            build_type: format!("{}/{}", std::env::consts::OS, std::env::consts::ARCH),
-            git_branch: String::new(),
-            git_commit: String::new(),
-        }
+        client_version(self.inputs.chain_id, self.inputs.version_suffix)
     }
 
     fn own(&self) -> PeerInfo {

@@ -101,6 +101,10 @@ fn load(group: &Weak<Group>, location: &Location, hash: B256) -> anyhow::Result<
         runtime: tokio::runtime::Builder::new_current_thread().enable_all().build()?,
     };
     let reader = Reader::open(object, hash)?;
+    let Some(genesis) = group.upgrade().map(|group| group.ledger().genesis().clone()) else {
+        return Ok(());
+    };
+    reader.check_ids(&genesis)?;
     if let Some(group) = group.upgrade() {
         group.load_failure.lock().take();
     }

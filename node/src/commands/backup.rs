@@ -4,6 +4,7 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Instant;
 
 use althing_crypto::Suite;
 use althing_replica::GroupSpec;
@@ -19,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use crate::backup::archive::{Archive, Location, Name, Unusable};
 use crate::backup::restore::Restore;
 use crate::backup::{date, first_block, from_block, schedule};
+use crate::commands::read_only::{self, ReadOnlyNode};
 use crate::commands::scratch::{ProgressLines, Scratch, require_confirmed};
 use crate::files::NodeFiles;
 use crate::group::environment;
@@ -38,7 +40,7 @@ pub(crate) struct Options {
     /// Read the backups of another node in the same target: its ID, or the first 16 digits
     #[arg(long, value_name = "NODE", global = true)]
     from: Option<String>,
-    /// Print one JSON document
+    /// Print one JSON document, on one line
     #[arg(long, global = true)]
     json: bool,
     /// Also write the report, or else the first error, to this file, within the size of a pod's termination message
@@ -60,6 +62,8 @@ enum Action {
         /// The folder in which the scratch folder is made [default: that of the group's data]
         #[arg(long, value_name = "FOLDER")]
         scratch: Option<PathBuf>,
+        #[command(flatten)]
+        serving: read_only::Options,
     },
     /// Replace the ledger of the stopped node
     Restore {
@@ -100,8 +104,13 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
         }
         (Err(error), _) => return Err(error.into()),
     };
+    let read_only = match &options.action {
+        Action::Verify { serving, .. } => ReadOnlyNode::new(serving, &*suite)?,
+        _ => None,
+    };
     let node = Node {
         own,
+        read_only,
         from: options.from.as_ref(),
         files,
         config,
@@ -129,20 +138,32 @@ pub(crate) fn run(files: &NodeFiles, options: &Options) -> anyhow::Result<bool> 
         }
     }
     if options.json {
-        let document = Value::Object(values);
-        writeln!(out, "{document:#}")?;
-        report = document.to_string();
+        report = Value::Object(values).to_string();
+    }
+    let finish = || finish(options, &report, first_error.as_deref());
+    match node.read_only.filter(|_| first_error.is_none()) {
+        // The caller takes the JSON document as the sign that it can connect.
+        Some(read_only) => read_only.serve(&node.config, finish)?,
+        None => finish()?,
+    }
+    Ok(first_error.is_none())
+}
+
+/// Prints `report` if it is a JSON document, and writes the file of `--result`.
+fn finish(options: &Options, report: &str, first_error: Option<&str>) -> anyhow::Result<()> {
+    if options.json {
+        writeln!(std::io::stdout(), "{report}")?;
     }
     if let Some(file) = &options.result {
-        let text = match &first_error {
+        let text = match first_error {
             // A character has at most four bytes.
             Some(error) => shortened(error, RESULT_BYTES_MAX / 4),
-            None if report.len() <= RESULT_BYTES_MAX => report,
+            None if report.len() <= RESULT_BYTES_MAX => report.to_owned(),
             None => json!("it succeeded for every group; --group shows the details of one").to_string(),
         };
         std::fs::write(file, text).with_context(|| format!("write {}", file.display()))?;
     }
-    Ok(first_error.is_none())
+    Ok(())
 }
 
 struct Node<'a> {
@@ -151,6 +172,8 @@ struct Node<'a> {
     suite: Arc<dyn Suite>,
     own: NodeId,
     from: Option<&'a String>,
+    /// The node that will serve the verified ledgers, with `--serve`.
+    read_only: Option<ReadOnlyNode>,
 }
 
 impl Node<'_> {
@@ -163,10 +186,7 @@ impl Node<'_> {
                 Ok((json!(good), vec![format!("backed up to block {}", good.height)]))
             }
             Action::List => list(&self.archive(&spec)?),
-            Action::Verify { scratch } => {
-                let scratch = Scratch::create(&spec, scratch.as_ref())?;
-                self.restore(&spec, None, Some(&scratch), |restore| verify(restore, &scratch.path))
-            }
+            Action::Verify { scratch, .. } => self.verify(&spec, Scratch::create(&spec, scratch.as_ref())?),
             Action::Restore { height, .. } => self.restore(&spec, *height, None, |restore| {
                 self.require_empty_store(&spec)?;
                 let restored = restore.install()?.with_context(|| none(restore.archive))?;
@@ -179,6 +199,29 @@ impl Node<'_> {
                 Ok((value, vec![restored.sentences()]))
             }),
         }
+    }
+
+    /// Verifies a group's backups in `scratch`, and passes the restored ledger to the read-only node, if there is one.
+    fn verify(&self, spec: &GroupSpec, scratch: Scratch) -> anyhow::Result<Report> {
+        let restored = GroupSpec {
+            own: self.read_only.as_ref().map_or(spec.own, ReadOnlyNode::id),
+            ..spec.clone()
+        };
+        let mut env = None;
+        let report = self.restore(spec, None, Some(&scratch), |restore| {
+            env = Some(restore.env.clone());
+            verify(
+                &Restore {
+                    spec: &restored,
+                    ..*restore
+                },
+                &scratch.path,
+            )
+        })?;
+        if let Some((read_only, env)) = self.read_only.as_ref().zip(env) {
+            read_only.add(restored, env, scratch)?;
+        }
+        Ok(report)
     }
 
     fn archive(&self, spec: &GroupSpec) -> anyhow::Result<Archive> {
@@ -287,6 +330,7 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
 }
 
 fn verify(restore: &Restore<'_>, folder: &Path) -> anyhow::Result<Report> {
+    let started = Instant::now();
     let (ledger, _) = restore
         .build(folder, Scope::AllBlocks)?
         .with_context(|| none(restore.archive))?;
@@ -301,6 +345,7 @@ fn verify(restore: &Restore<'_>, folder: &Path) -> anyhow::Result<Report> {
         "the backup is sound: it restores to certified block {height} {hash} of {time}, with {count} transactions{}",
         from_block(first)
     );
-    let value = json!({"height": height, "hash": hash, "time": time, "transactions": count, "firstBlock": first});
+    let seconds = started.elapsed().as_secs();
+    let value = json!({"height": height, "hash": hash, "time": time, "transactions": count, "firstBlock": first, "seconds": seconds});
     Ok((value, vec![line]))
 }

@@ -2,5 +2,6 @@
 
 pub(crate) mod backup;
 pub(crate) mod key_backup;
+mod read_only;
 pub(crate) mod scratch;
 pub(crate) mod verify;

@@ -6,6 +6,7 @@ use std::sync::{Arc, OnceLock};
 use althing_crypto::SigningKey;
 use althing_ledger::store::{MaintenanceThread, Monitor};
 use althing_network::{NetworkHandle, ServedGroup};
+use althing_replica::env::Network;
 use althing_replica::{HaltReason, OpenReplica, Replica};
 use althing_types::events::GroupEvent;
 use althing_types::{B256, GroupId};
@@ -16,7 +17,7 @@ use tracing::info;
 
 use super::checkpoint::CheckpointWriter;
 use super::clients::ClientRules;
-use super::network::GroupNetwork;
+use super::network::{GroupNetwork, NoPeers};
 use super::status::unreadiness;
 use super::threads::ThreadHost;
 use crate::backup::Schedule;
@@ -36,7 +37,8 @@ pub struct Group {
     stopping: Mutex<()>,
     settings_digest: Option<B256>,
     pub(crate) clients: ClientRules,
-    pub(super) network: NetworkHandle,
+    /// The node's connections to its peers. A read-only node has none.
+    pub(super) network: Option<NetworkHandle>,
     host: Arc<ThreadHost>,
     store: Option<Arc<Monitor>>,
     _maintenance: Option<MaintenanceThread>,
@@ -62,30 +64,32 @@ impl Deref for Group {
 
 impl Group {
     /// Connects an opened replica to the network and starts its threads. Fails if the replica or a thread cannot be
-    /// started.
+    /// started. Without a `network`, the replica never has a peer.
     pub fn start(
         mut open: OpenReplica,
         metrics: Metrics,
         key: Arc<dyn SigningKey>,
-        network: &NetworkHandle,
+        network: Option<&NetworkHandle>,
         clock: Clock,
         checkpoint_file: std::path::PathBuf,
     ) -> std::io::Result<Arc<Self>> {
         let id = open.id();
         let settings_digest = open.spec().settings_digest;
         let clients = ClientRules::new(&open.spec().config);
-        network.set_bandwidth(id, open.spec().config.flow.outgoing_bytes_per_second());
+        let peers: Arc<dyn Network> = match network.cloned() {
+            Some(network) => {
+                network.set_bandwidth(id, open.spec().config.flow.outgoing_bytes_per_second());
+                Arc::new(GroupNetwork { network, group: id })
+            }
+            None => Arc::new(NoPeers),
+        };
         let store = open.spec().store.as_ref().map(|store| Arc::clone(&store.monitor));
         let maintenance = open
             .take_maintenance()
             .map(|maintenance| maintenance.spawn(format!("store-{id}")));
         let maintenance = maintenance.transpose()?;
         let host = Arc::new(ThreadHost::new(open.spec().node.chain.id, id, clock));
-        let peers = GroupNetwork {
-            network: network.clone(),
-            group: id,
-        };
-        let replica = open.start(key, Arc::new(peers), host.clone())?;
+        let replica = open.start(key, peers, host.clone())?;
         let genesis_block = replica.ledger().header(0).ok().flatten();
         info!(group = %id, height = replica.ledger().head().height, "group started");
         Ok(Arc::new(Self {
@@ -97,7 +101,7 @@ impl Group {
             stopping: Mutex::default(),
             settings_digest,
             clients,
-            network: network.clone(),
+            network: network.cloned(),
             host,
             store,
             _maintenance: maintenance,

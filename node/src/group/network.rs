@@ -104,6 +104,60 @@ impl Inbox for GroupInbox {
     }
 }
 
+/// The network of a read-only node, and its inboxes: nothing is sent, and nothing arrives.
+#[derive(Debug)]
+pub(super) struct NoPeers;
+
+impl Network for NoPeers {
+    fn listen(&self, _: Module, _: Box<dyn Listener>) -> Box<dyn Inbox> {
+        Box::new(Self)
+    }
+
+    fn send(&self, _: &NodeId, _: Lane, _: Module, _: Bytes) {}
+
+    fn broadcast(&self, _: Lane, _: Module, _: Bytes, _: &dyn Fn(&NodeId) -> bool) {}
+
+    fn punish(&self, _: &NodeId) {}
+
+    fn reserve_connections(&self, _: &BTreeSet<NodeId>, _: &SealerSet) {}
+
+    fn peers(&self) -> Vec<NodeId> {
+        Vec::new()
+    }
+
+    fn agency_of(&self, _: &NodeId) -> Option<PeerAgency> {
+        None
+    }
+
+    fn describe(&self, peer: &NodeId) -> String {
+        format!("node {}", peer.short())
+    }
+
+    fn received_bytes(&self, _: &NodeId) -> u64 {
+        0
+    }
+
+    fn queued_bytes(&self, _: &NodeId) -> usize {
+        0
+    }
+
+    fn bandwidth_debt(&self) -> Duration {
+        Duration::ZERO
+    }
+}
+
+impl Inbox for NoPeers {
+    fn is_empty(&self) -> bool {
+        true
+    }
+
+    fn serve(&self, _: &mut dyn FnMut(&NodeId, &Bytes)) -> bool {
+        false
+    }
+
+    fn charge(&self, _: &NodeId, _: Duration) {}
+}
+
 #[cfg(test)]
 mod tests {
     #[test]

@@ -4,7 +4,7 @@
 use althing_consensus::ConsensusStatus;
 use althing_execution::governance;
 use althing_governance::Subject;
-use althing_network::DialTarget;
+use althing_network::{DialTarget, NetworkHandle};
 use althing_replica::txpool::STANDSTILL_MS;
 use althing_replication::sync::{LAG_BLOCKS_MAX, START_WAIT_MS, STATUS_AGE_MS_MAX, SyncView, live};
 use althing_types::NodeId;
@@ -134,7 +134,13 @@ impl Group {
             not_ready: self
                 .serves()
                 .err()
-                .map(|why| why.to_string() + &dial_errors(&consensus, &self.network.unreached()))
+                .map(|why| {
+                    why.to_string()
+                        + &dial_errors(
+                            &consensus,
+                            &self.network.as_ref().map(NetworkHandle::unreached).unwrap_or_default(),
+                        )
+                })
                 .or(abstains),
             halted,
             forked_at: self.forked_at(),

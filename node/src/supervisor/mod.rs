@@ -179,7 +179,7 @@ impl Supervisor {
             group,
             self.metrics.group(id),
             Arc::clone(&self.key),
-            &self.network,
+            Some(&self.network),
             self.clock,
             checkpoint_file,
         );

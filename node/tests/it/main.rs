@@ -14,6 +14,7 @@ mod one_choice;
 mod ports;
 mod postgres;
 mod pruning;
+mod read_only;
 mod recorder;
 mod rpc_access;
 mod sdk_allowlist;

@@ -302,6 +302,8 @@ pub struct ObservedPod {
     pub unschedulable: Option<String>,
     /// The origin and result of one of the operator's backup pods.
     pub backup: Option<ObservedBackupPod>,
+    /// When the container ended, if this is a command's pod that the operator may then delete.
+    pub disposable_since: Option<Timestamp>,
 }
 
 /// How long a container must run before the kubelet resets its crash-loop back-off.
@@ -381,6 +383,9 @@ impl ObservedPod {
             last_termination: container.and_then(last_termination),
             unschedulable: scheduled.map(|scheduled| scheduled.message.unwrap_or_default()),
             backup: ObservedBackupPod::of(pod),
+            disposable_since: state
+                .filter(|_| annotations.is_some_and(|it| it.contains_key(names::annotation::DISPOSABLE)))
+                .and_then(|state| Some(state.terminated.as_ref()?.finished_at.as_ref()?.0)),
         }
     }
 

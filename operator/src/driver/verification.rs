@@ -27,6 +27,8 @@ use crate::names::{self, VERIFICATION_POD, annotation};
 
 /// The time after which a pod that has not started counts as failed. Its own deadline does not run while it is unscheduled.
 const START_TIMEOUT: SignedDuration = SignedDuration::from_mins(15);
+/// The time that a command has to read the result of its pod, and to delete the pod itself.
+const ABANDONED_AFTER: SignedDuration = SignedDuration::from_secs(30);
 /// The delay before a request that has failed for a passing reason is repeated.
 const RETRY: Duration = Duration::from_secs(5);
 /// The delay before the planner derives a Node's condition from a result that has just been recorded.
@@ -48,6 +50,7 @@ async fn try_advance(
     statuses: &mut [ObjectStatus],
 ) -> Result<(), WriteError> {
     let namespace = snapshot.cached.manifests.namespace.as_str();
+    Box::pin(remove_abandoned(context, snapshot)).await?;
     let processes = snapshot.plan.desired.processes.iter();
     let candidates: Vec<_> = processes.filter_map(|it| candidate(snapshot, it, statuses)).collect();
     let next = match verification::decide(&candidates, snapshot.now) {
@@ -73,6 +76,22 @@ async fn try_advance(
         verification::record(details, result, snapshot.now);
     }
     context.queue.push_after(namespace, REPLAN);
+    Ok(())
+}
+
+/// Deletes the pods, and with them the volumes, that a verification or rehearsal has left because its command has died.
+async fn remove_abandoned(context: &Context, snapshot: &NamespaceSnapshot) -> Result<(), WriteError> {
+    let namespace = snapshot.cached.manifests.namespace.as_str();
+    for ((_, name), entry) in snapshot.objects.iter() {
+        let Item::Pod(pod) = &entry.item else { continue };
+        let Some(ended) = pod.disposable_since else { continue };
+        let left = ABANDONED_AFTER.saturating_sub(snapshot.now.duration_since(ended));
+        if left.is_positive() {
+            context.queue.push_after(namespace, left.unsigned_abs());
+        } else {
+            backup_pods::remove(context, namespace, name).await?;
+        }
+    }
     Ok(())
 }
 

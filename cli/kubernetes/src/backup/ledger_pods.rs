@@ -15,7 +15,7 @@ use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, PodSpec};
 use kube::core::NamespaceResourceScope;
-use kube::{Api, Client, Resource};
+use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
@@ -36,6 +36,14 @@ pub(crate) struct LedgerPods<'a> {
 impl LedgerPods<'_> {
     /// Runs `althing-node backup verify` with `options` on a scratch volume.
     pub(crate) async fn verify(&self, options: &[String]) -> anyhow::Result<(bool, String)> {
+        Ok(match Box::pin(self.verification(options)).await? {
+            Some(pod) => Box::pin(self.run(*pod)).await,
+            None => (true, "it is in no group, so it has no ledger".to_owned()),
+        })
+    }
+
+    /// Builds the pod of [`Self::verify`]. Returns `None` if the node is in no group.
+    pub(super) async fn verification(&self, options: &[String]) -> anyhow::Result<Option<Box<Pod>>> {
         let node = self.node;
         ensure!(
             options.iter().all(|it| !it.starts_with("--scratch=")),
@@ -49,7 +57,7 @@ impl LedgerPods<'_> {
             .or(own)
             .with_context(|| format!("{node} has no nodeID yet; kubectl althing doctor names the cause"))?;
         if status.is_some_and(|it| it.groups.is_empty()) {
-            return Ok((true, "it is in no group, so it has no ledger".to_owned()));
+            return Ok(None);
         }
         let access = of_node(self.manifests, node).map_err(|why| anyhow!("{node}: {why}"))?;
         let access = access.with_context(|| format!("{node} has no backups"))?;
@@ -74,7 +82,9 @@ impl LedgerPods<'_> {
             spec.service_account_name.clone_from(&template.service_account_name);
             spec.security_context.clone_from(&template.security_context);
         }
-        Ok(Box::pin(self.run(*pod)).await)
+        pod.annotations_mut()
+            .insert(names::annotation::DISPOSABLE.to_owned(), "true".to_owned());
+        Ok(Some(pod))
     }
 
     /// Runs `althing-node` with `arguments`, which ask for a restore, on the volume of the suspended node.

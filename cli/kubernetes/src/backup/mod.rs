@@ -57,7 +57,7 @@ pub(crate) enum Command {
     Backup(BackupArgs),
     /// Restore a lost namespace from its backup target, a file or a copy; no key in use is overwritten
     Restore(RestoreArgs),
-    /// Check that the namespace could be restored from its backup target; nothing is changed
+    /// Restore the backups on scratch volumes, compare them with the live ledgers, and print a report; nothing is changed
     Rehearse(rehearse::RehearseArgs),
     /// Accept that the keys which a restored namespace still lacks are lost, so that the operator generates new ones
     CompleteRestore,

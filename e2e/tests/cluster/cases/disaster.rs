@@ -217,8 +217,11 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
         repeated["created"] == json!([]) && repeated["openRestore"].is_null(),
         "{repeated}"
     );
-    for section in ["## Check the backups", "## Rehearse a restore"] {
-        reader.types(&block(BACKUP_PAGE, section, "sh")?).await?;
+    for (page, section) in [
+        (BACKUP_PAGE, "## Check the backups"),
+        ("guides/drills.md", "## Rehearse a restore"),
+    ] {
+        reader.types(&block(page, section, "sh")?).await?;
     }
     ensure!(
         consortium_status(home).await?["trusted"] == trusted,

@@ -17,6 +17,7 @@ mod deletion;
 mod disaster;
 mod documents;
 mod drift;
+mod drills;
 mod encryption;
 mod genesis;
 mod groups;
@@ -134,6 +135,8 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(keys::two_operators_at_once_never_make_a_second_key),
         case!(keys::a_replica_that_takes_over_in_the_middle_makes_no_second_key),
         case!(verification::backups_are_verified_rehearsed_and_restored_to_a_height),
+        case!(drills::rehearsal_serves_the_restored_ledger_and_changes_nothing),
+        case!(drills::staging_has_the_state_of_production_and_never_its_ids),
         case!(votes::a_role_declared_in_a_manifest_is_voted_for_and_carried_out),
         case!(seed_000::seed_000_between_agencies_on_two_clusters_runs_on_files),
         case!(stores::node_moves_into_a_store_and_back_while_blocks_go_on),

@@ -1,5 +1,5 @@
 //! Backups are verified on a schedule, rehearsed, and restored to a height, each in a pod of its own
-//! (docs/guides/backup.md, docs/guides/disaster-recovery.md).
+//! (docs/guides/backup.md, docs/guides/drills.md, docs/guides/disaster-recovery.md).
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Options};
@@ -11,7 +11,7 @@ use super::backups::{Reader, block, with_key_backups};
 use super::consortium::manifests;
 use super::scene::{CONVERGED, Scene};
 
-const PAGE: &str = "guides/backup.md";
+const PAGE: &str = "guides/drills.md";
 const RECOVERY_PAGE: &str = "guides/disaster-recovery.md";
 
 pub(crate) async fn backups_are_verified_rehearsed_and_restored_to_a_height(case: Case) -> anyhow::Result<()> {
@@ -52,7 +52,7 @@ pub(crate) async fn backups_are_verified_rehearsed_and_restored_to_a_height(case
     .await?;
 
     let said = reader.types(&block(PAGE, "## Rehearse a restore", "sh")?).await?;
-    ensure!(said.contains("is sound"), "{said}");
+    ensure!(said.contains("Rehearsal:  passed"), "{said}");
     let refused = reader
         .types("! kubectl althing backup restore -n trade node-0 2>&1")
         .await?;

@@ -6,8 +6,9 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, LIFE_CYCLE, PARALLEL_CONFIG, PERMISSION, TABLE_FACTORY};
 use althing_types::codec::TRANSACTION_BYTES_MAX;
 use althing_types::genesis::{AccountFault, EvmHash, GoverningAccounts, check_address, check_nonce};
-use althing_types::{Address, B256, Bytes, Genesis, U256};
+use althing_types::{Address, B256, Bytes, Genesis, GroupId, U256};
 
+use crate::ChainIds;
 use crate::system::WriterList;
 use crate::tables::page::{PAGE_BYTES, Page, ROW_BYTES_MAX};
 use crate::tables::stored_name;
@@ -50,6 +51,8 @@ pub enum Entry {
     },
     /// The options of the group from which the state was exported. It sets nothing, but no group with other options loads it.
     Options(Options),
+    /// The ids of the group from which the state was exported. It sets nothing; see [`super::Reader::check_ids`].
+    Source(ChainIds),
 }
 
 /// The options of a genesis on which stored data depends: times are in their unit, and mappings are at their hashes.
@@ -174,6 +177,10 @@ impl Entry {
                 let flags = [options.fisco_semantics, options.evm_hash == EvmHash::Sm3];
                 (5, vec![], flags.map(U256::from).into(), Bytes::new())
             }
+            Self::Source(ids) => {
+                let numbers = [ids.evm, ids.chain, ids.group.get().into()];
+                (6, vec![], numbers.map(U256::from).into(), Bytes::new())
+            }
         };
         alloy_rlp::encode(Record {
             kind,
@@ -214,6 +221,11 @@ impl Entry {
                 } else {
                     EvmHash::Sm3
                 },
+            }),
+            (6, [], [evm, chain, group]) => Self::Source(ChainIds {
+                evm: evm.saturating_to(),
+                chain: chain.saturating_to(),
+                group: GroupId::try_from(group.saturating_to::<u32>()).map_err(|_| EntryError::Malformed)?,
             }),
             _ => return Err(EntryError::Malformed),
         };
@@ -261,7 +273,7 @@ impl Entry {
                 stored_name(table.as_bytes()).map_err(|_| EntryError::Malformed)?;
                 check_writers(WriterList::Table(table), accounts)
             }
-            Self::Options(_) => Ok(()),
+            Self::Options(_) | Self::Source(_) => Ok(()),
         }
     }
 
@@ -276,6 +288,7 @@ impl Entry {
             Self::ContractWriters { contract, .. } => key(contract, 2, &[]),
             Self::TableWriters { table, .. } => key(&PERMISSION, 2, &[table.as_bytes(), &[0]].concat()),
             Self::Options(_) => key(&Address::ZERO, 3, &[0]),
+            Self::Source(_) => key(&Address::ZERO, 3, &[1]),
         }
     }
 
@@ -293,7 +306,7 @@ impl Entry {
         match self {
             Self::Account { .. } | Self::Slot { .. } | Self::Page(_) => 1,
             Self::ContractWriters { accounts, .. } | Self::TableWriters { accounts, .. } => 2 * accounts.len() + 2,
-            Self::Options(_) => 0,
+            Self::Options(_) | Self::Source(_) => 0,
         }
     }
 }
@@ -316,6 +329,7 @@ impl std::fmt::Display for Entry {
             Self::ContractWriters { contract, .. } => write!(f, "the list of writers of {contract:#x}"),
             Self::TableWriters { table, .. } => write!(f, "the list of writers of the table {}", table.escape_debug()),
             Self::Options(_) => write!(f, "the options"),
+            Self::Source(_) => write!(f, "the ids of the source"),
         }
     }
 }

@@ -14,6 +14,7 @@ use althing_types::{B256, Bytes, Genesis};
 use super::entry::{ENTRY_BYTES_MAX, Entry, Expected};
 use super::load::ChunkCall;
 use super::tree::{Tree, leaf};
+use crate::ChainIds;
 
 const MAGIC: &[u8] = b"althing genesis snapshot 1\n";
 const INDEX_ENTRY_BYTES: u64 = 36;
@@ -40,6 +41,13 @@ pub enum FileError {
     /// The group would refuse an entry, for the given reason.
     #[error("{0}")]
     Refused(String),
+    /// The group has the given ids in common with the group from which the snapshot was exported.
+    #[error(
+        "it was exported from a group that also has {0}, so a transaction that is signed for one group would be valid in the other. \
+         For a staging ledger, declare a new Group with other ids (docs/guides/drills.md#make-a-staging-ledger). To move a ledger, \
+         first stop the old group for good at every agency, and then run `state load` with --original-stopped"
+    )]
+    SameIds(String),
 }
 
 /// Writes the file of a snapshot.
@@ -188,6 +196,49 @@ impl<R: ReadAt> Reader<R> {
                 .map_err(FileError::Refused)?;
         }
         Ok(())
+    }
+
+    /// Checks that no transaction is valid both in the group with this `genesis` and in the group from which the snapshot was
+    /// exported. A snapshot of another chain records no source, and passes.
+    ///
+    /// This is no rule of execution, because a ledger that has moved may keep its ids. Whoever loads a snapshot calls it, unless a
+    /// person has declared that the source has stopped.
+    ///
+    /// # Errors
+    ///
+    /// Fails with [`FileError::SameIds`], or if a chunk cannot be read.
+    pub fn check_ids(&self, genesis: &Genesis) -> Result<(), FileError> {
+        let own = ChainIds::of(genesis);
+        let Some(source) = self.source_ids(&Entry::Source(own).key())? else {
+            return Ok(());
+        };
+        let mut shared = Vec::new();
+        if source.evm == own.evm {
+            shared.push(format!("the evmChainId {}", own.evm));
+        }
+        if (source.chain, source.group) == (own.chain, own.group) {
+            shared.push(format!("the chainId {} with the groupId {}", own.chain, own.group));
+        }
+        if shared.is_empty() {
+            return Ok(());
+        }
+        Err(FileError::SameIds(shared.join(" and ")))
+    }
+
+    /// Finds the entry [`Entry::Source`], which has `key`. Entries are sorted, so only the first chunks are read.
+    fn source_ids(&self, key: &[u8]) -> Result<Option<ChainIds>, FileError> {
+        for index in 0..self.count() {
+            let chunk = self.chunk(index)?;
+            let mut encoded = chunk.as_slice();
+            while !encoded.is_empty() {
+                match Entry::decode(&mut encoded).map_err(|error| FileError::Refused(error.to_string()))? {
+                    Entry::Source(ids) => return Ok(Some(ids)),
+                    entry if entry.key().as_slice() > key => return Ok(None),
+                    _ => {}
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the encoded entries of the chunk at `index`, after verifying their hash.

@@ -226,7 +226,7 @@ fn apply_entry(host: &mut Host<'_>, entry: Entry) -> Result<(), StateError> {
         }
         Entry::ContractWriters { contract, accounts } => WriterList::Contract(contract).add(host, &accounts),
         Entry::TableWriters { table, accounts } => WriterList::Table(&table).add(host, &accounts),
-        Entry::Options(_) => Ok(()),
+        Entry::Options(_) | Entry::Source(_) => Ok(()),
     }
 }
 

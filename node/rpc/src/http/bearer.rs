@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use alloy_primitives::{B256, keccak256};
 use althing_tokens::{Bearer, Reason, Refusal, looks_like_token};
 use althing_types::rpc_code::{UNAUTHORIZED, UNAVAILABLE};
 use base64::Engine;
@@ -31,7 +32,10 @@ impl Connection {
     /// Returns the request's token, or `None` if it has none. A credential of another kind is not an error, because a
     /// proxy may pass on its own. Returns the response to send if the token is refused.
     pub(crate) async fn token_of(&self, headers: &HeaderMap) -> Result<Option<ValidToken>, Box<HttpResponse>> {
-        let Some(token) = presented_token(headers) else {
+        if let Some(hash) = self.context.password_hash {
+            return require_password(headers, hash).map(|()| None);
+        }
+        let Some(token) = presented(headers, looks_like_token) else {
             return Ok(None);
         };
         let tokens = &self.context.tokens;
@@ -70,17 +74,30 @@ impl Connection {
     }
 }
 
-/// Extracts a JSON Web Token from the `Authorization` header. With the scheme `Basic` it is the password or the user
-/// name, so that it can be part of a URL.
-fn presented_token(headers: &HeaderMap) -> Option<String> {
+/// Refuses a request that does not present the password with this `hash`.
+fn require_password(headers: &HeaderMap, hash: B256) -> Result<(), Box<HttpResponse>> {
+    if presented(headers, |password| keccak256(password) == hash).is_some() {
+        return Ok(());
+    }
+    let message = "this node serves a restored backup, and needs the password that `namespace rehearse` has printed; put it \
+                   into the URL, or send it as a bearer token";
+    let mut response = refusal(StatusCode::UNAUTHORIZED, &RpcError::new(UNAUTHORIZED, message));
+    let challenge = HeaderValue::from_static(r#"Basic realm="rehearsal""#);
+    response.headers_mut().insert(header::WWW_AUTHENTICATE, challenge);
+    Err(Box::new(response))
+}
+
+/// Extracts a credential that `is_wanted` accepts from the `Authorization` header. With the scheme `Basic` it is the password
+/// or the user name, so that it can be part of a URL.
+fn presented(headers: &HeaderMap, is_wanted: impl Fn(&str) -> bool) -> Option<String> {
     let (scheme, credential) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     let credential = credential.trim();
     if scheme.eq_ignore_ascii_case("bearer") {
-        return looks_like_token(credential).then(|| credential.to_owned());
+        return is_wanted(credential).then(|| credential.to_owned());
     }
     let encoded = scheme.eq_ignore_ascii_case("basic").then_some(credential)?;
     let pair = String::from_utf8(STANDARD.decode(encoded).ok()?).ok()?;
-    pair.rsplit(':').find(|part| looks_like_token(part)).map(str::to_owned)
+    pair.rsplit(':').find(|part| is_wanted(part)).map(str::to_owned)
 }
 
 /// Creates the response to a request with a refused token (RFC 6750, section 3.1).

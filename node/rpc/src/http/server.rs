@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use althing_tokens::Authenticator;
+use althing_types::B256;
 use althing_types::rpc_code::UNAVAILABLE;
 use http::{HeaderValue, Method, StatusCode};
 use jsonrpsee::core::middleware::RpcServiceBuilder;
@@ -52,6 +53,8 @@ pub struct ServeConfig {
     pub token: AdminToken,
     /// Checks the bearer tokens of applications and people.
     pub tokens: Arc<Authenticator>,
+    /// The Keccak-256 hash of a password that every HTTP request must present in place of a token, if there is one.
+    pub password_hash: Option<B256>,
     /// The web origins from which browsers may call.
     pub origins: Origins,
     pub limits: Limits,
@@ -152,6 +155,7 @@ pub async fn serve(
         metrics,
         token: config.token,
         tokens: config.tokens,
+        password_hash: config.password_hash,
         origins: config.origins,
         limits,
     });

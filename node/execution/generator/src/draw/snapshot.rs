@@ -176,5 +176,6 @@ fn change(choices: &mut Choices<'_>, scope: &Scope, entry: &mut Entry) {
         Entry::ContractWriters { contract, .. } => *contract = scope.address(choices),
         Entry::TableWriters { table, .. } => TABLES[1].clone_into(table),
         Entry::Options(options) => options.fisco_semantics ^= true,
+        Entry::Source(ids) => ids.evm ^= 1,
     }
 }

@@ -8,7 +8,8 @@ use althing_execution::genesis_snapshot::{
 };
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    CONSENSUS, ExecutionError, GOVERNANCE, InvalidReason, PERMISSION, Rules, execute_block, genesis_changes, status,
+    CONSENSUS, ChainIds, ExecutionError, GOVERNANCE, InvalidReason, PERMISSION, Rules, execute_block, genesis_changes,
+    status,
 };
 use althing_governance::abi::Lists::addAccountsCall;
 use althing_types::genesis::{AccountText, Committee, GenesisSnapshot, Seat};
@@ -220,6 +221,35 @@ fn snapshot_of_a_group_with_other_options_is_refused() {
     })]);
     let refusal = group.block(&[chunk(1, &group.calls()[0])]).unwrap_err().to_string();
     assert!(refusal.contains("is of a group with fiscoSemantics: true"), "{refusal}");
+}
+
+#[test]
+fn group_must_differ_from_the_source_in_the_ids_of_both_transaction_formats() {
+    let own = ChainIds::of(&genesis(&[]));
+    let check = |evm: u64, chain: u64, group: u32| {
+        let source = ChainIds {
+            evm: own.evm + evm,
+            chain: own.chain + chain,
+            group: (own.group.get() + group).try_into().unwrap(),
+        };
+        let loading = Loading::of(&[Entry::Options(Options::of(&genesis(&[]))), Entry::Source(source)]);
+        let reader = Reader::open(&loading.file[..], loading.hash).unwrap();
+        let checked = reader.check_ids(&loading.genesis).map_err(|error| error.to_string());
+        // A ledger that moves keeps its ids, so the group itself accepts every source.
+        loading.finish();
+        checked
+    };
+    assert_eq!([check(1, 1, 0), check(1, 0, 1)], [Ok(()), Ok(())]);
+    let same_evm = check(0, 1, 1).unwrap_err();
+    assert!(
+        same_evm.contains("evmChainId") && !same_evm.contains("groupId"),
+        "{same_evm}"
+    );
+    let same_pair = check(1, 0, 0).unwrap_err();
+    assert!(
+        same_pair.contains("groupId") && !same_pair.contains("evmChainId"),
+        "{same_pair}"
+    );
 }
 
 #[test]

@@ -44,6 +44,7 @@ pub(crate) fn node() -> (Arc<MemoryGroup>, MemoryNode) {
 
 pub(crate) fn config(limits: Limits) -> ServeConfig {
     ServeConfig {
+        password_hash: None,
         listen: "127.0.0.1:0".parse().unwrap(),
         tls: None,
         channel: None,
