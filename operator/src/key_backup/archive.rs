@@ -419,13 +419,13 @@ impl Archive {
         keys.collect()
     }
 
-    /// Returns the nodeID of each node whose key this backup has.
-    pub fn node_ids(&self) -> BTreeMap<NodeName, althing_types::NodeId> {
-        let with_id = |(node, item): (NodeName, &Item)| {
+    /// Returns the public key of each node whose key this backup has.
+    pub fn public_node_keys(&self) -> BTreeMap<NodeName, althing_planner::plan::PublicKey> {
+        let with_key = |(node, item): (NodeName, &Item)| {
             let key = item.private_key(&Identity::Node(node.clone())).ok()?;
-            Some((node, key.public().node_id()?))
+            Some((node, key.public()))
         };
-        self.node_keys().into_iter().filter_map(with_id).collect()
+        self.node_keys().into_iter().filter_map(with_key).collect()
     }
 
     /// Describes the governance account of each own agency in `manifests`, as derived from its private key in this backup.

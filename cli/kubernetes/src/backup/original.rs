@@ -1,6 +1,7 @@
 //! Looks for signs that the namespace from which keys were taken still runs: in this cluster, in the backup target, and at the
 //! nodes' public addresses. `provenance` judges them.
 
+use althing_cli::peer_probe::presented_node_id;
 use althing_cli::terminal::output;
 use althing_operator::key_backup::archive::Archive;
 use althing_operator::names;
@@ -55,10 +56,11 @@ pub(super) async fn nodes_in_cluster(store: &Store, archive: &Archive) -> anyhow
 
 /// Describes the nodes that answer with a key of `archive` at the address that `manifests` advertise for them.
 pub(super) async fn nodes_at_their_addresses(archive: &Archive, manifests: &NamespaceManifests) -> Vec<String> {
-    let probes = archive.node_ids().into_iter().map(async |(name, id)| {
+    let probes = archive.public_node_keys().into_iter().map(async |(name, key)| {
         let node = manifests.nodes.get(&name)?;
         let address = node.spec.p2p.as_ref()?.advertise.as_ref()?;
-        (None == Some(id)).then(|| format!("{name} at {address}"))
+        let presented = presented_node_id(address, key.kind().cryptography()).await;
+        (presented == Some(key.node_id()?)).then(|| format!("{name} at {address}"))
     });
     futures::future::join_all(probes).await.into_iter().flatten().collect()
 }
