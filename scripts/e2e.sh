@@ -2,7 +2,7 @@
 # Runs end-to-end cases, after installing the third-party programs that they use (e2e/third-party.txt).
 #
 #   scripts/e2e.sh all [NAME]      all cases, or those whose name contains NAME
-#   scripts/e2e.sh KIND [NAME]     those of one kind: local, install or cluster; or helm3 or flux, which install with that program
+#   scripts/e2e.sh KIND [NAME]     those of one kind: local, install or cluster; or helm3, flux or argocd, which install with that program
 #   scripts/e2e.sh release [NAME]  those of a release, for scripts/release/test.sh
 #   scripts/e2e.sh test            those of `make test`: the local cases in e2e/fast-tier.txt that use no third-party program
 #   scripts/e2e.sh test-e2e KIND   those of `make test-e2e`: the other cases of that kind in e2e/fast-tier.txt
@@ -29,7 +29,7 @@ case ${1:-} in
 esac
 case ${1:-} in
   all) kinds=(local install cluster) ;;
-  local | install | cluster | helm3 | flux | release) kinds=("$1") ;;
+  local | install | cluster | helm3 | flux | argocd | release) kinds=("$1") ;;
   *) say "expected local, install, cluster or all as the kind of cases, found '${1:-}'" >&2 && exit 2 ;;
 esac
 shift
@@ -130,7 +130,7 @@ found=
 scripts/setup.sh build
 for kind in "${kinds[@]}"; do
   target=$kind features=()
-  case $kind in helm3 | flux | release) target=install && export ALTHING_E2E_PEER=$kind ;; esac
+  case $kind in helm3 | flux | argocd | release) target=install && export ALTHING_E2E_PEER=$kind ;; esac
   step 'compile the cases' cases "$target" --no-run
   all=$(list_cases "$target")
   check_third_party "$kind" "$all"
@@ -158,7 +158,7 @@ for kind in "${kinds[@]}"; do
   case $kind in
     # As many as e2e/tests/local/room.rs admits.
     local) RUST_TEST_THREADS=${RUST_TEST_THREADS:-$(($(nproc) + 1))} step 'cases on processes' cases local -- --nocapture "$@" ;;
-    install | helm3 | flux | release)
+    install | helm3 | flux | argocd | release)
       trap 'told=$?; ended; stop_cluster install; exit $told' EXIT
       step 'installation methods' cases install -- "$@"
       ;;

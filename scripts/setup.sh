@@ -36,7 +36,8 @@
 #   scripts/setup.sh debian-root  a minimal Debian root file system, in which a release is tested; needs root
 #   scripts/setup.sh actionlint   the linter of GitHub's workflows
 #   scripts/setup.sh helm3     the Helm before the current one
-#   scripts/setup.sh gitops    the controller of the GitOps cases
+#   scripts/setup.sh gitops    Flux's controller, for the GitOps cases
+#   scripts/setup.sh argocd    Argo CD with kustomize and Redis, for the GitOps cases
 #   scripts/setup.sh cert-manager  cert-manager's controllers, for a case of disaster recovery
 #   scripts/setup.sh traefik   the Gateway behind which a company's nodes share one address
 #   scripts/setup.sh scale     what plays thousands of pods
@@ -427,6 +428,7 @@ for part in "$@"; do
     debian-root) step 'a Debian root file system' debian_root ;;
     actionlint) step 'actionlint' actionlint ;;
     gitops) gitops ;;
+    argocd) step 'Argo CD' conda_program argocd argocd kustomize redis-server ;;
     cert-manager) step "cert-manager's controllers (the first time takes some minutes)" cert_manager ;;
     scale) scale ;;
     book)

@@ -172,6 +172,7 @@ run_part() {
     install-others)
       try_step 'Helm 3' scripts/e2e.sh helm3
       try_step 'Flux' scripts/e2e.sh flux
+      try_step 'Argo CD' scripts/e2e.sh argocd
       ;;
     third-party)
       step 'install third-party programs' scripts/setup.sh sm-peers mongodb

@@ -5,7 +5,7 @@ crds:
   annotations: {}
 
 admissionPolicies:
-  # Refuse to delete live Nodes and Groups, definitions, and objects labelled althing.dev/keep, unless they are annotated althing.dev/allow-delete.
+  # Refuse to delete manifests that are in use, keys, ledgers and the definitions, until a person allows it (docs/guides/install.md).
   # They also guard governance fields and refuse malformed objects. An operator that tenants share needs them (docs/reference/security.md).
   enabled: true
 

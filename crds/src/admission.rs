@@ -1,5 +1,5 @@
-//! ValidatingAdmissionPolicies that protect against accidental deletion. They cover the manifests that a running group
-//! needs, objects that cannot be recreated (private keys, ledgers and genesis records), and the CRDs and namespaces
+//! ValidatingAdmissionPolicies that protect against accidental deletion. They cover the manifests that running nodes
+//! need, objects that cannot be recreated (private keys, ledgers and genesis records), and the CRDs and namespaces
 //! whose deletion would cascade to those objects.
 //!
 //! GitOps pruning, or applying the wrong folder, deletes a manifest as easily as a person does. The operator uses no
@@ -13,7 +13,7 @@ use k8s_openapi::api::admissionregistration::v1::{
     ValidatingAdmissionPolicyBinding, ValidatingAdmissionPolicyBindingSpec, ValidatingAdmissionPolicySpec, Validation,
     Variable,
 };
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, ObjectMeta};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement, ObjectMeta};
 
 use crate::{ALLOW_DELETE_ANNOTATION, GROUP, KEEP_LABEL, VERSION};
 
@@ -25,6 +25,22 @@ const SYSTEM_USERS: [&str; 3] = [
     "system:kube-controller-manager",
 ];
 
+/// The annotations with which Argo CD and Flux never delete an object. No policy can protect a policy, because the API
+/// server does not apply them to their own kinds.
+const KEPT_BY_GITOPS: [(&str, &str); 2] = [
+    ("argocd.argoproj.io/sync-options", "Prune=false,Delete=false"),
+    ("kustomize.toolkit.fluxcd.io/prune", "disabled"),
+];
+
+/// Selects by their labels the objects of a kind that a policy applies to.
+enum Objects {
+    All,
+    /// Those with the label [`KEEP_LABEL`].
+    Kept,
+    /// Those that have the given label, and that the operator has not created.
+    Supplied(&'static str),
+}
+
 /// Describes an admission policy that protects one kind of object from deletion: which objects it covers, and the
 /// message of its refusal.
 struct DeletionGuard {
@@ -34,8 +50,7 @@ struct DeletionGuard {
     api_version: &'static str,
     plural: &'static str,
     scope: &'static str,
-    /// Whether the policy applies only to objects with the label [`KEEP_LABEL`].
-    is_labelled: bool,
+    objects: Objects,
     /// A CEL expression that is true if `oldObject` is still needed, for example because it belongs to a running group.
     is_live: &'static str,
     /// A CEL expression that is true if the object's spec overrides the refusal. `None` for the kinds that
@@ -47,15 +62,15 @@ struct DeletionGuard {
     message_expression: &'static str,
 }
 
+/// A partner's Node is protected too, because it tells the nodes of this namespace how to reach that member.
 const NODES: DeletionGuard = DeletionGuard {
     name: "live-ledgernodes",
     api_group: GROUP,
     api_version: VERSION,
     plural: "ledgernodes",
     scope: "Namespaced",
-    is_labelled: false,
-    is_live: "!has(oldObject.spec.external) && has(oldObject.status) && has(oldObject.status.groups) \
-        && size(oldObject.status.groups) > 0",
+    objects: Objects::All,
+    is_live: "has(oldObject.status) && has(oldObject.status.groups) && size(oldObject.status.groups) > 0",
     is_allowed: Some("has(oldObject.spec.allowDelete) && oldObject.spec.allowDelete"),
     message: "the node takes part in live groups: make it a free node of them first, or set spec.allowDelete to true",
     message_expression: "'node ' + oldObject.metadata.name + ' takes part in ' + oldObject.status.groups.join(', ') \
@@ -64,21 +79,35 @@ const NODES: DeletionGuard = DeletionGuard {
         + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\", then delete it again'",
 };
 
-/// Deleting an Agency deletes its signer, without which its nodes cast no votes.
-const AGENCIES: DeletionGuard = DeletionGuard {
-    name: "signing-agencies",
+/// A Consortium or Agency that has never had a certificate has no running nodes, so it may be deleted.
+const IS_CERTIFIED: &str = "has(oldObject.status) && has(oldObject.status.certificate)";
+
+const CONSORTIUMS: DeletionGuard = DeletionGuard {
+    name: "live-consortiums",
     api_group: GROUP,
     api_version: VERSION,
-    plural: "agencies",
+    plural: "consortiums",
     scope: "Namespaced",
-    is_labelled: false,
-    is_live: "has(oldObject.status) && has(oldObject.status.keys) \
-        && oldObject.status.keys.exists(key, key.startsWith('node/') && oldObject.status.keys[key] != 'file')",
+    objects: Objects::All,
+    is_live: IS_CERTIFIED,
     is_allowed: None,
-    message: "the agency's signer signs for its nodes: delete them first, or annotate it althing.dev/allow-delete=true",
-    message_expression: "'agency ' + oldObject.metadata.name + ' has nodes whose keys are in its HSM: without its signer they cast no votes. \
-        Delete those nodes first. To delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' \
+    message: "without the consortium the operator no longer looks after its nodes; annotate it althing.dev/allow-delete=true",
+    message_expression: "'consortium ' + oldObject.metadata.name + ' is in use: without it the operator no longer repairs its nodes, \
+        renews their certificates or backs up their keys. To delete it anyway: kubectl annotate consortium ' \
+        + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
+};
+
+const AGENCIES: DeletionGuard = DeletionGuard {
+    name: "live-agencies",
+    plural: "agencies",
+    message: "without the agency the operator no longer looks after its nodes; annotate it althing.dev/allow-delete=true",
+    message_expression: "'agency ' + oldObject.metadata.name + ' is a member of ' + oldObject.spec.consortium + ': without it ' \
+        + (has(oldObject.spec.external) ? 'the operator can no longer verify its nodes' \
+        : has(oldObject.spec.hsm) ? 'its signer stops, and the nodes whose keys are in its HSM cast no votes' \
+        : 'the operator no longer repairs its nodes, renews their certificates or applies its revocations') \
+        + '. If it has left, or to delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' \
         + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
+    ..CONSORTIUMS
 };
 
 const GROUPS: DeletionGuard = DeletionGuard {
@@ -87,7 +116,7 @@ const GROUPS: DeletionGuard = DeletionGuard {
     api_version: VERSION,
     plural: "ledgergroups",
     scope: "Namespaced",
-    is_labelled: false,
+    objects: Objects::All,
     is_live: "has(oldObject.status) && has(oldObject.status.genesisHash) && oldObject.status.genesisHash != ''",
     is_allowed: Some(
         "has(oldObject.spec.local) && has(oldObject.spec.local.allowDelete) && oldObject.spec.local.allowDelete",
@@ -106,7 +135,7 @@ const BRIDGES: DeletionGuard = DeletionGuard {
     api_version: VERSION,
     plural: "bridges",
     scope: "Namespaced",
-    is_labelled: false,
+    objects: Objects::All,
     is_live: "has(oldObject.spec.contracts)",
     is_allowed: Some("has(oldObject.spec.allowDelete) && oldObject.spec.allowDelete"),
     message: "the bridge is deployed: without its agents nobody may be able to withdraw; set spec.allowDelete to true",
@@ -135,7 +164,7 @@ const DEFINITIONS: DeletionGuard = DeletionGuard {
     api_version: "v1",
     plural: "customresourcedefinitions",
     scope: "Cluster",
-    is_labelled: false,
+    objects: Objects::All,
     is_live: "oldObject.spec.group == 'althing.dev'",
     is_allowed: None,
     message: "deleting the definition deletes every object of its kind, in every namespace; annotate it althing.dev/allow-delete=true",
@@ -150,7 +179,7 @@ const KEYS: DeletionGuard = DeletionGuard {
     api_version: "v1",
     plural: "secrets",
     scope: "Namespaced",
-    is_labelled: true,
+    objects: Objects::Kept,
     is_live: "true",
     is_allowed: None,
     message: "the private key in it is never made again; annotate it althing.dev/allow-delete=true",
@@ -159,13 +188,34 @@ const KEYS: DeletionGuard = DeletionGuard {
         + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
+/// Protects the private keys that a user supplies in place of generated ones. They lack the label [`KEEP_LABEL`].
+const SUPPLIED_KEYS: DeletionGuard = DeletionGuard {
+    name: "supplied-keys",
+    objects: Objects::Supplied("althing.dev/owner"),
+    is_live: "has(oldObject.data) && ['key.pem', 'tls.key'].exists(entry, entry in oldObject.data)",
+    ..KEYS
+};
+
+/// Protects a user's Secrets with the keys of disks and ledger backups. A Secret that has only credentials is not
+/// protected, because credentials can be issued again, and the tools that rotate them may delete it.
+const ENCRYPTION_KEYS: DeletionGuard = DeletionGuard {
+    name: "encryption-keys",
+    objects: Objects::Supplied("althing.dev/secret-of"),
+    is_live: "has(oldObject.data) && ['encryption-key', 'key', 'previous'].exists(entry, entry in oldObject.data)",
+    message: "a ledger or its backups cannot be read without the key in it; annotate it althing.dev/allow-delete=true",
+    message_expression: "'Secret ' + oldObject.metadata.name + ' holds an encryption key, without which a ledger or its backups cannot \
+        be read. To delete it anyway: kubectl annotate secret ' + oldObject.metadata.name + ' -n ' \
+        + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
+    ..KEYS
+};
+
 const LEDGERS: DeletionGuard = DeletionGuard {
     name: "kept-persistentvolumeclaims",
     api_group: "",
     api_version: "v1",
     plural: "persistentvolumeclaims",
     scope: "Namespaced",
-    is_labelled: true,
+    objects: Objects::Kept,
     // A pending claim has no data, and must be deletable so that a wrong storage class can be corrected.
     is_live: "!has(oldObject.metadata.deletionTimestamp) \
         && !(has(oldObject.status) && has(oldObject.status.phase) && oldObject.status.phase == 'Pending')",
@@ -183,7 +233,7 @@ const GENESIS: DeletionGuard = DeletionGuard {
     api_version: "v1",
     plural: "configmaps",
     scope: "Namespaced",
-    is_labelled: true,
+    objects: Objects::Kept,
     is_live: "true",
     is_allowed: None,
     message: "it is the record of a group's genesis, and no node starts without it; annotate it althing.dev/allow-delete=true",
@@ -198,7 +248,7 @@ const NAMESPACES: DeletionGuard = DeletionGuard {
     api_version: "v1",
     plural: "namespaces",
     scope: "Cluster",
-    is_labelled: true,
+    objects: Objects::Kept,
     is_live: "!has(oldObject.metadata.deletionTimestamp)",
     is_allowed: None,
     message: "deleting the namespace deletes every key and every ledger in it; annotate it althing.dev/allow-delete=true",
@@ -219,6 +269,9 @@ pub fn policies() -> Vec<(ValidatingAdmissionPolicy, ValidatingAdmissionPolicyBi
         NAMESPACES,
         BRIDGES,
         AGENCIES,
+        CONSORTIUMS,
+        SUPPLIED_KEYS,
+        ENCRYPTION_KEYS,
     ]
     .iter()
     .map(|guard| (policy(guard, "DELETE"), binding(guard.full_name())))
@@ -236,17 +289,40 @@ impl DeletionGuard {
     }
 }
 
-fn selector(guard: &DeletionGuard) -> LabelSelector {
-    let label = || BTreeMap::from([(KEEP_LABEL.to_owned(), "true".to_owned())]);
-    LabelSelector {
-        match_labels: guard.is_labelled.then(label),
-        match_expressions: None,
+impl Objects {
+    fn selector(&self) -> LabelSelector {
+        match self {
+            Self::All => LabelSelector::default(),
+            Self::Kept => LabelSelector {
+                match_labels: Some(BTreeMap::from([(KEEP_LABEL.to_owned(), "true".to_owned())])),
+                match_expressions: None,
+            },
+            Self::Supplied(label) => {
+                let has_label = LabelSelectorRequirement {
+                    key: (*label).to_owned(),
+                    operator: "Exists".to_owned(),
+                    values: None,
+                };
+                let is_not_generated = LabelSelectorRequirement {
+                    key: "app.kubernetes.io/managed-by".to_owned(),
+                    operator: "NotIn".to_owned(),
+                    values: Some(vec!["althing".to_owned()]),
+                };
+                LabelSelector {
+                    match_labels: None,
+                    match_expressions: Some(vec![has_label, is_not_generated]),
+                }
+            }
+        }
     }
 }
 
+/// Returns the metadata of the policy or binding called `name`.
 pub(crate) fn metadata(name: String) -> ObjectMeta {
+    let annotations = KEPT_BY_GITOPS.map(|(key, value)| (key.to_owned(), value.to_owned()));
     ObjectMeta {
         name: Some(name),
+        annotations: Some(annotations.into()),
         ..ObjectMeta::default()
     }
 }
@@ -321,7 +397,7 @@ fn policy(guard: &DeletionGuard, operation: &str) -> ValidatingAdmissionPolicy {
             message_expression: Some(guard.message_expression.to_owned()),
             reason: Some("Forbidden".to_owned()),
         }]),
-        ..base_spec(rule, selector(guard))
+        ..base_spec(rule, guard.objects.selector())
     };
     ValidatingAdmissionPolicy {
         metadata: metadata(guard.full_name()),

@@ -1,6 +1,6 @@
 //! Renders the files that `crdgen` writes: CRDs, admission policies, user roles, examples and the reference page.
 
-use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomResourceDefinition;
+use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{CustomResourceDefinition, JSON};
 use serde::Serialize;
 
 use crate::{admission, examples, field_rights, reference};
@@ -41,8 +41,8 @@ pub fn files() -> Vec<(String, String)> {
 /// Returns the path and content of each cluster-wide manifest. The policies have their own folder, so that deleting the
 /// folder of CRDs does not first delete the policies that protect them.
 fn manifests() -> Vec<(String, String)> {
-    let definitions = crate::definitions();
-    let definitions = definitions.iter().map(|crd| (manifest_path(crd), yaml(crd)));
+    let definitions = crate::definitions().into_iter().map(with_initial_status);
+    let definitions = definitions.map(|crd| (manifest_path(&crd), yaml(&crd)));
     let mut policies = admission::policies();
     policies.push(admission::contracts_policy());
     policies.extend(field_rights::policies());
@@ -59,6 +59,19 @@ fn manifests() -> Vec<(String, String)> {
             ("policies/user-roles.yaml".to_owned(), format!("{HEADER}{roles}")),
         ])
         .collect()
+}
+
+/// Makes the API server report `status.observedGeneration: 0` for an object that no operator has reconciled. Flux, Helm 4
+/// and the other users of the library kstatus consider an object without a status ready.
+fn with_initial_status(mut crd: CustomResourceDefinition) -> CustomResourceDefinition {
+    let statuses = crd.spec.versions.iter_mut().filter_map(|version| {
+        let schema = version.schema.as_mut()?.open_api_v3_schema.as_mut()?;
+        schema.properties.as_mut()?.get_mut("status")
+    });
+    for status in statuses {
+        status.default = Some(JSON(serde_json::json!({"observedGeneration": 0})));
+    }
+    crd
 }
 
 fn manifest_path(crd: &CustomResourceDefinition) -> String {

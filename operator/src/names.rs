@@ -28,8 +28,6 @@ pub mod label {
     /// The label that names an object's component: `althing-node`, `althing-agency`, `althing-consortium`,
     /// `althing-group` or `althing-bridge`.
     pub const NAME: &str = "app.kubernetes.io/name";
-    /// The standard instance label, which holds the name of the manifest that an object was generated for.
-    pub const INSTANCE: &str = "app.kubernetes.io/instance";
     /// The label that names the consortium to which an object belongs.
     pub const PART_OF: &str = "app.kubernetes.io/part-of";
     /// The label with the kind of the manifest that owns an object.
@@ -405,6 +403,9 @@ pub fn shows_copies(identity: &Identity) -> bool {
 }
 
 /// Returns the labels that every object generated for the manifest `owner` carries.
+///
+/// `app.kubernetes.io/instance` is not among them. Argo CD can track objects by that label, and would then prune those
+/// of a manifest that has the name of an Application.
 pub fn labels(owner: &ObjectRef, consortium: Option<&ConsortiumName>) -> BTreeMap<String, String> {
     let kind = owner.kind();
     let name = owner.name();
@@ -413,7 +414,6 @@ pub fn labels(owner: &ObjectRef, consortium: Option<&ConsortiumName>) -> BTreeMa
         [
             (label::MANAGED_BY, label::ALTHING),
             (label::NAME, application.as_str()),
-            (label::INSTANCE, name),
             (label::KIND, kind),
             (label::OWNER, name),
         ]

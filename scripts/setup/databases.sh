@@ -44,5 +44,5 @@ conda_program() {
   done < <(grep -v '^#' "$wanted")
   rm -rf "$folder.download"
   write_stamp "$folder/.installed" "$wanted"
-  say "$(grep -oP "^$name=\K[^=]+" "$wanted"), ready made"
+  say "$(grep -oP "^$name(-cli)?=\K[^=]+" "$wanted"), ready made"
 }

@@ -3,7 +3,7 @@ templates: [admission-policies.yaml]
 tests:
   - it: keeps what is live, what cannot be made again, and the definitions from being deleted
     asserts:
-      - hasDocuments: {count: 42}
+      - hasDocuments: {count: 48}
       - isKind: {of: ValidatingAdmissionPolicy}
         documentIndex: 0
       - equal: {path: "spec.matchConstraints.resourceRules[0].resources", value: [ledgernodes]}
@@ -24,7 +24,7 @@ tests:
         documentIndex: 5
   - it: goes away with the release, unlike the definitions
     asserts:
-      - notExists: {path: metadata.annotations}
+      - notExists: {path: "metadata.annotations['helm.sh/resource-policy']"}
   - it: can be left out
     set: {admissionPolicies.enabled: false}
     asserts:

@@ -167,11 +167,45 @@ fn deletion_is_allowed_when_node_or_group_is_unused() {
 }
 
 #[test]
-fn somebody_elses_node_is_only_public_facts() {
-    assert!(passes(
-        "ledgernodes",
-        &object(&examples::external_node(), json!({"groups": ["group-1"]}))
-    ));
+fn node_of_a_partner_is_protected_while_it_is_a_member() {
+    let node = |groups: &[&str]| object(&examples::external_node(), json!({"groups": groups}));
+    assert!(!passes("ledgernodes", &node(&["group-1"])));
+    assert!(passes("ledgernodes", &node(&[])));
+}
+
+#[test]
+fn consortium_and_agency_are_protected_once_they_have_a_certificate() {
+    let certified = || json!({"certificate": "PEM"});
+    for (plural, mut object, words) in [
+        (
+            "consortiums",
+            object(&examples::consortium(), certified()),
+            "no longer repairs its nodes",
+        ),
+        (
+            "agencies",
+            object(&examples::agency(), certified()),
+            "no longer repairs its nodes",
+        ),
+        (
+            "agencies",
+            object(&examples::external_agency(), certified()),
+            "can no longer verify its nodes",
+        ),
+    ] {
+        let result = delete(plural, &object, PERSON, &namespace()).unwrap();
+        assert!(!result.passed, "{plural}");
+        let said = result.message.unwrap();
+        let name = text(&object, "/metadata/name");
+        let command = format!("{name} -n trade {ALLOW_DELETE_ANNOTATION}=true");
+        assert!(said.contains(words) && said.contains(&command), "{said}");
+
+        let mut allowed = object.clone();
+        allowed["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "true"});
+        assert!(passes(plural, &allowed), "{plural}");
+        object["status"] = json!({"observedGeneration": 1});
+        assert!(passes(plural, &object), "{plural} that never worked");
+    }
 }
 
 #[test]
@@ -203,7 +237,7 @@ fn a_namespace_that_goes_away_takes_everything_with_it() {
 }
 
 #[test]
-fn policies_touch_objects_of_others_only_when_they_are_kept() {
+fn policies_touch_objects_of_others_only_when_they_are_labelled() {
     let ours = definitions().into_iter().map(|crd| crd.spec.names.plural);
     let kept = ["secrets", "persistentvolumeclaims", "configmaps", "namespaces"];
     let others = kept.into_iter().chain(["customresourcedefinitions"]).map(str::to_owned);
@@ -219,10 +253,13 @@ fn policies_touch_objects_of_others_only_when_they_are_kept() {
             resources.iter().all(|resource| plurals.contains(resource)),
             "{resources:?}"
         );
-        let label = constraints.object_selector.unwrap().match_labels;
+        let selector = constraints.object_selector.unwrap();
         let is_of_others = resources.iter().any(|resource| kept.contains(&resource.as_str()));
-        let only_kept = label.is_some_and(|label| label.get(KEEP_LABEL).is_some_and(|value| value == "true"));
-        assert_eq!(only_kept, is_of_others, "{resources:?}");
+        let labels = selector.match_labels.unwrap_or_default();
+        let only_kept = labels.get(KEEP_LABEL).is_some_and(|value| value == "true");
+        let mut requirements = selector.match_expressions.iter().flatten();
+        let only_labelled = requirements.any(|it| it.key.starts_with("althing.dev/") && it.operator == "Exists");
+        assert_eq!(only_kept || only_labelled, is_of_others, "{resources:?}");
         assert_eq!(rule.operations.as_deref(), Some(&["DELETE".to_owned()][..]));
         assert_eq!(Some(binding.spec.policy_name), policy.metadata.name);
         assert_eq!(binding.spec.validation_actions, ["Deny"]);

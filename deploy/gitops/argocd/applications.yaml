@@ -1,10 +1,13 @@
-# Althing and the sample consortium from Git, by Argo CD 3. Put your repository for repoURL.
+# Althing and the sample consortium from Git, by Argo CD 3.4 or newer. Put your repository for repoURL.
 #
 #   kubectl apply --server-side -k deploy/gitops/argocd/health
 #   kubectl apply -f deploy/gitops/argocd/applications.yaml
 #
-# The four need each other in this order and find it by themselves: what comes too early is tried again.
-# None has the finalizer that deletes what an Application brought when the Application is deleted.
+# Do not skip the first command: without those health checks, Argo CD shows Althing's objects as healthy whatever their state.
+#
+# Each Application needs those above it, and its sync is retried until they are there. With `refresh: true`, a retry takes the
+# newest commit, so a correction does not wait for the retries of a refused commit.
+# With `Delete=false`, deleting an Application leaves its objects in place, even if the deletion cascades.
 apiVersion: argoproj.io/v1alpha1
 kind: Application
 metadata:
@@ -25,10 +28,11 @@ spec:
       # A definition takes every object of its kind with it.
       prune: false
       selfHeal: true
-    syncOptions: [ServerSideApply=true]
+    syncOptions: [ServerSideApply=true, Delete=false]
     retry:
-      limit: 10
-      backoff: {duration: 10s, factor: 2, maxDuration: 3m}
+      limit: 20
+      refresh: true
+      backoff: {duration: 5s, factor: 2, maxDuration: 1m}
 ---
 apiVersion: argoproj.io/v1alpha1
 kind: Application
@@ -50,10 +54,11 @@ spec:
       # They guard what cannot be made again.
       prune: false
       selfHeal: true
-    syncOptions: [ServerSideApply=true]
+    syncOptions: [ServerSideApply=true, Delete=false]
     retry:
-      limit: 10
-      backoff: {duration: 10s, factor: 2, maxDuration: 3m}
+      limit: 20
+      refresh: true
+      backoff: {duration: 5s, factor: 2, maxDuration: 1m}
 ---
 apiVersion: argoproj.io/v1alpha1
 kind: Application
@@ -81,10 +86,11 @@ spec:
     namespace: althing-system
   syncPolicy:
     automated: {prune: true, selfHeal: true}
-    syncOptions: [ServerSideApply=true]
+    syncOptions: [ServerSideApply=true, Delete=false]
     retry:
-      limit: 10
-      backoff: {duration: 10s, factor: 2, maxDuration: 3m}
+      limit: 20
+      refresh: true
+      backoff: {duration: 5s, factor: 2, maxDuration: 1m}
 ---
 apiVersion: argoproj.io/v1alpha1
 kind: Application
@@ -105,16 +111,18 @@ spec:
     namespace: trade
   syncPolicy:
     automated:
-      # Keys and ledgers stay when a manifest is pruned; a Node or Group that is live is not pruned at all, until its manifest sets
-      # allowDelete: the sync fails and says so.
+      # Keys and ledgers stay when a manifest is pruned. The API server refuses to prune an object that is in use: the sync then
+      # fails, and says how to allow the deletion.
       prune: true
       selfHeal: true
       allowEmpty: false
+    # Do not add PruneLast=true. It waits until every object is healthy, so one stopped node would hold back all later commits.
     syncOptions:
       - ServerSideApply=true
-      - PruneLast=true
+      - Delete=false
       # The kinds may come with the Application above.
       - SkipDryRunOnMissingResource=true
     retry:
-      limit: 10
-      backoff: {duration: 10s, factor: 2, maxDuration: 3m}
+      limit: 20
+      refresh: true
+      backoff: {duration: 5s, factor: 2, maxDuration: 1m}

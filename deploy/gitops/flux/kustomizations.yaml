@@ -64,8 +64,8 @@ spec:
   interval: 5m
   retryInterval: 30s
   timeout: 5m
-  # Keys and ledgers stay when a manifest is pruned; a Node or Group that is live is not pruned at all, until its manifest sets
-  # allowDelete: the Kustomization turns not ready and says so.
+  # Keys and ledgers stay when a manifest is pruned. The API server refuses to prune an object that is in use: the Kustomization
+  # then turns not ready, and says how to allow the deletion.
   prune: true
   wait: true
   # Without these, Flux reports such faults only after its timeout.

@@ -1,8 +1,6 @@
 //! Flux's kustomize-controller, as a process of this machine. Of its source controllers only the result is needed: an
 //! `ExternalArtifact` that says where a commit's tree is.
 
-use std::process::Stdio;
-
 use althing_e2e::cluster::{api, sentence};
 use althing_e2e::{go_module, repository};
 use anyhow::{Context, ensure};
@@ -11,8 +9,9 @@ use kube::api::{DynamicObject, Patch, PatchParams};
 use kube::core::GroupVersionKind;
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 
+use crate::controller;
 use crate::repository::Artifact;
 use crate::site::{CONVERGENCE, Form, Site, program_of_the_cache};
 
@@ -49,15 +48,9 @@ impl<'a> Flux<'a> {
         let definitions = go_module("flux", MODULE).await?.join("config/crd/bases");
         site.kubectl(&["apply", "--server-side", "-f", &definitions.to_string_lossy()])
             .await?;
-        let sources = SOURCES.map(|(kind, plural)| definition(kind, plural).to_string());
-        site.case().apply(&sources.join("\n---\n")).await?;
-        let established = ["wait", "--for=condition=Established", "--timeout=30s", "crd", "--all"];
-        site.kubectl(&established).await?;
+        controller::define(site, &SOURCES.map(|(kind, plural)| definition(kind, plural))).await?;
         let folder = tempfile::tempdir()?;
-        let log = std::fs::File::create(folder.path().join("log"))?;
-        // It ends with this process, however that ends.
-        let controller = Command::new("setpriv")
-            .args(["--pdeathsig", "KILL"])
+        let controller = controller::command(site, folder.path(), "kustomize-controller")?
             .arg(program_of_the_cache("kustomize-controller")?)
             .args(["--feature-gates=ExternalArtifact=true", "--requeue-dependency=1s"])
             .args([
@@ -65,13 +58,7 @@ impl<'a> Flux<'a> {
                 "--health-addr=127.0.0.1:0",
                 "--min-retry-delay=500ms",
             ])
-            .env("KUBECONFIG", site.case().target().kubeconfig())
             .env("RUNTIME_NAMESPACE", NAMESPACE)
-            .env("TMPDIR", folder.path())
-            .stdin(Stdio::null())
-            .stdout(Stdio::null())
-            .stderr(log)
-            .kill_on_drop(true)
             .spawn()
             .context("start kustomize-controller")?;
         let flux = Self {
@@ -227,18 +214,7 @@ fn ready(status: &Value) -> &Value {
 
 /// A kind of source, whatever is in it: its own definition belongs to a controller that is not here.
 fn definition(kind: &str, plural: &str) -> Value {
-    json!({
-        "apiVersion": "apiextensions.k8s.io/v1",
-        "kind": "CustomResourceDefinition",
-        "metadata": {"name": format!("{plural}.source.toolkit.fluxcd.io")},
-        "spec": {
-            "group": "source.toolkit.fluxcd.io",
-            "names": {"kind": kind, "plural": plural},
-            "scope": "Namespaced",
-            "versions": [{
-                "name": "v1", "served": true, "storage": true, "subresources": {"status": {}},
-                "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}},
-            }],
-        },
-    })
+    let mut definition = controller::definition("source.toolkit.fluxcd.io", "v1", kind, plural);
+    definition["spec"]["versions"][0]["subresources"] = json!({"status": {}});
+    definition
 }

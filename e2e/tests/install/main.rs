@@ -2,14 +2,16 @@
 //! image.
 //!
 //! ```text
-//! Site (the sample's namespace) ─▶ installed by kubectl │ Helm 4, Helm 3 │ Flux from a Git repository
+//! Site (the sample's namespace) ─▶ installed by kubectl │ Helm 4, Helm 3 │ Flux or Argo CD from a Git repository
 //!   └─▶ every object Ready, every ledger past block 1 ─▶ Snapshot: the same objects whichever way
 //! ```
 //!
 //! Every case starts from nothing, on a cluster made for it. On one that `ALTHING_E2E_KUBECONFIG` names, nothing of Althing may be
 //! there, and nothing is left.
 
+mod argocd;
 mod cases;
+mod controller;
 mod flux;
 mod repository;
 mod site;

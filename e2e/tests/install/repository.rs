@@ -84,9 +84,19 @@ impl Repository {
         self.git(&["revert", "--no-edit", &range]).await.map(drop)
     }
 
+    /// Returns the hash of the last commit.
+    pub(crate) async fn head(&self) -> anyhow::Result<String> {
+        Ok(self.git(&["rev-parse", "HEAD"]).await?.trim().to_owned())
+    }
+
+    /// Returns the address from which a program of this machine can fetch the repository.
+    pub(crate) fn url(&self) -> String {
+        format!("file://{}", self.folder.path().display())
+    }
+
     /// Publishes the last commit's tree.
     pub(crate) async fn publish(&self) -> anyhow::Result<Artifact> {
-        let commit = self.git(&["rev-parse", "HEAD"]).await?.trim().to_owned();
+        let commit = self.head().await?;
         let name = format!("{commit}.tar.gz");
         let packed = TempDir::new()?.path().with_extension("tar.gz");
         self.git(&[

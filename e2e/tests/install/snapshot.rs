@@ -15,9 +15,10 @@ const KINDS: &str = "consortiums,agencies,ledgergroups,ledgernodes,bridges,secre
 /// Objects that Kubernetes creates in every namespace.
 const OF_EVERY_NAMESPACE: [&str; 2] = ["ConfigMap kube-root-ca.crt", "ServiceAccount default"];
 /// Prefixes of metadata keys that depend on the tool that applied or bound an object, on its UID, or on timing.
-const MARKS: [&str; 6] = [
+const MARKS: [&str; 7] = [
     "althing.dev/started",
     "althing.dev/uid",
+    "argocd.argoproj.io/",
     "kubectl.kubernetes.io/",
     "kustomize.toolkit.fluxcd.io/",
     "pv.kubernetes.io/",

@@ -602,6 +602,14 @@ mod tests {
     }
 
     #[test]
+    fn user_keys_that_are_backed_up_are_also_protected_from_deletion() {
+        let policies = serde_json::to_string(&althing_crds::admission::policies()).unwrap();
+        for file in USER_KEY_FILES {
+            assert!(policies.contains(&format!("'{file}'")), "{file}");
+        }
+    }
+
+    #[test]
     fn backup_has_the_secrets_that_are_labelled_for_nodes() {
         let item = |kind: &str, name: &str, label: &str, file: &str| {
             let metadata = json!({"name": name, "labels": {label: "node.node-0"}});

@@ -56,7 +56,7 @@ impl LedgerPods<'_> {
         let from = other
             .or(own)
             .with_context(|| format!("{node} has no nodeID yet; kubectl althing doctor names the cause"))?;
-        if status.is_some_and(|it| it.groups.is_empty()) {
+        if status.is_some_and(|it| it.node_id.is_some() && it.groups.is_empty()) {
             return Ok(None);
         }
         let access = of_node(self.manifests, node).map_err(|why| anyhow!("{node}: {why}"))?;

@@ -6,7 +6,7 @@ use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Audit, Call, Inventory, Operator, Options, Proxy, ProxyAction};
 use anyhow::ensure;
 
-use super::consortium::{CONVERGENCE, PROMISED, gone, ledger, manifests, uid, whole};
+use super::consortium::{CONVERGENCE, PROMISED, delete_kept, gone, ledger, manifests, uid, whole};
 
 /// How long calls fail.
 const FAULTS: Duration = Duration::from_secs(20);
@@ -218,7 +218,7 @@ pub(crate) async fn operators_with_stale_caches_never_make_a_second_key(case: Ca
     })
     .await?;
     ensure!(uid(&case, "secret/node-0-key").await? == key, "the key is another one");
-    case.kubectl(&["delete", "agency/agency-a", "--wait=true"]).await?;
+    delete_kept(&case, "agency/agency-a").await?;
     gone(&case, "agency/agency-a", PROMISED).await?;
     case.apply(&manifests(1)).await?;
     whole(&case, CONVERGENCE).await?;

@@ -36,6 +36,7 @@ pub(crate) async fn node_keeps_identity_and_ledger_when_recreated(case: Case) ->
         ensure!(refusal.contains("althing.dev/allow-delete=true"), "{refusal}");
     }
     definitions_are_kept_when_their_folder_is_deleted(&case).await?;
+    secrets_of_users_are_kept_when_they_hold_keys(&case).await?;
     allow_delete(&case, "ledgernode/node-0").await?;
     case.kubectl(&["delete", "ledgernode/node-0"]).await?;
     for child in [
@@ -77,6 +78,27 @@ async fn definitions_are_kept_when_their_folder_is_deleted(case: &Case) -> anyho
             refusal.contains("of this cluster and stops their nodes"),
             "{object}: {refusal}"
         );
+    }
+    Ok(())
+}
+
+async fn secrets_of_users_are_kept_when_they_hold_keys(case: &Case) -> anyhow::Result<()> {
+    for (label, entry, is_kept) in [
+        ("althing.dev/owner", "key.pem", true),
+        ("althing.dev/owner", "tls.key", true),
+        ("althing.dev/secret-of", "encryption-key", true),
+        ("althing.dev/secret-of", "key", true),
+        ("althing.dev/secret-of", "access-key-id", false),
+        ("example.com/unrelated", "tls.key", false),
+    ] {
+        let metadata = json!({"name": "supplied", "labels": {label: "nobody"}});
+        let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {entry: "x"}});
+        case.apply(&secret.to_string()).await?;
+        if is_kept {
+            refused_delete(case, "secret/supplied").await?;
+            allow_delete(case, "secret/supplied").await?;
+        }
+        case.delete("secret/supplied").await?;
     }
     Ok(())
 }
@@ -146,6 +168,11 @@ pub(crate) async fn deleted_group_and_consortium_leave_records_and_keys(case: Ca
     let refusal = refused_delete(&case, "ledgergroup/group-1").await?;
     ensure!(refusal.contains("group-1 is live with genesis 0x"), "{refusal}");
     allow_delete(&case, "ledgergroup/group-1").await?;
+    for object in ["agency/agency-a", "consortium/trade"] {
+        let refusal = refused_delete(&case, object).await?;
+        ensure!(refusal.contains("no longer repairs its nodes"), "{refusal}");
+        allow_delete(&case, object).await?;
+    }
     case.kubectl(&["delete", "ledgergroup/group-1", "agency/agency-a", "consortium/trade"])
         .await?;
     for gone_ in ["ledgergroup/group-1", "agency/agency-a", "consortium/trade"] {

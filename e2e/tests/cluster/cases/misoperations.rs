@@ -116,7 +116,9 @@ async fn carry_out(case: &Case, deed: &Deed, before: &mut impl Iterator<Item = V
     match deed {
         Apply(yaml) => case.apply(yaml).await.map(drop),
         Patch(object, change) => case.patch(object, change).await,
-        Delete(object) if object.starts_with("secret/") => delete_kept(case, object).await,
+        Delete(object) if matches!(object.split_once('/'), Some(("secret" | "agency" | "consortium", _))) => {
+            delete_kept(case, object).await
+        }
         Delete(object) => case.kubectl(&["delete", object, "--wait=false"]).await.map(drop),
         Repaired(object) => delete_and_await_repair(case, object).await,
         Replace(object, fields) => {

@@ -1,4 +1,4 @@
-//! From a Git repository, by Flux's kustomize-controller.
+//! From a Git repository, by Flux's kustomize-controller. The cases of Argo CD share the names and the edits of manifests.
 
 use std::time::Duration;
 
@@ -13,17 +13,17 @@ use crate::site::{CONVERGENCE, SAMPLE, Site, Traces};
 use crate::snapshot;
 
 /// How long group 1 may stand still: nothing here is about its members.
-const PAUSE: Duration = Duration::from_secs(20);
-/// The Kustomization of the sample, and the file in which its nodes are.
-const CONSORTIUM: &str = "four-agencies";
-const NODES: &str = "deploy/samples/four-agencies/nodes.yaml";
+pub(super) const PAUSE: Duration = Duration::from_secs(20);
+/// The Kustomization or Application of the sample, and the file in which its nodes are.
+pub(super) const CONSORTIUM: &str = "four-agencies";
+pub(super) const NODES: &str = "deploy/samples/four-agencies/nodes.yaml";
 /// The file with the sample's Consortium.
 const DECLARATION: &str = "deploy/samples/four-agencies/consortium.yaml";
 /// The overlay that is copied for an agency.
 const PER_AGENCY: &str = "deploy/kustomize/overlays/per-agency";
 /// A node that takes part in group 2, and one that is in no group.
-const LIVE: &str = "node-4";
-const FREE: &str = "node-5";
+pub(super) const LIVE: &str = "node-4";
+pub(super) const FREE: &str = "node-5";
 
 pub(crate) async fn flux_syncs_repairs_prunes_and_reverts_from_a_git_repository(site: &Site) -> anyhow::Result<()> {
     site.has_reference().await?;
@@ -147,6 +147,8 @@ async fn drift(site: &Site, flux: &Flux<'_>) -> anyhow::Result<()> {
     let edit = r#"--patch={"spec":{"approval":"Manual"}}"#;
     site.kubectl(&["patch", "agency", "agency-d", "--type=merge", edit])
         .await?;
+    site.kubectl(&["annotate", "agency", "agency-c", "althing.dev/allow-delete=true"])
+        .await?;
     site.kubectl(&["delete", "agency", "agency-c"]).await?;
     flux.reconcile(CONSORTIUM).await?;
     let approval = "--output=jsonpath={.spec.approval}";
@@ -189,10 +191,7 @@ async fn prune_of_a_live_node(site: &Site, flux: &Flux<'_>, repository: &Reposit
 
     repository.revert(1).await?;
     sync(flux, repository).await?;
-    let allowed = "\nspec:\n  allowDelete: true\n";
-    repository.edit(NODES, |nodes| {
-        edited(&nodes, LIVE, |node| node.replace("\nspec:\n", allowed))
-    })?;
+    repository.edit(NODES, |nodes| with_field(&nodes, LIVE, "allowDelete: true"))?;
     repository.commit("The node may go").await?;
     sync(flux, repository).await?;
     repository.edit(NODES, |nodes| without(&nodes, LIVE))?;
@@ -207,7 +206,7 @@ async fn prune_of_a_live_node(site: &Site, flux: &Flux<'_>, repository: &Reposit
 }
 
 /// Waits until a Node and its pod are gone; its key and its volume are there.
-async fn is_gone(site: &Site, node: &str) -> anyhow::Result<()> {
+pub(super) async fn is_gone(site: &Site, node: &str) -> anyhow::Result<()> {
     let objects = [format!("ledgernode/{node}"), format!("pod/{node}-0")];
     let case = site.case();
     case.eventually(&format!("{node} to be gone"), CONVERGENCE, || async {
@@ -230,7 +229,7 @@ async fn is_gone(site: &Site, node: &str) -> anyhow::Result<()> {
 }
 
 /// The manifests without one of them.
-fn without(manifests: &str, name: &str) -> String {
+pub(super) fn without(manifests: &str, name: &str) -> String {
     let documents: Vec<&str> = manifests
         .split("---\n")
         .filter(|document| !is_of(document, name))
@@ -239,7 +238,7 @@ fn without(manifests: &str, name: &str) -> String {
 }
 
 /// The manifests with one of them changed.
-fn edited(manifests: &str, name: &str, change: impl Fn(&str) -> String) -> String {
+pub(super) fn edited(manifests: &str, name: &str, change: impl Fn(&str) -> String) -> String {
     let documents: Vec<String> = manifests
         .split("---\n")
         .map(|document| {
@@ -251,6 +250,13 @@ fn edited(manifests: &str, name: &str, change: impl Fn(&str) -> String) -> Strin
         })
         .collect();
     documents.join("---\n")
+}
+
+/// The manifests with one more field, given as a line of YAML, in the spec of one of them.
+pub(super) fn with_field(manifests: &str, name: &str, field: &str) -> String {
+    edited(manifests, name, |manifest| {
+        manifest.replace("\nspec:\n", &format!("\nspec:\n  {field}\n"))
+    })
 }
 
 fn is_of(document: &str, name: &str) -> bool {

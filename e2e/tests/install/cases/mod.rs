@@ -1,5 +1,6 @@
 //! The cases, one file a way to install.
 
+mod argocd;
 mod git;
 mod helm;
 mod platform;
@@ -62,11 +63,15 @@ pub(crate) fn all() -> Vec<NamedCase> {
                 Form::Namespaced
             ),
         ],
+        Ok("argocd") => vec![
+            case!(argocd::commits_are_applied_despite_a_stopped_node_a_refusal_and_an_open_vote),
+            case!(argocd::ledgers_keep_running_when_applications_are_deleted),
+        ],
         Ok("release") => vec![
             case!(release::archive_runs_the_first_tutorial_in_a_clean_debian),
             case!(release::install_script_refuses_a_damaged_archive),
             case!(release::packaged_charts_and_images_run_the_kubernetes_tutorial),
         ],
-        Ok(other) => panic!("{PEER}={other}: accepted are helm3, flux and release"),
+        Ok(other) => panic!("{PEER}={other}: accepted are helm3, flux, argocd and release"),
     }
 }

@@ -75,7 +75,9 @@ async fn deletion_of_the_folder_keeps_keys_and_ledgers(site: &Site) -> anyhow::R
         .kubectl(&["delete", "--wait=false", "-f", &folder.to_string_lossy()])
         .await;
     let refusal = format!("{:#}", deleted.err().context("everything was deleted")?);
-    ensure!(refusal.contains("kept-namespaces"), "{refusal}");
+    for policy in ["kept-namespaces", "live-consortiums", "live-agencies"] {
+        ensure!(refusal.contains(policy), "{policy}: {refusal}");
+    }
     site.apply_sample().await?;
     site.is_whole().await?;
     ensure!(

@@ -12,8 +12,8 @@ use crate::manifest::NamespaceManifests;
 use crate::name::NodeName;
 use crate::plan::{SecretLabel, UserSecret};
 
-/// Label and annotation keys that a template may not use, because the operator or Kubernetes sets them. All keys under
-/// `althing.dev` are reserved too.
+/// Label and annotation keys that a template may not use, because the operator, Kubernetes or Argo CD sets them. All keys
+/// under `althing.dev` are reserved too.
 const RESERVED: [&str; 7] = [
     "app.kubernetes.io/instance",
     "app.kubernetes.io/managed-by",

@@ -49,7 +49,8 @@ macro_rules! objects {
             }
 
             fn observed_generation(&self) -> Option<i64> {
-                self.status.as_ref()?.observed_generation
+                // The API server fills in 0 until an operator has written a status.
+                self.status.as_ref()?.observed_generation.filter(|generation| *generation > 0)
             }
 
             fn conditions(&self) -> &[Condition] {
@@ -57,7 +58,8 @@ macro_rules! objects {
             }
 
             fn details(&self) -> Option<StatusDetails> {
-                self.status.as_ref().map(StatusDetails::from)
+                let written = self.status.as_ref().filter(|status| status.observed_generation != Some(0));
+                written.map(StatusDetails::from)
             }
 
             fn spec_text(&self) -> Option<String> {

@@ -63,7 +63,6 @@ fn claim(kind: &str, owner: &str) -> Value {
     json!({
         "app.kubernetes.io/managed-by": "althing",
         "app.kubernetes.io/name": format!("althing-{}", kind.to_lowercase()),
-        "app.kubernetes.io/instance": owner,
         "althing.dev/kind": kind,
         "althing.dev/owner": owner,
     })
