@@ -6,6 +6,7 @@
 //! sealers     a group of a hundred sealers
 //! latency     time to receipt at half that load        idle   of one transaction on an idle group
 //! memory      of an idle node, and an empty group      restart  of a node with 100,000 transactions
+//! backups     the cost of continuous backups in throughput, and the time of a restore
 //! editions    throughput in each edition, and the ratio
 //! gas         processor time of a block that is full of one operation
 //! select      a select by key in a thousand rows and in a million
@@ -21,6 +22,7 @@
 //! Everything is medians over `--runs`. The load is signed before the clock starts.
 
 mod attacks;
+mod backups;
 mod chain;
 mod channel;
 mod compare;
@@ -77,6 +79,8 @@ enum Part {
     Memory,
     /// Restart of a node with many transactions
     Restart,
+    /// The cost of continuous backups in throughput, and the time to restore a large ledger
+    Backups(backups::Settings),
     /// Throughput of both editions, and what part of the standard one's the SM edition has
     Editions,
     /// Processor time of a block that is full of one operation, for every operation
@@ -97,7 +101,7 @@ enum Part {
     Scale(scale::Settings),
     /// One sealer of four on each database server beside RocksDB, and a takeover
     Stores(stores::Settings),
-    /// All of them but attacks, compare, gas, parallel, scale, sealers, select, stores and wan
+    /// All of them but attacks, backups, compare, gas, parallel, scale, sealers, select, stores and wan
     All,
 }
 
@@ -113,6 +117,7 @@ async fn main() -> anyhow::Result<()> {
         Part::Idle(hsm) => idle::run(&options, hsm).await,
         Part::Memory => memory::run(&options).await,
         Part::Restart => restart::run(&options).await,
+        Part::Backups(settings) => backups::run(&options, settings).await,
         Part::Editions => throughput::editions(&options).await,
         Part::Gas(settings) => gas::run(&settings),
         Part::Select => gas::select::run(options.runs),

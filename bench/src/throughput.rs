@@ -28,7 +28,7 @@ pub(crate) struct Settings {
     /// Every sealer encrypts its disk
     #[arg(long)]
     encrypted: bool,
-    /// So many sealers write one full backup after the other, to a folder
+    /// So many sealers write one full backup after the other, to a folder; the part `backups` measures the default schedule
     #[arg(long, default_value_t = 0, value_name = "SEALERS")]
     backed_up: usize,
     #[command(flatten)]

@@ -3,11 +3,11 @@
 //! They select the nodes, and run `althing-node backup` with each node's configuration to do the work.
 
 use althing_planner::name::NodeName;
-use althing_types::backup::BackupStatus;
+use althing_types::backup::{BackupStatus, Unsaved};
 use althing_types::text::printable;
 use anyhow::ensure;
 use clap::{Args, Subcommand};
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use crate::backend::Backend;
 use crate::store::{Scratch, group_argument, nodes_with, run_on_nodes};
@@ -156,7 +156,7 @@ async fn restore(backend: &dyn Backend, options: &RestoreOptions, format: Format
     run_on_nodes(backend, &ledgers.select(backend)?, arguments, "restoring", format).await
 }
 
-/// Describes a ledger's last successful backup and any failure since, for `status`. Returns the style and a text that
+/// Describes a ledger's last successful backup, what it lacks, and any failure since, for `status`. Returns the style and a text that
 /// continues a sentence beginning with "group N".
 pub(crate) fn note(backup: &BackupStatus) -> (Style, String) {
     let last = backup.last_good.and_then(|it| {
@@ -164,11 +164,28 @@ pub(crate) fn note(backup: &BackupStatus) -> (Style, String) {
         Some(format!("was backed up at {time}, to block {}", it.height))
     });
     let text = last.unwrap_or_else(|| "has recorded no backup of its present ledger".to_owned());
+    let text = match backup.unsaved {
+        Some(unsaved) => format!("{text}; {}", loss(unsaved, Timestamp::now())),
+        None => text,
+    };
     match &backup.error {
+        None if backup.unsaved.is_some_and(|it| it.is_late) => (Style::Waiting, text),
         None => (Style::Plain, text),
         Some(why) => (
             Style::Waiting,
             format!("{text}; the last attempt failed: {}", printable(why)),
         ),
     }
+}
+
+/// Describes what a disaster at the time `now` would lose of a ledger.
+pub(crate) fn loss(unsaved: Unsaved, now: Timestamp) -> String {
+    let age = now.as_second().unsigned_abs().saturating_sub(unsaved.since);
+    let age = SignedDuration::from_secs(age.try_into().unwrap_or(i64::MAX));
+    let count = |number: u64, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
+    format!(
+        "a disaster now would lose {} with {}, up to {age:#} old",
+        count(unsaved.blocks, "block"),
+        count(unsaved.transactions, "transaction")
+    )
 }

@@ -259,14 +259,14 @@ groups:
           description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n {{ $labels.namespace }}` names the cause. See docs/reference/alerts.md#althingnotbackedup"
       - alert: AlthingBackupOverdue
         expr: |
-          max by (namespace, consortium, agency, node, group) (althing_backup_age_seconds)
+          max by (namespace, consortium, agency, node, group) (althing_backup_unsaved_age_seconds)
             > 2 * max by (namespace, consortium, agency, node, group) (althing_backup_interval_seconds)
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has missed two backups of group {{ $labels.group }}"
-          description: "Its target is unreachable or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n {{ $labels.namespace }}` says which. See docs/reference/alerts.md#althingbackupoverdue"
+          summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has not backed up the newest transactions of group {{ $labels.group }}"
+          description: "Its target is unreachable or full, its Secret is wrong, or its first backup is not complete. `kubectl althing doctor -n {{ $labels.namespace }}` says which. See docs/reference/alerts.md#althingbackupoverdue"
       - alert: AlthingDataKeyFailing
         expr: max by (namespace, consortium, agency, node) (althing_encryption_key_failing) == 1
         for: 10m

@@ -70,7 +70,7 @@ pub struct NodeBackup {
 #[derive(JsonSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct BackupSchedule {
-    /// The time between two backups, such as `15m`. Defaults to `1h`.
+    /// The longest time before a new block with transactions is sent to the target, such as `15m`. Defaults to `30s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 2, max = 32), transform = super::schemas::duration)]
     pub every: Option<String>,

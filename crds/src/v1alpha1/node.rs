@@ -362,8 +362,8 @@ pub struct NodeStatus {
     /// The state of the node's migration to or from an external database. Absent if the node has no external database.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub store: Option<NodeStoreStatus>,
-    /// The time up to which all of the node's ledgers are backed up: the backup target has every block that the node
-    /// had then.
+    /// The time up to which all of the node's ledgers are backed up: the backup target has every transaction that the
+    /// node had then. It advances in steps of five minutes or more; `kubectl althing status` shows the present state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_backup_time: Option<Time>,
     /// The time of the last successful scheduled verification (trial restore) of the backups in the present target.

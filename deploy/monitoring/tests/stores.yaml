@@ -163,10 +163,14 @@ tests:
               summary: "Consortium trade/trade is not backed up"
               description: "Its backups fail, are overdue or have not begun. `kubectl althing doctor -n trade` names the cause. See docs/reference/alerts.md#althingnotbackedup"
 
-  - name: one missed backup is no alert, and two are
+  - name: unsaved transactions raise an alert after two intervals, and an idle ledger raises none
     interval: 1m
     input_series:
-      - series: althing_backup_age_seconds{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1"}
+      - series: althing_backup_unsaved_age_seconds{namespace="trade", consortium="trade", agency="agency-a", node="idle", group="1"}
+        values: 0x60
+      - series: althing_backup_interval_seconds{namespace="trade", consortium="trade", agency="agency-a", node="idle", group="1"}
+        values: 30x60
+      - series: althing_backup_unsaved_age_seconds{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1"}
         values: 0+60x60
       - series: althing_backup_interval_seconds{namespace="trade", consortium="trade", agency="agency-a", node="node-0", group="1"}
         values: 900x60
@@ -179,5 +183,5 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
-              summary: "Node trade/node-0 has missed two backups of group 1"
-              description: "Its target is unreachable or full, its Secret is wrong, or a full backup takes that long. `kubectl althing doctor -n trade` says which. See docs/reference/alerts.md#althingbackupoverdue"
+              summary: "Node trade/node-0 has not backed up the newest transactions of group 1"
+              description: "Its target is unreachable or full, its Secret is wrong, or its first backup is not complete. `kubectl althing doctor -n trade` says which. See docs/reference/alerts.md#althingbackupoverdue"

@@ -28,8 +28,10 @@ impl Scene {
     async fn start(nodes: usize, backed_up: usize, change: impl FnOnce(&mut Manifests)) -> Self {
         let target = tempfile::tempdir().unwrap();
         let mut manifests = Manifests::uniform(nodes, 1);
-        let plan = |node| (node, BackupPlan::to_folder(target.path()));
-        manifests.backups = (0..backed_up).map(plan).collect();
+        let mut plan = BackupPlan::to_folder(target.path());
+        // The cases choose which blocks are lost, so no scheduled backup may come in between.
+        plan.spec["schedule"]["every"] = "1h".into();
+        manifests.backups = (0..backed_up).map(|node| (node, plan.clone())).collect();
         change(&mut manifests);
         Self {
             consortium: Consortium::start(&manifests).await.unwrap(),
@@ -75,7 +77,7 @@ impl Scene {
         assert!(said.contains(words), "{said}");
     }
 
-    /// The heights of node-0's backups, and whether each is full.
+    /// The heights of node-0's full backups and of the last increment of each, and whether each is full.
     async fn listed(&self) -> Vec<(u64, bool)> {
         let all: Value = serde_json::from_str(&self.althing("backup list node-0 -o json").await.unwrap()).unwrap();
         let backups = all["node-0"]["1"].as_array().unwrap().iter();
@@ -166,6 +168,21 @@ async fn a_node_and_then_its_whole_group_return_from_backups() {
 }
 
 #[tokio::test]
+async fn down_backs_up_the_blocks_that_status_shows_as_unsaved() {
+    let _room = room::enter().await;
+    let mut scene = Scene::start(1, 1, |_| {}).await;
+    let last = scene.commit().await;
+    let height = scene.rpc(0).height().await.unwrap();
+    let status = scene.althing("status").await.unwrap();
+    let unwrapped = status.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(unwrapped.contains("a disaster now would lose"), "{status}");
+    scene.consortium.down().await.unwrap();
+    scene.node(0).lose_disk().unwrap();
+    scene.starts_and_stands_at(height).await;
+    assert!(scene.has(0, last).await);
+}
+
+#[tokio::test]
 async fn group_that_had_blocks_starts_at_0_only_by_a_forced_recovery() {
     let _room = room::enter().await;
     let mut scene = Scene::start(2, 0, |it| it.groups[0].consensus = "type: Raft").await;
@@ -253,11 +270,11 @@ async fn new_machine_gives_up_no_backup_by_itself() {
     scene.manifests.recovery = Some(scene.althing(&format!("{line} --force")).await.unwrap());
     scene.up().await;
     scene.althing("backup now").await.unwrap();
+    scene.consortium.down().await.unwrap();
     let both = scene.listed().await;
     assert!(both.starts_with(&saved) && both.len() > saved.len(), "{both:?}");
 
     // A start at block 0 on purpose, as the page has it.
-    scene.consortium.down().await.unwrap();
     std::fs::remove_dir_all(namespace.join("nodes")).unwrap();
     std::fs::remove_file(namespace.join("genesis/group-1.json")).unwrap();
     scene.manifests.recovery = None;
@@ -316,7 +333,8 @@ async fn recovery_frees_only_the_vote_logs_that_it_names() {
     })
     .await;
     let kept = scene.commit().await;
-    scene.althing("backup now").await.unwrap();
+    // A later increment would supersede an increment, and the case returns to this backup.
+    scene.althing("backup now --full").await.unwrap();
     let height = scene.listed().await.last().unwrap().0;
     scene.lose_disks(0..1).await;
     scene.starts_and_stands_at(height).await;
@@ -354,7 +372,8 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
     scene.althing("backup now").await.unwrap();
     let mut added = files(scene.target.path());
     added.retain(|it| !older.contains(it));
-    let [index, part] = added.try_into().unwrap();
+    let [increment] = added.try_into().unwrap();
+    let part = older.last().unwrap();
     for bytes in files(scene.target.path()).iter().map(|it| std::fs::read(it).unwrap()) {
         assert!(
             !bytes.windows(32).any(|it| it == kept.as_slice()),
@@ -362,12 +381,12 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
         );
     }
 
-    let whole = std::fs::read(&part).unwrap();
-    std::fs::remove_file(&part).unwrap();
+    let whole = std::fs::read(&increment).unwrap();
+    std::fs::write(&increment, "damaged").unwrap();
     scene
-        .refuses("backup verify", &format!("move {}", index.display()))
+        .refuses("backup verify", &format!("move {}", increment.display()))
         .await;
-    std::fs::write(&part, whole).unwrap();
+    std::fs::write(&increment, whole).unwrap();
     let key = scene.node(0).folder.join("backup/encryption-key");
     std::fs::write(&key, "x".repeat(32)).unwrap();
     scene.refuses("backup now", "put the key back").await;
@@ -406,14 +425,14 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
     scene.lose_disks(0..1).await;
     std::fs::remove_dir_all(scene.target.path()).unwrap();
     althing_e2e::copy_folder(&earlier, scene.target.path()).unwrap();
-    std::fs::rename(&part, part.with_extension("away")).unwrap();
+    std::fs::rename(part, part.with_extension("away")).unwrap();
     scene.consortium.up_with(&["--timeout", "1"]).await.unwrap_err();
     says(
         &scene.node(0),
         r#""error":"group 1 has no ledger and cannot read its backups"#,
     )
     .await;
-    std::fs::rename(part.with_extension("away"), &part).unwrap();
+    std::fs::rename(part.with_extension("away"), part).unwrap();
     says(&scene.node(0), &format!("\"height\":{height},")).await;
     assert!(scene.has(0, kept).await);
     // If the node had refreshed its checkpoint after the recovery, it knows that it lacks blocks and denies nothing.

@@ -194,7 +194,7 @@ impl NodeBackend for NodeRpc {
         let running = self.inputs.groups.running();
         let backups = running
             .iter()
-            .filter_map(|group| Some((group.id(), group.backups()?.status())));
+            .filter_map(|group| Some((group.id(), group.backups()?.status(&group.ledger().head()))));
         let backups = failed_restores.chain(backups).collect();
         let running = running.iter().map(|group| (group.id(), group.status()));
         NodeStatus {

@@ -1,14 +1,17 @@
 //! Reads and writes the objects of one ledger's backups in a *target*, a folder or a bucket (spec/ledger.md 9).
 //!
 //! ```text
-//! NODE/groupN-GENESIS/index/SERIES-NUMBER                a backup; number 0 is the full one, the others add blocks
-//! NODE/groupN-GENESIS/parts/SERIES/NUMBER-PART-ATTEMPT   its snapshot or blocks
+//! NODE/groupN-GENESIS/index/SERIES-00000000              a full backup, which has the number 0
+//! NODE/groupN-GENESIS/index/SERIES/FOLDER/NUMBER         an incremental backup, which adds blocks
+//! NODE/groupN-GENESIS/parts/SERIES/NUMBER/PART-ATTEMPT   a backup's snapshot or blocks
 //! ```
+//!
+//! The increments are spread over folders, so that the newest is found without listing them all.
 //!
 //! Each object is compressed and then encrypted. Its name is authenticated too, so that one object cannot be
 //! substituted for another.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeSet, HashSet};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -28,14 +31,17 @@ use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
 use zeroize::Zeroizing;
 
+use super::merge::LARGE_BYTES;
 use super::target::{self, OBJECT_BYTES_MAX};
 
 /// The minimum length of the backup encryption secret. The key is derived by plain hashing, so a memorable password
 /// could be guessed.
 const KEY_BYTES_MIN: usize = 32;
-/// The maximum number of objects that are listed from the backup storage. It is well above a year of one backup per
-/// minute.
+/// The maximum number of parts that are listed for one series.
 const LISTED_MAX: usize = 2_000_000;
+/// The number of consecutive increments whose indexes share a folder.
+const FOLDER_SIZE: u64 = 256;
+const FULL_SUFFIX: &str = "-00000000";
 
 /// Identifies one node's backups of one ledger, with the settings needed to access them.
 #[derive(Clone, Debug)]
@@ -65,24 +71,37 @@ impl Location {
 
 /// Identifies one backup. A full backup has number 0 and starts a new series; its incremental backups are numbered from
 /// 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Name {
     pub(crate) series: u64,
     pub(crate) number: u64,
 }
 
 impl Name {
+    /// Returns the name of the full backup of a series.
+    pub(crate) const fn full(series: u64) -> Self {
+        Self { series, number: 0 }
+    }
+
     fn index(self) -> String {
-        format!("index/{:08}-{:08}", self.series, self.number)
+        let Self { series, number } = self;
+        if number == 0 {
+            return format!("index/{series:08}{FULL_SUFFIX}");
+        }
+        format!("{}/{:08}/{number:08}", increments_folder(series), number / FOLDER_SIZE)
+    }
+
+    fn parts(self) -> String {
+        format!("{}/{:08}", parts_folder(self.series), self.number)
     }
 
     fn part(self, part: u64) -> String {
-        format!("{}/{:08}-{part:08}", parts_folder(self.series), self.number)
+        format!("{}/{part:08}", self.parts())
     }
 }
 
 /// The metadata object that describes one completed backup. Times are in milliseconds since 1970.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Index {
     /// The ledger's storage format at the time of the backup. Backups have no separate format version.
@@ -93,6 +112,9 @@ pub(crate) struct Index {
     pub(crate) attempt: B256,
     /// For an incremental backup, the `attempt` id of its full backup. `None` for a full backup.
     pub(crate) base: Option<B256>,
+    /// For an incremental backup, the number of the backup that it continues. It supersedes those in between.
+    #[serde(default)]
+    pub(crate) after: u64,
     pub(crate) parts: u64,
     pub(crate) bytes: u64,
     pub(crate) taken_ms: u64,
@@ -111,8 +133,11 @@ pub(crate) struct Index {
     /// The state snapshot of a full backup. `None` for an incremental backup, or if the chain had no snapshot yet.
     pub(crate) snapshot: Option<SavedSnapshot>,
     /// The height of the first block in each of the backup's data objects (parts) that holds blocks, with their
-    /// certificates and receipts. These are the last parts of the backup.
+    /// certificates and receipts. These are the last parts of the backup, or else `inline`.
     pub(crate) block_parts: Vec<u64>,
+    /// The concatenated blocks of a small increment, which has no parts. They are stored after the JSON and a line feed.
+    #[serde(skip)]
+    pub(crate) inline: Vec<u8>,
 }
 
 /// The ranges of numbered data objects (parts) in which a full backup stores its state snapshot. Each part is an RLP
@@ -127,10 +152,6 @@ pub(crate) struct SavedSnapshot {
     /// hash.
     pub(crate) values: Range<u64>,
 }
-
-/// The backups found in a folder or bucket: for each series (a full backup and its increments), the numbers of its
-/// backups in ascending order.
-pub(crate) type Listing = BTreeMap<u64, Vec<u64>>;
 
 type Paths = futures::stream::BoxStream<'static, object_store::Result<Path>>;
 
@@ -193,7 +214,7 @@ impl Archive {
     pub(crate) fn to_restore(location: &Location, stop: &CancellationToken) -> anyhow::Result<Self> {
         let own = Self::open(location, stop.clone())?;
         let node = location.config.restore_from.clone();
-        if node.is_empty() || !own.list()?.is_empty() {
+        if node.is_empty() || own.newest()?.is_some() {
             return Ok(own);
         }
         let other = Self::open(
@@ -235,28 +256,61 @@ impl Archive {
             .map_err(|error| target::failure(&self.target, error))
     }
 
-    pub(crate) fn list(&self) -> anyhow::Result<Listing> {
-        let names = self
-            .store
-            .list(Some(&self.path("index")))
-            .take(LISTED_MAX)
-            .map_ok(|found| {
-                let (series, number) = found.location.filename()?.split_once('-')?;
-                Some((series.parse::<u32>().ok()?, number.parse::<u32>().ok()?))
-            });
-        let mut names: Vec<_> = self.wait(names.try_collect())?;
-        // A truncated listing lacks the newest backups, whose names would then be used again.
-        ensure!(
-            names.len() < LISTED_MAX,
-            "{} has {LISTED_MAX} objects or more; delete the oldest, or let a lifecycle rule expire them",
-            self.shown("index")
-        );
-        names.sort_unstable();
-        let mut listing = Listing::new();
-        for (series, number) in names.into_iter().flatten() {
-            listing.entry(series.into()).or_default().push(number.into());
+    /// Returns the last backup of each series, newest first. A series is listed only when the iterator reaches it.
+    pub(crate) fn list(&self) -> anyhow::Result<impl Iterator<Item = anyhow::Result<Name>>> {
+        let found = self.wait(self.store.list_with_delimiter(Some(&self.path("index"))))?;
+        let fulls: BTreeSet<_> = found.objects.iter().filter_map(|it| number_of(&it.location)).collect();
+        let extended: BTreeSet<_> = found.common_prefixes.iter().filter_map(number_of).collect();
+        let all = &fulls | &extended;
+        Ok(all.into_iter().rev().filter_map(move |series| {
+            let full = Name::full(series);
+            let last = if extended.contains(&series) {
+                self.last_in(series)
+            } else {
+                Ok(full)
+            };
+            match last {
+                // Some servers list a folder whose objects were deleted.
+                Ok(last) if last == full && !fulls.contains(&series) => None,
+                last => Some(last),
+            }
+        }))
+    }
+
+    /// Returns the last backup of the newest series, or `None` if there is no backup.
+    pub(crate) fn newest(&self) -> anyhow::Result<Option<Name>> {
+        self.list()?.next().transpose()
+    }
+
+    /// Returns the last increment of a series, or the name of its full backup if it has none.
+    pub(crate) fn last_in(&self, series: u64) -> anyhow::Result<Name> {
+        self.last_before(Name {
+            series,
+            number: u64::MAX,
+        })
+    }
+
+    /// Returns the last increment of the same series below `limit`, or the name of its full backup if there is none.
+    pub(crate) fn last_before(&self, limit: Name) -> anyhow::Result<Name> {
+        let increments = increments_folder(limit.series);
+        for folder in self.numbers_in(&increments)?.range(..=limit.number / FOLDER_SIZE).rev() {
+            let numbers = self.numbers_in(&format!("{increments}/{folder:08}"))?;
+            if let Some(&number) = numbers.range(..limit.number).rfind(|it| *it / FOLDER_SIZE == *folder) {
+                return Ok(Name { number, ..limit });
+            }
         }
-        Ok(listing)
+        Ok(Name::full(limit.series))
+    }
+
+    /// Lists the numbered objects and folders directly inside `folder`.
+    fn numbers_in(&self, folder: &str) -> anyhow::Result<BTreeSet<u64>> {
+        let found = self.wait(self.store.list_with_delimiter(Some(&self.path(folder))))?;
+        let paths = found
+            .objects
+            .iter()
+            .map(|it| &it.location)
+            .chain(&found.common_prefixes);
+        Ok(paths.filter_map(number_of).collect())
     }
 
     /// Compresses, encrypts and uploads one object. Returns its stored size in bytes. Fails if the object is too
@@ -308,24 +362,23 @@ impl Archive {
     /// Tries to delete the data objects (parts) that failed attempts at the backup `name` have left. If the target
     /// refuses, they only take up space until their series is deleted.
     pub(crate) fn discard_attempts(&self, name: Name) {
-        let folder = parts_folder(name.series);
-        let start = self.path(&format!("{folder}/{:08}", name.number));
-        let parts = self.store.list_with_offset(Some(&self.path(&folder)), &start);
-        let paths = parts.map_ok(|found| found.location);
-        // The offset only shortens the listing, which may still have parts of other backups.
-        let prefix = format!("{start}-");
-        let left = paths.try_filter(move |path| std::future::ready(path.to_string().starts_with(&prefix)));
-        let _ = self.delete(left.boxed());
+        let _ = self.delete(self.all_in(&name.parts()));
     }
 
     /// Completes a backup by writing its index object, which makes it visible to restores.
     pub(crate) fn finish(&self, index: &Index) -> anyhow::Result<()> {
-        self.put(&index.name.index(), B256::ZERO, &serde_json::to_vec(index)?)
-            .map(drop)
+        let mut plain = serde_json::to_vec(index)?;
+        if !index.inline.is_empty() {
+            plain.push(b'\n');
+            plain.extend(&index.inline);
+        }
+        self.put(&index.name.index(), B256::ZERO, &plain).map(drop)
     }
 
     pub(crate) fn index(&self, name: Name) -> anyhow::Result<Index> {
-        let index: serde_json::Value = serde_json::from_slice(&self.get(&name.index(), B256::ZERO)?)?;
+        let plain = self.get(&name.index(), B256::ZERO)?;
+        let mut pieces = plain.splitn(2, |byte| *byte == b'\n');
+        let index: serde_json::Value = serde_json::from_slice(pieces.next().unwrap_or_default())?;
         let (oldest, newest) = format::readable().into_inner();
         ensure!(
             (oldest..=newest).any(|it| index["format"] == it),
@@ -335,7 +388,16 @@ impl Archive {
                 index["format"]
             ))
         );
-        Ok(serde_json::from_value(index)?)
+        let index = Index {
+            inline: pieces.next().unwrap_or_default().to_vec(),
+            ..serde_json::from_value(index)?
+        };
+        // Readers follow `after` in a loop, which must end.
+        ensure!(
+            name.number == 0 || (index.after < name.number && index.inline.len() < LARGE_BYTES),
+            Unusable(format!("{} is malformed", self.shown_index(name)))
+        );
+        Ok(index)
     }
 
     pub(crate) fn part(&self, index: &Index, part: u64) -> anyhow::Result<Vec<u8>> {
@@ -348,23 +410,28 @@ impl Archive {
         series: u64,
         mut indexes: impl Iterator<Item = &'a Index>,
     ) -> anyhow::Result<bool> {
-        let found: HashSet<Path> = self.wait(self.parts_of(series).take(LISTED_MAX).try_collect())?;
+        let found: HashSet<Path> = self.wait(self.all_in(&parts_folder(series)).take(LISTED_MAX).try_collect())?;
         Ok(indexes.all(|index| {
             let mut names = (0..index.parts).map(|part| stored_name(&index.name.part(part), index.attempt));
             names.all(|name| found.contains(&self.path(&name)))
         }))
     }
 
-    fn parts_of(&self, series: u64) -> Paths {
-        let parts = self.store.list(Some(&self.path(&parts_folder(series))));
-        parts.map_ok(|found| found.location).boxed()
+    fn all_in(&self, folder: &str) -> Paths {
+        let objects = self.store.list(Some(&self.path(folder)));
+        objects.map_ok(|found| found.location).boxed()
     }
 
-    /// Deletes the indexes of the backups `numbers` of a series, after which no restore finds them.
-    pub(crate) fn delete_indexes(&self, series: u64, numbers: &[u64]) -> anyhow::Result<()> {
-        let names = numbers.iter().map(|&number| Name { series, number });
-        let paths: Vec<_> = names.map(|name| Ok(self.path(&name.index()))).collect();
+    /// Deletes the indexes of these backups, after which no restore finds them.
+    pub(crate) fn delete_indexes(&self, names: &[Name]) -> anyhow::Result<()> {
+        let paths: Vec<_> = names.iter().map(|name| Ok(self.path(&name.index()))).collect();
         self.delete(futures::stream::iter(paths).boxed())
+    }
+
+    /// Deletes all indexes of a series, beginning with that of its full backup.
+    pub(crate) fn delete_series(&self, series: u64) -> anyhow::Result<()> {
+        self.delete_indexes(&[Name::full(series)])?;
+        self.delete(self.all_in(&increments_folder(series)))
     }
 
     /// Deletes the data objects (parts) of all series that are not in `kept` and are older than the newest one in it.
@@ -374,15 +441,19 @@ impl Archive {
         for folder in folders.common_prefixes {
             let series = folder.filename().and_then(|name| name.parse().ok());
             if let Some(series) = series.filter(|series| *series < newest && !kept.contains(series)) {
-                self.delete(self.parts_of(series))?;
+                self.delete(self.all_in(&parts_folder(series)))?;
             }
         }
         Ok(())
     }
 
-    /// Deletes objects, and stops at the first failure.
+    /// Deletes objects, and stops at the first failure. An object that is already missing is no failure.
     fn delete(&self, paths: Paths) -> anyhow::Result<()> {
-        self.wait(self.store.delete_stream(paths).try_for_each(|_| async { Ok(()) }))
+        let deleted = self.store.delete_stream(paths).map(|result| match result {
+            Ok(_) | Err(object_store::Error::NotFound { .. }) => Ok(()),
+            Err(error) => Err(error),
+        });
+        self.wait(deleted.try_collect())
     }
 }
 
@@ -420,6 +491,29 @@ pub(crate) struct Unusable(String);
 #[error("{0}")]
 pub(crate) struct OtherFormat(String);
 
+/// Makes an RLP list of concatenated, encoded elements.
+pub(super) fn as_list(elements: &[u8]) -> Vec<u8> {
+    let mut list = Vec::new();
+    let header = alloy_rlp::Header {
+        list: true,
+        payload_length: elements.len(),
+    };
+    header.encode(&mut list);
+    list.extend(elements);
+    list
+}
+
+fn increments_folder(series: u64) -> String {
+    format!("index/{series:08}")
+}
+
+/// Returns the number of the series, folder or increment that the last segment of a path names.
+fn number_of(path: &Path) -> Option<u64> {
+    let name = path.filename()?;
+    let number = name.strip_suffix(FULL_SUFFIX).unwrap_or(name).parse::<u32>();
+    number.ok().map(u64::from)
+}
+
 fn parts_folder(series: u64) -> String {
     format!("parts/{series:08}")
 }
@@ -441,16 +535,41 @@ fn context(object: &str, attempt: B256) -> Vec<u8> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn object_that_a_restore_would_refuse_is_not_written() {
-        let archive = Archive {
+    fn empty() -> Archive {
+        Archive {
             store: Box::new(object_store::memory::InMemory::new()),
             cipher: Cipher::new(&althing_crypto::StandardSuite, &[1; 32]).unwrap(),
             folder: "ledger".to_owned(),
             target: "memory".to_owned(),
             stop: CancellationToken::new(),
             runtime: Some(tokio::runtime::Builder::new_current_thread().build().unwrap()),
-        };
+        }
+    }
+
+    #[test]
+    fn last_backups_are_found_in_a_week_of_increments_with_short_listings() {
+        let archive = empty();
+        let name = |series, number| Name { series, number };
+        let week = (0..=20_160).map(|number| name(2, number));
+        // Series 1 has lost its full backup.
+        for name in week.chain([name(1, 700), name(3, 0)]) {
+            archive.put(&name.index(), B256::ZERO, b"").unwrap();
+        }
+        let listed: Vec<_> = archive.list().unwrap().map(Result::unwrap).collect();
+        assert_eq!(listed, [name(3, 0), name(2, 20_160), name(1, 700)]);
+        assert_eq!(archive.last_before(name(2, 512)).unwrap(), name(2, 511));
+        assert_eq!(archive.last_before(name(1, 700)).unwrap(), name(1, 0));
+        let sizes =
+            ["index", "index/00000002", "index/00000002/00000001"].map(|it| archive.numbers_in(it).unwrap().len());
+        assert_eq!(sizes, [3, 79, 256]);
+
+        archive.delete_series(2).unwrap();
+        assert_eq!(archive.list().unwrap().count(), 2);
+    }
+
+    #[test]
+    fn object_that_a_restore_would_refuse_is_not_written() {
+        let archive = empty();
         let plain = vec![0; OBJECT_BYTES_MAX + 1];
         let error = archive.put("part", B256::ZERO, &plain).unwrap_err().to_string();
         assert!(error.contains("a restore reads at most"), "{error}");

@@ -20,11 +20,14 @@ pub(crate) fn read(suite: &dyn Suite, data: &[u8]) -> anyhow::Result<()> {
     let _ = archive.index(name(0));
 
     let (line, parts) = data.split_at(data.iter().position(|byte| *byte == b'\n').unwrap_or(data.len()));
-    // The same index serves as that of the full backup and of an incremental one.
-    for number in [0, 1] {
-        archive.put_packed_index(name(number), &lz4_flex::block::compress_prepend_size(line))?;
+    // The same index serves as that of the full backup and of an incremental one, which has the rest as inline blocks.
+    for (number, plain) in [(0, line), (1, data)] {
+        archive.put_packed_index(name(number), &lz4_flex::block::compress_prepend_size(plain))?;
     }
-    let series = Series::open(&archive, 1, &[0, 1])?;
+    if let Ok(series) = Series::open(&archive, name(1)) {
+        let _ = series.block(*series.heights().end());
+    }
+    let series = Series::open(&archive, name(0))?;
     let index = &series.full;
     let encoded = serde_json::to_vec(index)?;
     assert_eq!(serde_json::from_slice::<Index>(&encoded).ok().as_ref(), Some(index));

@@ -142,12 +142,20 @@ impl KeyStore {
     /// fails or takes too long, only the objects that were listed until then count.
     pub(crate) async fn last_write(&self) -> Option<i64> {
         let started = Instant::now();
-        let mut objects = self.store.list(None);
+        let mut folders = vec![Path::default()];
         let mut newest = None;
-        while started.elapsed() < SEARCH_LIMIT
-            && let Ok(Some(object)) = objects.try_next().await
+        while let Some(folder) = folders.pop()
+            && let Some(left) = SEARCH_LIMIT.checked_sub(started.elapsed())
+            && let Ok(Ok(found)) = tokio::time::timeout(left, self.store.list_with_delimiter(Some(&folder))).await
         {
-            newest = newest.max(Some(object.last_modified.timestamp()));
+            newest = newest.max(found.objects.iter().map(|it| it.last_modified.timestamp()).max());
+            // Ledger backups fill their numbered folders in order, and can have far too many objects to list.
+            let is_numbered = |it: &Path| {
+                it.filename()
+                    .is_some_and(|it| it.len() == 8 && it.parse::<u32>().is_ok())
+            };
+            let (numbered, others): (Vec<_>, Vec<_>) = found.common_prefixes.into_iter().partition(is_numbered);
+            folders.extend(others.into_iter().chain(numbered.into_iter().max()));
         }
         newest
     }
@@ -237,7 +245,10 @@ mod tests {
     async fn last_write_includes_ledger_backups() {
         let (_folder, keys) = empty();
         assert_eq!(keys.last_write().await, None);
-        keys.store.put(&Path::from("ledgers/a/1"), "x".into()).await.unwrap();
+        keys.store
+            .put(&Path::from("ledgers/a/index/00000002/00000000/00000001"), "x".into())
+            .await
+            .unwrap();
         assert!(keys.last_write().await.is_some());
     }
 

@@ -7,13 +7,15 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::group::Group;
+use crate::os::clock::unix_seconds;
 
 type Gauges = Family<Vec<(&'static str, String)>, Gauge>;
 
-/// The per-group gauges for the age, the interval and the failure of backups, and for the failure to delete old ones.
+/// The per-group gauges for what the target lacks, for the interval and the failure of backups, and for the failure to delete old ones.
 #[derive(Debug, Default)]
 pub(crate) struct BackupMetrics {
-    age: Gauges,
+    unsaved_blocks: Gauges,
+    unsaved_age: Gauges,
     interval: Gauges,
     failed: Gauges,
     cleanup_failed: Gauges,
@@ -22,8 +24,10 @@ pub(crate) struct BackupMetrics {
 impl BackupMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
         let r = registry.sub_registry_with_prefix("althing");
-        let help = "Time since the last successful backup, or since the first attempt if none has succeeded";
-        r.register_with_unit("backup_age", help, Unit::Seconds, self.age.clone());
+        let help = "The number of blocks that the backup target lacks, or 0 if it has every transaction";
+        r.register("backup_unsaved_blocks", help, self.unsaved_blocks.clone());
+        let help = "The age of the oldest transaction that the backup target lacks, or 0 if it has every transaction";
+        r.register_with_unit("backup_unsaved_age", help, Unit::Seconds, self.unsaved_age.clone());
         let help = "The configured time between two backups";
         r.register_with_unit("backup_interval", help, Unit::Seconds, self.interval.clone());
         let help = "1 if the last attempt at a backup failed";
@@ -33,19 +37,28 @@ impl BackupMetrics {
     }
 
     pub(crate) fn sample(&self, running: &[Arc<Group>]) {
-        [&self.age, &self.interval, &self.failed, &self.cleanup_failed]
-            .into_iter()
-            .for_each(Family::clear);
-        for (id, schedule) in running.iter().filter_map(|group| Some((group.id(), group.backups()?))) {
-            let labels = vec![("group", id.to_string())];
+        [
+            &self.unsaved_blocks,
+            &self.unsaved_age,
+            &self.interval,
+            &self.failed,
+            &self.cleanup_failed,
+        ]
+        .into_iter()
+        .for_each(Family::clear);
+        for (group, schedule) in running.iter().filter_map(|group| Some((group, group.backups()?))) {
+            let labels = vec![("group", group.id().to_string())];
             let set = |gauges: &Gauges, value: u64| {
                 gauges
                     .get_or_create(&labels)
                     .set(i64::try_from(value).unwrap_or(i64::MAX));
             };
-            set(&self.age, schedule.age_seconds());
+            let status = schedule.status(&group.ledger().head());
+            let age = status.unsaved.map(|it| unix_seconds().saturating_sub(it.since));
+            set(&self.unsaved_blocks, status.unsaved.map_or(0, |it| it.blocks));
+            set(&self.unsaved_age, age.unwrap_or(0));
             set(&self.interval, schedule.interval_seconds);
-            set(&self.failed, schedule.status().error.is_some().into());
+            set(&self.failed, status.error.is_some().into());
             set(&self.cleanup_failed, schedule.has_cleanup_failed().into());
         }
     }

@@ -2,7 +2,8 @@
 //! 0095).
 //!
 //! A *series* is a full backup followed by incremental backups that add newer blocks. Each backup consists of *parts*
-//! with the data, and an *index* that describes them.
+//! with the data, and an *index* that describes them. A small increment has its blocks inside its index, and later
+//! increments supersede it (`merge`).
 //!
 //! ```text
 //! schedule ─▶ take ─▶ archive (compressed, sealed) ─▶ target: a folder or a bucket
@@ -19,6 +20,7 @@ pub(crate) mod fuzzing;
 pub(crate) mod genesis_snapshot;
 pub(crate) mod keys;
 mod lost;
+mod merge;
 mod metrics;
 pub(crate) mod restore;
 pub(crate) mod schedule;

@@ -215,8 +215,9 @@ impl Restore<'_> {
     /// Records in `lost` the transactions that a restore to `height` discards. They are collected from the backup
     /// series `restored` (a full backup and its increments), all later series and the `former` ledger.
     fn note_lost(&self, restored: u64, height: u64, former: Option<Ledger>, lost: &mut Lost) -> anyhow::Result<()> {
-        for (&series, numbers) in self.archive.list()?.range(restored..) {
-            let noted = Series::open(self.archive, series, numbers).and_then(|series| {
+        let all: Vec<_> = self.archive.list()?.collect::<anyhow::Result<_>>()?;
+        for last in all.into_iter().rev().filter(|it| it.series >= restored) {
+            let noted = Series::open(self.archive, last).and_then(|series| {
                 let (first, last) = series.heights().into_inner();
                 for height in first.max(height + 1)..=last {
                     lost.note(&Block::decode(&series.block(height)?.block, self.env.suite.hash_fn())?)?;
@@ -247,8 +248,8 @@ impl Restore<'_> {
     /// Returns the backup series (a full backup and its increments) to restore from and the last height to restore, or
     /// `None` if there is no backup.
     fn choose_series(&self, scope: Scope) -> anyhow::Result<Option<(Series<'_>, u64)>> {
-        let mut all = self.archive.list()?.into_iter().rev().map(|(number, numbers)| {
-            let series = Series::open(self.archive, number, &numbers)?;
+        let mut all = self.archive.list()?.map(|last| {
+            let series = Series::open(self.archive, last?)?;
             let usable = self
                 .joiner(&series, scope)
                 .last_height()

@@ -1,5 +1,6 @@
-//! The thread that backs up one running group: at start-up, at regular intervals, when the sealers change, and on
-//! request. Another process requests a backup by creating a file in the group's data folder.
+//! The thread that backs up one running group: at start-up, at regular intervals while there are new transactions, when
+//! the sealers change, on request, and at an orderly stop. Another process requests a backup by creating a file in the
+//! group's data folder.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -7,10 +8,10 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-use althing_ledger::Ledger;
+use althing_ledger::{Head, Ledger, PruningGuard};
 use althing_replica::folder::RESTORING;
-use althing_types::backup::{BackupStatus, GoodBackup};
-use anyhow::{Context, ensure};
+use althing_types::backup::{BackupStatus, GoodBackup, Unsaved};
+use anyhow::{Context, bail, ensure};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
@@ -18,7 +19,7 @@ use tracing::{error, warn};
 
 use super::archive::{Archive, Location};
 use super::lock;
-use super::take::{Backup, MissingBlock, Taken};
+use super::take::{Backup, MissingBlock, Saved};
 use crate::os::clock::{Clock, unix_seconds};
 use crate::os::durable;
 use crate::os::one_line::one_line;
@@ -33,18 +34,33 @@ pub(crate) const CHOSEN_FILE: &str = "backup.chosen";
 const ASKED_FILE: &str = "backup.asked";
 const BEGUN_FILE: &str = "backup.begun";
 const FULL: &[u8] = b"full";
-/// The initial delay before a failed backup is retried. It doubles up to the backup interval, because a full backup may
-/// keep failing just before its end.
+/// The initial delay before a failed backup is retried. It doubles up to the backup interval.
 const RETRY: Duration = Duration::from_secs(15);
+/// A failed full backup is retried after this multiple of its duration, or after [`CHECK_INTERVAL`] if that is shorter.
+/// It may keep failing just before its end.
+const FULL_RETRY_FACTOR: u32 = 10;
+/// How often the target is checked, empty blocks are saved and old series are deleted, even if the ledger is idle.
+const CHECK_INTERVAL: Duration = Duration::from_hours(1);
+/// For how long failing backups keep the unsaved blocks from being pruned. An outage must not fill the node's disk.
+const PROTECTION_TIME: Duration = Duration::from_hours(1);
+/// The number of empty blocks that are backed up without a transaction. Otherwise the next transaction would wait for
+/// the upload of days of them.
+const EMPTY_BLOCKS_MAX: u64 = 1_000;
+/// How long an orderly stop waits for the last backup. `althing down` kills a node after 30 seconds.
+const STOP_TIME: Duration = Duration::from_secs(10);
+/// The shortest time after which unsaved transactions count as late, in seconds.
+const LATE_SECONDS_MIN: u64 = 60;
 
 /// The backup status that is persisted in [`STATUS_FILE`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Record {
     /// The server and the backup target to which `status` applies.
     place: [String; 2],
-    /// The time of the last successful backup, or else of the first attempt, in seconds since 1970. It survives
+    /// The last time at which the ledger was seen to have no unsaved transaction, in seconds since 1970. It survives
     /// restarts and changes of target, so that they do not reset the reported age.
     since: u64,
+    /// The number of transactions in all blocks up to that of `status.last_good`.
+    transactions: u64,
     status: BackupStatus,
     /// Whether old backups could not be deleted after the last successful one. Each start finds this out anew.
     #[serde(skip)]
@@ -54,14 +70,30 @@ struct Record {
 impl Record {
     fn resume(found: Option<Self>, place: [String; 2], now: u64) -> Self {
         let since = found.as_ref().map_or(now, |it| it.since);
-        let status = found.filter(|it| it.place == place).map(|it| it.status);
-        let status = status.unwrap_or_default();
+        let found = found.filter(|it| it.place == place);
         Self {
             place,
             since,
-            status,
+            transactions: found.as_ref().map_or(0, |it| it.transactions),
+            status: found.map(|it| it.status).unwrap_or_default(),
             has_cleanup_failed: false,
         }
+    }
+
+    fn saved_height(&self) -> u64 {
+        self.status.last_good.map_or(0, |it| it.height)
+    }
+
+    /// Returns what the target lacks of a ledger with `height` blocks and `transactions` transactions, or `None` if it
+    /// has every transaction.
+    fn unsaved(&self, height: u64, transactions: u64, now: u64, interval_seconds: u64) -> Option<Unsaved> {
+        let is_behind = self.status.missing_height > Some(height);
+        (transactions > self.transactions && !is_behind).then(|| Unsaved {
+            blocks: height.saturating_sub(self.saved_height()),
+            transactions: transactions - self.transactions,
+            since: self.since,
+            is_late: now.saturating_sub(self.since) > LATE_SECONDS_MIN.max(2 * interval_seconds),
+        })
     }
 }
 
@@ -71,6 +103,7 @@ pub(crate) struct Schedule {
     record: Arc<Mutex<Record>>,
     pub(crate) interval_seconds: u64,
     stop: CancellationToken,
+    ending: CancellationToken,
     thread: Mutex<Option<JoinHandle<()>>>,
 }
 
@@ -84,9 +117,18 @@ impl Schedule {
         may_be_forged: impl Fn() -> bool + Send + 'static,
     ) -> io::Result<Self> {
         let place = location.config.place().map(str::to_owned);
+        let stop = CancellationToken::new();
+        let now = Instant::now();
         let worker = Worker {
             record: Arc::new(Mutex::new(Record::resume(read_record(&folder), place, unix_seconds()))),
-            stop: CancellationToken::new(),
+            ending: stop.child_token(),
+            stop,
+            due: now,
+            check_due: now,
+            saved: None,
+            protection: None,
+            full_failure: None,
+            may_delete: true,
             location,
             ledger,
             may_be_forged: Box::new(may_be_forged),
@@ -97,17 +139,23 @@ impl Schedule {
             record: Arc::clone(&worker.record),
             interval_seconds: worker.location.config.interval_seconds,
             stop: worker.stop.clone(),
+            ending: worker.ending.clone(),
             thread: Mutex::new(Some(thread.spawn(move || worker.run())?)),
         })
     }
 
-    pub(crate) fn status(&self) -> BackupStatus {
-        self.record.lock().status.clone()
-    }
-
-    /// Returns the seconds since the last successful backup, or since the first attempt if none has succeeded.
-    pub(crate) fn age_seconds(&self) -> u64 {
-        unix_seconds().saturating_sub(self.record.lock().since)
+    /// Returns the state of the backups of a ledger that ends with `head`.
+    pub(crate) fn status(&self, head: &Head) -> BackupStatus {
+        let record = self.record.lock();
+        BackupStatus {
+            unsaved: record.unsaved(
+                head.height,
+                head.transactions_total,
+                unix_seconds(),
+                self.interval_seconds,
+            ),
+            ..record.status.clone()
+        }
     }
 
     /// Returns whether old backups could not be deleted after the last successful backup.
@@ -115,13 +163,34 @@ impl Schedule {
         self.record.lock().has_cleanup_failed
     }
 
-    /// Cancels any backup in progress, and waits for the thread to end.
-    pub(crate) fn stop(&self) {
-        self.stop.cancel();
-        if let Some(thread) = self.thread.lock().take() {
-            let _ = thread.join();
+    /// Ends the thread. It first gets [`STOP_TIME`] to save the blocks up to `last_height`, if that is given.
+    pub(crate) fn stop(&self, last_height: Option<u64>) {
+        let Some(thread) = self.thread.lock().take() else {
+            return;
+        };
+        let saved_height = self.record.lock().saved_height();
+        if last_height > Some(saved_height) {
+            self.ending.cancel();
+            pause(STOP_TIME, || thread.is_finished());
         }
+        self.stop.cancel();
+        let _ = thread.join();
     }
+}
+
+/// The reason for a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Occasion {
+    Schedule,
+    Request,
+    RequestForFull,
+    Stop,
+}
+
+/// The last failure of a full backup, which is reported again until the backup is retried.
+struct FullFailure {
+    why: String,
+    retry_at: Instant,
 }
 
 struct Worker {
@@ -130,67 +199,218 @@ struct Worker {
     may_be_forged: Box<dyn Fn() -> bool + Send>,
     folder: PathBuf,
     record: Arc<Mutex<Record>>,
+    /// Cancels all requests to the target.
     stop: CancellationToken,
+    /// Tells the thread to abandon a full backup, to save the last blocks, and to end.
+    ending: CancellationToken,
+    /// When the new blocks are saved next.
+    due: Instant,
+    /// When the target is checked next, and old series are deleted.
+    check_due: Instant,
+    /// The last successful backup of this thread.
+    saved: Option<Saved>,
+    /// Keeps the blocks after that backup from being pruned, with the time of the backup. A gap would force an early
+    /// full backup, which displaces an older series.
+    protection: Option<(PruningGuard, Instant)>,
+    full_failure: Option<FullFailure>,
+    /// False from a refused deletion until the next check, so that a write-once bucket is not asked at every backup.
+    may_delete: bool,
 }
 
 impl Worker {
-    fn run(&self) {
+    fn run(mut self) {
         let group = self.location.group;
         let _span = tracing::error_span!("ledger", chain = self.ledger.genesis().chain_id, %group).entered();
-        let interval = Duration::from_secs(self.location.config.interval_seconds);
         let mut held = None;
-        let mut due = Instant::now();
         let mut retry = RETRY;
         let mut sealers = None;
         let begun = self.folder.join(BEGUN_FILE);
         // Remove what a killed restore has left. No restore can be running, because the group has the ledger open.
         let _ = fs::remove_dir_all(self.folder.join(RESTORING));
-        while pause(GLANCE, || self.stop.is_cancelled()) {
+        while pause(GLANCE, || self.ending.is_cancelled()) {
             held = held.or_else(|| lock(&self.folder).ok().flatten());
             let _ = fs::rename(self.folder.join(ASKED_FILE), &begun);
-            // This also picks up a request that a killed process left unfinished.
-            let asked = fs::read(&begun).ok();
-            let began = Instant::now();
+            self.note_whether_all_is_saved();
             // A backup from before a change of sealers cannot be verified against the new checkpoint.
             let present = self.ledger.head().section.next_sealers;
             let has_new_sealers = sealers.replace(present).is_some_and(|before| before != present);
-            if asked.is_none() && began < due && !has_new_sealers {
+            // This also picks up a request that a killed process left unfinished.
+            let occasion = match fs::read(&begun) {
+                Ok(asked) if asked == FULL => Occasion::RequestForFull,
+                Ok(_) => Occasion::Request,
+                Err(_) if has_new_sealers || Instant::now() >= self.due => Occasion::Schedule,
+                Err(_) => continue,
+            };
+            // A requested full backup does not begin with an increment.
+            if occasion != Occasion::RequestForFull {
+                self.due = Instant::now() + self.interval();
+            }
+            if occasion == Occasion::Schedule && !has_new_sealers && self.may_rest() {
+                self.rest();
                 continue;
             }
-            // A panic in a library must not silently end all backups.
-            let take = std::panic::AssertUnwindSafe(|| self.take(asked.as_deref() == Some(FULL)));
-            let outcome = std::panic::catch_unwind(take);
-            let outcome =
-                outcome.unwrap_or_else(|_| Err(anyhow::anyhow!("it ended with a panic; report this with the log")));
-            if self.stop.is_cancelled() {
-                return;
+            let outcome = self.attempt(occasion);
+            if outcome.is_ok() {
+                retry = RETRY;
+            } else if self.ending.is_cancelled() {
+                break;
+            } else {
+                self.due = Instant::now() + retry.min(self.interval());
+                retry = (retry * 2).min(self.interval());
+                self.protection.take_if(|(_, since)| since.elapsed() > PROTECTION_TIME);
             }
-            (due, retry) = match &outcome {
-                Ok(_) => (began + interval, RETRY),
-                Err(_) => (Instant::now() + retry.min(interval), (retry * 2).min(interval)),
-            };
-            self.record(outcome);
+            self.conclude(outcome);
             let _ = fs::remove_file(&begun);
+        }
+        if !self.stop.is_cancelled()
+            && let Err(error) = self.attempt(Occasion::Stop)
+        {
+            warn!(
+                "group {group} stops with blocks that are not backed up: {}",
+                one_line(&error)
+            );
         }
     }
 
-    fn take(&self, is_full: bool) -> anyhow::Result<GoodBackup> {
+    const fn interval(&self) -> Duration {
+        Duration::from_secs(self.location.config.interval_seconds)
+    }
+
+    /// Returns whether a scheduled backup need not contact the target, because there is nothing to save or to check.
+    fn may_rest(&self) -> bool {
+        let is_full_due = self.saved.as_ref().is_none_or(|it| now_ms() >= it.full_due_ms);
+        let has_failed = self.record.lock().status.error.is_some();
+        self.is_idle() && !is_full_due && !has_failed && Instant::now() < self.check_due
+    }
+
+    /// Returns whether the ledger has at most a few empty blocks after the last backup.
+    fn is_idle(&self) -> bool {
+        let head = self.ledger.head();
+        self.saved.as_ref().is_some_and(|saved| {
+            head.transactions_total == saved.head.transactions_total
+                && head.height < saved.head.height + EMPTY_BLOCKS_MAX
+        })
+    }
+
+    /// Renews the time of the last backup of an idle ledger, so that the backup does not become overdue.
+    fn rest(&mut self) {
+        let taken_ms = now_ms();
+        if self.is_idle()
+            && let Some(saved) = self.saved.take()
+        {
+            self.note_saved(Saved { taken_ms, ..saved });
+        }
+    }
+
+    /// Advances the time from which the age of unsaved transactions counts, while there are none.
+    fn note_whether_all_is_saved(&self) {
+        let now = unix_seconds();
+        let transactions = self.ledger.head().transactions_total;
+        let mut record = self.record.lock();
+        if transactions <= record.transactions {
+            record.since = now;
+        }
+    }
+
+    fn attempt(&mut self, occasion: Occasion) -> anyhow::Result<()> {
+        // A panic in a library must not silently end all backups.
+        let outcome = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| self.take(occasion)));
+        outcome.unwrap_or_else(|_| bail!("it ended with a panic; report this with the log"))
+    }
+
+    fn take(&mut self, occasion: Occasion) -> anyhow::Result<()> {
+        self.require_confirmed()?;
+        let backup = Backup {
+            archive: Archive::open(&self.location, self.stop.clone())?,
+            ledger: self.ledger.clone(),
+            config: self.location.config.clone(),
+            chosen: fs::read(self.folder.join(CHOSEN_FILE))
+                .ok()
+                .and_then(|it| it[..].try_into().ok()),
+        };
+        let is_full_due = if occasion == Occasion::RequestForFull {
+            backup.require_replaceable()?;
+            true
+        } else {
+            // New blocks are saved incrementally even if a full backup is due, since that may take hours or run out of
+            // space.
+            let saved = self.extend(&backup)?;
+            saved.is_none_or(|it| occasion != Occasion::Stop && it.taken_ms >= it.full_due_ms)
+        };
+        if is_full_due {
+            self.full(&backup, occasion)?;
+        }
+        self.full_failure = None;
+        // This does not only follow a full backup, because the last deletion may have been interrupted.
+        let is_check_due = is_full_due || occasion != Occasion::Schedule || Instant::now() >= self.check_due;
+        if is_check_due && !self.ending.is_cancelled() {
+            self.check_due = Instant::now() + CHECK_INTERVAL;
+            self.may_delete = true;
+            self.delete_old_series(&backup);
+        }
+        Ok(())
+    }
+
+    fn require_confirmed(&self) -> anyhow::Result<()> {
         ensure!(
             !(self.may_be_forged)(),
             "this node's checkpoint does not confirm the ledger yet, so the ledger could be forged; backups resume once it is confirmed \
              (docs/guides/history.md)"
         );
-        let backup = Backup {
-            archive: &Archive::open(&self.location, self.stop.clone())?,
-            ledger: &self.ledger,
-            config: &self.location.config,
-            now_ms: Clock::start().unix_ms(),
-            is_full,
-            chosen: fs::read(self.folder.join(CHOSEN_FILE))
-                .ok()
-                .and_then(|it| it[..].try_into().ok()),
+        Ok(())
+    }
+
+    /// Saves the new blocks in an increment. Returns `None` if that needs a full backup.
+    fn extend(&mut self, backup: &Backup) -> anyhow::Result<Option<Saved>> {
+        let Some(saved) = backup.extend(now_ms())? else {
+            return Ok(None);
         };
-        let Taken { good, cleanup } = backup.take()?;
+        self.note_saved(saved.clone());
+        // Superseded increments that cannot be deleted are removed with their series.
+        if self.may_delete && !saved.superseded.is_empty() {
+            self.may_delete = backup.archive.delete_indexes(&saved.superseded).is_ok();
+        }
+        Ok(Some(saved))
+    }
+
+    /// Writes a full backup, and meanwhile keeps adding new blocks to the previous series.
+    fn full(&mut self, backup: &Backup, occasion: Occasion) -> anyhow::Result<()> {
+        if let Some(failure) = &self.full_failure
+            && occasion == Occasion::Schedule
+            && Instant::now() < failure.retry_at
+        {
+            bail!(failure.why.clone());
+        }
+        let began = Instant::now();
+        let outcome = backup.full(now_ms(), &mut || {
+            ensure!(
+                !self.ending.is_cancelled(),
+                "the group was stopped during a full backup"
+            );
+            if Instant::now() < self.due {
+                return Ok(None);
+            }
+            self.due = Instant::now() + self.interval();
+            if self.is_idle() {
+                self.rest();
+                return Ok(None);
+            }
+            self.require_confirmed()?;
+            // The previous series may be damaged. If the target has failed instead, the next part reports that.
+            Ok(self.extend(backup).unwrap_or_default())
+        });
+        if let Err(error) = &outcome {
+            self.full_failure = Some(FullFailure {
+                why: one_line(error),
+                retry_at: Instant::now() + CHECK_INTERVAL.min(began.elapsed() * FULL_RETRY_FACTOR),
+            });
+        }
+        self.note_saved(outcome?);
+        Ok(())
+    }
+
+    fn delete_old_series(&self, backup: &Backup) {
+        let cleanup = backup.delete_old_series();
         let had_failed = std::mem::replace(&mut self.record.lock().has_cleanup_failed, cleanup.is_err());
         if let Err(error) = cleanup
             && !had_failed
@@ -203,29 +423,44 @@ impl Worker {
                 one_line(&error)
             );
         }
-        Ok(good)
     }
 
-    fn record(&self, outcome: anyhow::Result<GoodBackup>) {
+    /// Records that the target has the ledger up to a block.
+    fn note_saved(&mut self, saved: Saved) {
+        let height = saved.head.height;
+        let taken_at = saved.taken_ms / 1_000;
+        self.protection = Some((self.ledger.protect_from_pruning(height + 1), Instant::now()));
+        self.update(|record| {
+            record.since = taken_at;
+            record.transactions = saved.head.transactions_total;
+            record.status.last_good = Some(GoodBackup { taken_at, height });
+            record.status.missing_height = None;
+        });
+        self.saved = Some(saved);
+    }
+
+    /// Records whether an attempt has failed.
+    fn conclude(&self, outcome: anyhow::Result<()>) {
+        let error = outcome.err();
+        let missing = error.as_ref().and_then(anyhow::Error::downcast_ref::<MissingBlock>);
+        let why = error.as_ref().map(one_line);
+        self.update(|Record { status, .. }| {
+            // `recover` relies on this height, so an outage of the target must not erase it.
+            status.missing_height = missing.map(MissingBlock::height).or(status.missing_height);
+            if let (Some(why), None) = (&why, &status.error) {
+                error!(
+                    alarm = "backup_failed",
+                    "group {} is not backed up: {why}", self.location.group
+                );
+            }
+            status.error = why;
+        });
+    }
+
+    /// Changes the record, first on the disk and then in memory.
+    fn update(&self, change: impl FnOnce(&mut Record)) {
         let mut record = self.record.lock().clone();
-        let status = &mut record.status;
-        let missing = outcome
-            .as_ref()
-            .err()
-            .and_then(anyhow::Error::downcast_ref::<MissingBlock>);
-        // `recover` relies on this height, so an outage of the target must not erase it.
-        let known = if outcome.is_err() { status.missing_height } else { None };
-        status.missing_height = missing.map(MissingBlock::height).or(known);
-        let outcome = outcome.map_err(|error| one_line(&error));
-        if let (Err(why), None) = (&outcome, &status.error) {
-            error!(
-                alarm = "backup_failed",
-                "group {} is not backed up: {why}", self.location.group
-            );
-        }
-        status.last_good = outcome.as_ref().ok().copied().or(status.last_good);
-        status.error = outcome.err();
-        record.since = status.last_good.map_or(record.since, |it| it.taken_at);
+        change(&mut record);
         let file = self.folder.join(STATUS_FILE);
         // The group itself reports a full disk. Remove the old status, so that it is not mistaken for this backup's.
         if durable::replace(&file, &serde_json::to_vec(&record).unwrap_or_default()).is_err() {
@@ -233,6 +468,10 @@ impl Worker {
         }
         *self.record.lock() = record;
     }
+}
+
+fn now_ms() -> u64 {
+    Clock::start().unix_ms()
 }
 
 /// Returns the height of the last backup that this node wrote to the currently configured backup location, according to
@@ -271,7 +510,7 @@ pub(crate) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup
     }
     let Record { status, .. } = read_record(folder).context("the node cannot write the result; check its disk")?;
     match status.error {
-        Some(why) => anyhow::bail!(why),
+        Some(why) => bail!(why),
         None => status.last_good.context("the node has recorded no backup"),
     }
 }
@@ -279,6 +518,27 @@ pub(crate) fn request(folder: &Path, is_full: bool) -> anyhow::Result<GoodBackup
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_transactions_that_the_target_lacks_are_unsaved() {
+        let mut record = Record::resume(None, Default::default(), 100);
+        record.transactions = 7;
+        record.status.last_good = Some(GoodBackup {
+            taken_at: 90,
+            height: 5,
+        });
+        assert_eq!(record.unsaved(900, 7, 9_000, 30), None, "the blocks are empty");
+        let unsaved = Unsaved {
+            blocks: 3,
+            transactions: 2,
+            since: 100,
+            is_late: false,
+        };
+        assert_eq!(record.unsaved(8, 9, 160, 30), Some(unsaved));
+        assert!(record.unsaved(8, 9, 161, 30).unwrap().is_late);
+        record.status.missing_height = Some(20);
+        assert_eq!(record.unsaved(8, 9, 161, 30), None, "the target is ahead");
+    }
 
     #[test]
     fn another_target_has_no_good_backup_and_keeps_the_age() {

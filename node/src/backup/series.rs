@@ -8,13 +8,16 @@ use alloy_rlp::Decodable;
 use althing_replica::join::{JoinError, Source};
 use althing_replication::snapshot::{WholeBlock, list};
 use althing_types::{B256, Bytes};
-use anyhow::anyhow;
+use anyhow::{anyhow, ensure};
 
-use super::archive::{Archive, Index, Name, SavedSnapshot, Unusable};
+use super::archive::{Archive, Index, Name, SavedSnapshot, Unusable, as_list};
+use super::merge::LARGE_BYTES;
 
 /// The maximum number of elements in one part of a backup. A genuine part has about 4 MiB, and its elements are at
 /// least as long as a hash.
 const ELEMENTS_MAX: usize = 1 << 18;
+/// How often a series is read again because the node has extended it meanwhile.
+const REOPENINGS_MAX: usize = 3;
 
 /// A full backup and its incremental backups, opened for reading.
 pub(crate) struct Series<'a> {
@@ -28,30 +31,65 @@ pub(crate) struct Series<'a> {
 }
 
 impl<'a> Series<'a> {
-    /// Reads the indexes of a backup series, stopping at the first unusable incremental backup. `numbers` lists the
-    /// series' backups in the backup storage.
-    pub(crate) fn open(archive: &'a Archive, series: u64, numbers: &[u64]) -> anyhow::Result<Self> {
-        let name = |number| Name { series, number };
-        let full = archive
-            .index(name(0))
-            .map_err(|error| with_remedy(archive, error, name(0), None))?;
-        let mut opened = Self {
-            archive,
-            full,
-            increments: Vec::new(),
-            damage: None,
-            cached: RefCell::default(),
-        };
-        for number in 1..=numbers.last().copied().unwrap_or(0) {
-            match archive.index(name(number)) {
-                Err(error) if error.is::<Unusable>() => {
-                    opened.damage = Some(with_remedy(archive, error, name(number), Some(*opened.heights().end())));
-                    break;
-                }
-                index => opened.increments.push(index?),
+    /// Reads the indexes of the series that ends with the backup `last`, without the superseded ones. If an increment is
+    /// unusable, the series ends before it.
+    pub(crate) fn open(archive: &'a Archive, mut last: Name) -> anyhow::Result<Self> {
+        let mut opened = Self::read_chain(archive, last)?;
+        // A running node may have superseded and deleted an increment since the listing.
+        for _ in 0..REOPENINGS_MAX {
+            if opened.damage.is_none() {
+                break;
             }
+            let listed = archive.last_in(last.series)?;
+            if listed.number <= last.number {
+                break;
+            }
+            last = listed;
+            opened = Self::read_chain(archive, last)?;
         }
         Ok(opened)
+    }
+
+    /// Follows the increments backwards from `name` to the full backup.
+    fn read_chain(archive: &'a Archive, mut name: Name) -> anyhow::Result<Self> {
+        let first = Name::full(name.series);
+        let full = archive
+            .index(first)
+            .map_err(|error| with_remedy(archive, error, first, None))?;
+        let mut increments = Vec::new();
+        let mut inline_bytes = 0;
+        let mut unusable = None;
+        while name != first {
+            match archive.index(name) {
+                Err(error) if error.is::<Unusable>() => {
+                    unusable = Some((error, name));
+                    increments.clear();
+                    inline_bytes = 0;
+                    name = archive.last_before(name)?;
+                }
+                index => {
+                    let index = index?;
+                    inline_bytes += index.inline.len();
+                    // Each small increment of a genuine chain is more than twice as large as the next.
+                    ensure!(
+                        inline_bytes < 2 * LARGE_BYTES,
+                        "{} begins a chain that no node writes; find out who has the encryption key",
+                        archive.shown_index(name)
+                    );
+                    name.number = index.after;
+                    increments.push(index);
+                }
+            }
+        }
+        increments.reverse();
+        let end = increments.last().unwrap_or(&full).height;
+        Ok(Self {
+            archive,
+            full,
+            increments,
+            damage: unusable.map(|(error, name)| with_remedy(archive, error, name, Some(end))),
+            cached: RefCell::default(),
+        })
     }
 
     /// Returns whether the target still has the parts with the blocks up to `height`. A bucket's lifecycle rule can
@@ -125,6 +163,11 @@ impl Source for Series<'_> {
             .chain(&self.increments)
             .find(|it| height <= it.height)
             .ok_or_else(missing)?;
+        if let (Some(first), false) = (index.block_parts.first(), index.inline.is_empty()) {
+            let blocks = list(&as_list(&index.inline), ELEMENTS_MAX);
+            *cached = (*first, blocks.map_err(JoinError::refused)?);
+            return find(&cached).ok_or_else(missing);
+        }
         let mut parts = (0..index.parts).rev().zip(index.block_parts.iter().rev());
         let (part, first) = parts.find(|(_, first)| **first <= height).ok_or_else(missing)?;
         *cached = (*first, self.read(index, part)?);

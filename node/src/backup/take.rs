@@ -1,7 +1,8 @@
-//! Takes one backup of a running ledger. It compares the ledger with the newest backup, writes an incremental or a full
-//! backup as needed, and deletes old series.
+//! Writes the backups of a running ledger. It compares the ledger with the newest backup, adds an increment or begins a
+//! new series with a full backup, and deletes old series. The module `schedule` decides when.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use alloy_rlp::Encodable;
@@ -10,13 +11,14 @@ use althing_ledger::{Head, Ledger, LedgerError};
 use althing_replica::env::CpuTimer;
 use althing_replica::join::{JoinError, Source, StoredLedger};
 use althing_types::B256;
-use althing_types::backup::{BackupConfig, GoodBackup};
+use althing_types::backup::BackupConfig;
 use althing_types::codec::WHOLE_BLOCK_BYTES_MAX;
 use anyhow::{bail, ensure};
-use tracing::info;
+use tracing::{debug, info};
 
-use super::archive::{Archive, Index, Listing, Name, OtherFormat, SavedSnapshot, Unusable};
+use super::archive::{Archive, Index, Name, OtherFormat, SavedSnapshot, Unusable, as_list};
 use super::first_block;
+use super::merge::{LARGE_BYTES, supersedes};
 use super::target::OBJECT_BYTES_MAX;
 use crate::os::cpu::thread_time;
 use crate::os::pause::pause;
@@ -102,103 +104,114 @@ impl MissingBlock {
     }
 }
 
-/// A successful backup, with the result of deleting older ones. The backup is good even if that has failed.
-pub(super) struct Taken {
-    pub(super) good: GoodBackup,
-    pub(super) cleanup: anyhow::Result<()>,
+/// The block up to which the target has the ledger, after a successful backup.
+#[derive(Clone)]
+pub(super) struct Saved {
+    pub(super) head: Arc<Head>,
+    /// A time at which the ledger had no later block, in milliseconds since 1970.
+    pub(super) taken_ms: u64,
+    /// The time from which the next full backup is due.
+    pub(super) full_due_ms: u64,
+    /// The increments that this backup has superseded, which may be deleted.
+    pub(super) superseded: Vec<Name>,
 }
 
-/// The inputs for taking one backup of a ledger.
-pub(super) struct Backup<'a> {
-    pub(super) archive: &'a Archive,
-    pub(super) ledger: &'a Ledger,
-    pub(super) config: &'a BackupConfig,
-    pub(super) now_ms: u64,
-    /// Whether an administrator has requested a full backup, perhaps because the last one is damaged.
-    pub(super) is_full: bool,
+/// A function that a full backup calls between its parts, so that the previous series can receive new blocks meanwhile.
+/// It returns what it has saved, if anything. An error aborts the full backup.
+pub(super) type Meanwhile<'a> = &'a mut dyn FnMut() -> anyhow::Result<Option<Saved>>;
+
+/// The inputs for writing backups of a ledger.
+pub(super) struct Backup {
+    pub(super) archive: Archive,
+    pub(super) ledger: Ledger,
+    pub(super) config: BackupConfig,
     /// The hash of the block to which an administrator deliberately restored the ledger, if any.
     pub(super) chosen: Option<B256>,
 }
 
-impl Backup<'_> {
-    pub(super) fn take(&self) -> anyhow::Result<Taken> {
-        let archive = self.archive;
-        let mut listing = archive.list()?;
-        let (series, numbers) = listing
-            .last_key_value()
-            .map_or((0, &[][..]), |(series, it)| (*series, &it[..]));
-        let newest = numbers.last().map(|&number| archive.index(Name { series, number }));
-        let newest = match newest.transpose() {
-            Err(error) if error.is::<Unusable>() && self.is_full => None,
-            Err(error) if error.is::<Unusable>() => {
-                bail!(
-                    "{error}; put the key back that encrypted the backups, or start a new series of backups with `backup now --full`"
-                )
-            }
+impl Backup {
+    /// Adds the ledger's new blocks, if it has any, to the newest series. Returns `None` if only a full backup can save
+    /// them.
+    pub(super) fn extend(&self, now_ms: u64) -> anyhow::Result<Option<Saved>> {
+        let newest = match self.newest() {
+            Err(error) if error.is::<Unusable>() => bail!(
+                "{error}; put the key back that encrypted the backups, or start a new series of backups with `backup now --full`"
+            ),
             newest => newest?,
         };
-        let _guard = newest
-            .as_ref()
-            .map(|newest| self.ledger.protect_from_pruning(newest.height + 1));
+        let Some(newest) = newest else { return Ok(None) };
+        let _guard = self.ledger.protect_from_pruning(newest.height + 1);
         let head = self.ledger.head();
-        let chosen = newest.map(|newest| anyhow::Ok((self.choose(&newest, &head)?, newest)));
-        let is_full_due = match chosen.transpose()? {
-            Some((Next::Behind, newest)) if self.chosen == Some(head.hash) => bail!(
+        let next = self.require_newest_block(&newest, &head)?;
+        if next == Next::Full || !self.has_its_full_backup(&newest)? {
+            return Ok(None);
+        }
+        // An archive node can restore only a backup that begins at block 1.
+        let has_gained_old_blocks = newest.first.is_some() && first_block(&self.ledger).is_none();
+        let saved = Saved {
+            head,
+            taken_ms: now_ms,
+            full_due_ms: if has_gained_old_blocks {
+                0
+            } else {
+                self.full_due_ms(newest.full_ms)
+            },
+            superseded: Vec::new(),
+        };
+        if next == Next::Nothing {
+            return Ok(Some(saved));
+        }
+        self.increment(newest, saved)
+    }
+
+    /// Fails if a full backup would displace blocks that the ledger lacks. An unusable newest backup is no obstacle,
+    /// because that may be why an administrator requests a full one.
+    pub(super) fn require_replaceable(&self) -> anyhow::Result<()> {
+        match self.newest() {
+            Ok(Some(newest)) => self.require_newest_block(&newest, &self.ledger.head()).map(drop),
+            Err(error) if !error.is::<Unusable>() => Err(error),
+            Ok(None) | Err(_) => Ok(()),
+        }
+    }
+
+    fn newest(&self) -> anyhow::Result<Option<Index>> {
+        self.archive.newest()?.map(|name| self.archive.index(name)).transpose()
+    }
+
+    /// Returns the kind of backup that can follow `newest`, or fails if the ledger is behind it or on another branch.
+    fn require_newest_block(&self, newest: &Index, head: &Head) -> anyhow::Result<Next> {
+        match self.choose(newest, head)? {
+            Next::Behind if self.chosen == Some(head.hash) => bail!(
                 "the ledger was returned to block {} by a restore; backups resume after a recovery, or when the node has block {} again",
                 head.height,
                 newest.height
             ),
-            Some((Next::Behind, newest)) => bail!(MissingBlock::Behind {
+            Next::Behind => bail!(MissingBlock::Behind {
                 height: newest.height,
                 head: head.height
             }),
-            Some((Next::Diverged(other), newest)) => bail!(MissingBlock::Diverged {
+            Next::Diverged(other) => bail!(MissingBlock::Diverged {
                 height: newest.height,
                 hash: newest.hash,
                 other,
-                target: archive.shown("")
+                target: self.archive.shown("")
             }),
-            Some((next, newest)) if next != Next::Full && !self.is_full && self.is_whole(&newest, numbers)? => {
-                // New blocks are saved incrementally even if a full backup is due, since that may take hours or run out
-                // of space.
-                if next == Next::Increment {
-                    self.increment(&newest, &head)?;
-                    listing.entry(series).or_default().push(newest.name.number + 1);
-                }
-                let age_seconds = self.now_ms.saturating_sub(newest.full_ms) / 1_000;
-                // An archive node can restore only a backup that begins at block 1.
-                let has_gained_old_blocks = newest.first.is_some() && first_block(self.ledger).is_none();
-                // A ledger without new blocks gets full backups too, or a lifecycle rule would expire its only one.
-                has_gained_old_blocks || age_seconds >= self.config.full_interval_seconds
-            }
-            _ => true,
-        };
-        let mut height = head.height;
-        if is_full_due {
-            ensure!(
-                series < u64::from(u32::MAX),
-                "no backup can follow number {series}; move it out of {}, or choose another target",
-                archive.shown("index")
-            );
-            height = self.full(series + 1)?;
-            listing.insert(series + 1, vec![0]);
+            next => Ok(next),
         }
-        // This runs after every backup, because the last deletion may have been interrupted.
-        let cleanup = self.delete_old_series(&listing);
-        let taken_at = self.now_ms / 1_000;
-        let good = GoodBackup { taken_at, height };
-        Ok(Taken { good, cleanup })
     }
 
-    /// Returns whether a series has no gaps and its newest backup belongs to its full backup. They can mismatch if an
+    /// Returns when a full backup follows that of the time `full_ms`. A ledger without new blocks gets one too, or a
+    /// lifecycle rule would expire its only backup.
+    const fn full_due_ms(&self, full_ms: u64) -> u64 {
+        full_ms.saturating_add(self.config.full_interval_seconds * 1_000)
+    }
+
+    /// Returns whether the full backup of the series exists, and `newest` belongs to it. They can mismatch if an
     /// incomplete listing once caused the series number to be reused.
-    fn is_whole(&self, newest: &Index, numbers: &[u64]) -> anyhow::Result<bool> {
-        let full = self.opened(Name {
-            number: 0,
-            ..newest.name
-        })?;
-        let base = newest.base.unwrap_or(newest.attempt);
-        Ok(numbers.iter().copied().eq(0..numbers.len() as u64) && full.is_some_and(|it| it.attempt == base))
+    fn has_its_full_backup(&self, newest: &Index) -> anyhow::Result<bool> {
+        let Some(base) = newest.base else { return Ok(true) };
+        let full = self.opened(Name::full(newest.name.series))?;
+        Ok(full.is_some_and(|it| it.attempt == base))
     }
 
     fn opened(&self, name: Name) -> anyhow::Result<Option<Index>> {
@@ -213,25 +226,25 @@ impl Backup<'_> {
     ///
     /// It stops at the first failure, so its cost does not grow with the series that pile up in a target that refuses
     /// deletions. It begins with the oldest series, whose retention period in a write-once bucket ends first.
-    fn delete_old_series(&self, listing: &Listing) -> anyhow::Result<()> {
-        let mut remaining = listing.iter();
+    pub(super) fn delete_old_series(&self) -> anyhow::Result<()> {
+        let all: Vec<_> = self.archive.list()?.collect::<anyhow::Result<_>>()?;
+        let mut remaining = all.into_iter();
         let mut wanted = self.config.keep;
         let mut kept = Vec::new();
         while wanted > 0
-            && let Some((&series, _)) = remaining.next_back()
+            && let Some(Name { series, .. }) = remaining.next()
         {
-            match self.opened(Name { series, number: 0 }) {
+            match self.opened(Name::full(series)) {
                 Err(error) if error.is::<OtherFormat>() => {}
                 full => wanted -= u32::from(full?.is_some()),
             }
             kept.push(series);
         }
-        for (&series, numbers) in remaining {
-            let number = numbers.last().copied().unwrap_or(0);
-            if self.must_keep(Name { series, number })? {
-                kept.push(series);
+        for last in remaining.rev() {
+            if self.must_keep(last)? {
+                kept.push(last.series);
             } else {
-                self.archive.delete_indexes(series, numbers)?;
+                self.archive.delete_series(last.series)?;
             }
         }
         self.archive.retain_parts(&kept)
@@ -279,7 +292,14 @@ impl Backup<'_> {
         Ok(next(newest, present))
     }
 
-    fn full(&self, series: u64) -> anyhow::Result<u64> {
+    /// Begins a new series with a full backup.
+    pub(super) fn full(&self, now_ms: u64, meanwhile: Meanwhile<'_>) -> anyhow::Result<Saved> {
+        let series = self.archive.newest()?.map_or(0, |it| it.series);
+        ensure!(
+            series < u64::from(u32::MAX),
+            "no backup can follow number {series}; move it out of {}, or choose another target",
+            self.archive.shown("index")
+        );
         // Keep pruning from deleting any block during the backup.
         let _guard = self.ledger.protect_from_pruning(0);
         let head = self.ledger.head();
@@ -288,76 +308,130 @@ impl Backup<'_> {
             base.unwrap_or(0) >= self.ledger.oldest().state,
             "the ledger ends before the block that certifies its snapshot; backups resume when the node has caught up"
         );
-        let index = self.index(Name { series, number: 0 }, &head)?;
-        self.write(index.first.unwrap_or(1), base, index)
+        let index = self.index(Name::full(series + 1), now_ms)?;
+        let first = index.first.unwrap_or(1);
+        let end = Saved {
+            head,
+            taken_ms: now_ms,
+            full_due_ms: self.full_due_ms(now_ms),
+            superseded: Vec::new(),
+        };
+        self.write(index, end, meanwhile, |parts| {
+            base.map_or(Ok(()), |base| parts.add_snapshot(base))?;
+            parts.add_blocks(first)?;
+            parts.flush()
+        })
     }
 
-    fn increment(&self, newest: &Index, head: &Head) -> anyhow::Result<u64> {
+    /// Writes the blocks after `newest` up to `end`, together with those of the small increments that they supersede.
+    /// Returns `None` if the chain of increments turns out to be broken.
+    fn increment(&self, newest: Index, mut end: Saved) -> anyhow::Result<Option<Saved>> {
         let name = Name {
             number: newest.name.number + 1,
             ..newest.name
         };
-        let index = Index {
+        let mut index = Index {
             base: newest.base.or(Some(newest.attempt)),
             full_ms: newest.full_ms,
             first: newest.first,
-            ..self.index(name, head)?
+            ..self.index(name, end.taken_ms)?
         };
-        self.write(newest.height + 1, None, index)
+        // The new blocks are read only until it is known that the increment is large.
+        let source = self.source();
+        let mut elements = Vec::new();
+        let mut next = newest.height + 1;
+        while next <= end.head.height && elements.len() < LARGE_BYTES {
+            source.block(next)?.encode(&mut elements);
+            next += 1;
+        }
+        // Superseded blocks come from the target, because the ledger may have pruned them.
+        let mut previous = newest;
+        while supersedes(elements.len(), previous.inline.len()) {
+            let earlier = self.opened(Name {
+                number: previous.after,
+                ..name
+            })?;
+            let Some(earlier) = earlier.filter(|it| previous.block_parts == [it.height + 1]) else {
+                return Ok(None);
+            };
+            end.superseded.push(previous.name);
+            elements = [previous.inline, elements].concat();
+            previous = earlier;
+        }
+        index.after = previous.name.number;
+        index.block_parts.push(previous.height + 1);
+        let saved = self.write(index, end, &mut || Ok(None), |parts| {
+            if elements.len() < LARGE_BYTES {
+                parts.index.inline = elements;
+                return Ok(());
+            }
+            parts.elements = elements;
+            parts.add_blocks(next)?;
+            parts.flush()
+        });
+        saved.map(Some)
     }
 
-    /// Creates the index for a full backup up to `head`, with no parts yet.
-    fn index(&self, name: Name, head: &Head) -> anyhow::Result<Index> {
+    fn source(&self) -> StoredLedger {
+        StoredLedger {
+            ledger: self.ledger.clone(),
+            scratch: None,
+        }
+    }
+
+    /// Creates the index for a full backup, with no parts and no last block yet.
+    fn index(&self, name: Name, now_ms: u64) -> anyhow::Result<Index> {
         let mut attempt = B256::ZERO;
         getrandom::fill(attempt.as_mut_slice())?;
         Ok(Index {
             format: self.ledger.format()?,
             name,
             attempt,
-            base: None,
-            parts: 0,
-            bytes: 0,
-            taken_ms: self.now_ms,
-            height: head.height,
-            hash: head.hash,
-            block_ms: head.unix_ms(),
-            recoveries: self.recoveries(head)?,
-            full_ms: self.now_ms,
-            first: first_block(self.ledger),
-            snapshot: None,
-            block_parts: Vec::new(),
+            full_ms: now_ms,
+            first: first_block(&self.ledger),
+            ..Index::default()
         })
     }
 
-    /// Writes a backup with the blocks from `first` on, and with the snapshot at height `base` if given. Returns the
-    /// height of its last block.
-    fn write(&self, first: u64, base: Option<u64>, mut index: Index) -> anyhow::Result<u64> {
-        // The remains of a killed attempt may be what fills the target.
-        self.archive.discard_attempts(index.name);
-        let source = StoredLedger {
-            ledger: self.ledger.clone(),
-            scratch: None,
-        };
+    /// Writes a backup whose data `fill` adds, and completes it with its index.
+    fn write(
+        &self,
+        index: Index,
+        end: Saved,
+        meanwhile: Meanwhile<'_>,
+        fill: impl FnOnce(&mut Parts<'_>) -> Result<(), JoinError>,
+    ) -> anyhow::Result<Saved> {
+        let name = index.name;
         let mut parts = Parts {
-            archive: self.archive,
-            source: &source,
-            index: &mut index,
+            archive: &self.archive,
+            source: &self.source(),
+            index,
+            end,
+            meanwhile,
             elements: Vec::new(),
             cpu: CpuTimer::start(thread_time),
             seen_height: self.ledger.head().height,
         };
-        let written = base
-            .map_or(Ok(()), |base| parts.add_snapshot(base))
-            .and_then(|()| parts.add_blocks(first));
         // Delete the parts of a failed backup, since other ledgers may need the space. After the index has been sent
         // they must stay, because it may have arrived despite an error.
-        written.inspect_err(|_| self.archive.discard_attempts(index.name))?;
+        fill(&mut parts).inspect_err(|_| self.archive.discard_attempts(name))?;
+        let Parts { index, end, .. } = parts;
+        let height = end.head.height;
+        let index = Index {
+            taken_ms: end.taken_ms,
+            height,
+            hash: end.head.hash,
+            block_ms: end.head.unix_ms(),
+            recoveries: self.recoveries(&end.head)?,
+            ..index
+        };
         self.archive.finish(&index)?;
-        let height = index.height;
-        let bytes = index.bytes;
-        let full = index.name.number == 0;
-        info!(height, bytes, full, "the ledger is backed up");
-        Ok(height)
+        if name.number == 0 {
+            info!(height, bytes = index.bytes, "the ledger has a new full backup");
+        } else {
+            debug!(height, "the new blocks are backed up");
+        }
+        Ok(end)
     }
 }
 
@@ -365,7 +439,11 @@ impl Backup<'_> {
 struct Parts<'a> {
     archive: &'a Archive,
     source: &'a StoredLedger,
-    index: &'a mut Index,
+    index: Index,
+    /// The backup's last block. A full backup moves it to whatever the previous series receives meanwhile, because a
+    /// restore reads only the newest series.
+    end: Saved,
+    meanwhile: Meanwhile<'a>,
     /// The encoded elements of the backup's next data object (part).
     elements: Vec<u8>,
     /// Measures the processor time used since the backup's last data object was written, for throttling.
@@ -406,13 +484,15 @@ impl Parts<'_> {
     }
 
     fn add_blocks(&mut self, first: u64) -> Result<(), JoinError> {
-        for height in first..=self.index.height {
+        let mut height = first;
+        while height <= self.end.head.height {
             if self.elements.is_empty() {
                 self.index.block_parts.push(height);
             }
             self.add(&self.source.block(height)?)?;
+            height += 1;
         }
-        self.flush()
+        Ok(())
     }
 
     /// Runs `fill`, writes out the backup's last, partly filled data object (part), and returns the range of part
@@ -427,26 +507,29 @@ impl Parts<'_> {
     fn add(&mut self, element: &impl Encodable) -> Result<(), JoinError> {
         element.encode(&mut self.elements);
         if self.elements.len() < PART_BYTES {
-            Ok(())
-        } else {
-            self.flush()
+            return Ok(());
         }
+        self.flush()?;
+        if let Some(saved) = (self.meanwhile)().map_err(JoinError::Unreadable)? {
+            self.end.head = saved.head;
+            self.end.taken_ms = saved.taken_ms;
+            self.cpu = CpuTimer::start(thread_time);
+        }
+        Ok(())
     }
 
     fn flush(&mut self) -> Result<(), JoinError> {
         if self.elements.is_empty() {
             return Ok(());
         }
-        let mut part = Vec::new();
-        alloy_rlp::Header {
-            list: true,
-            payload_length: self.elements.len(),
+        if self.index.parts == 0 {
+            // The remains of a killed attempt may be what fills the target.
+            self.archive.discard_attempts(self.index.name);
         }
-        .encode(&mut part);
-        part.append(&mut self.elements);
         self.archive
-            .add_part(self.index, &part)
+            .add_part(&mut self.index, &as_list(&self.elements))
             .map_err(JoinError::Unreadable)?;
+        self.elements.clear();
         let cpu = std::mem::replace(&mut self.cpu, CpuTimer::start(thread_time));
         let height = self.source.ledger.head().height;
         if std::mem::replace(&mut self.seen_height, height) < height {
@@ -467,21 +550,10 @@ mod tests {
         let same = Some(B256::repeat_byte(1));
         let other = Some(B256::repeat_byte(2));
         let newest = Index {
-            format: 6,
-            name: Name { series: 1, number: 0 },
-            attempt: B256::ZERO,
-            base: None,
-            parts: 1,
-            bytes: 1,
-            taken_ms: 0,
             height: 10,
             hash: B256::repeat_byte(1),
             block_ms: 1_000,
-            recoveries: vec![],
-            full_ms: 0,
-            first: None,
-            snapshot: None,
-            block_parts: Vec::new(),
+            ..Index::default()
         };
         for (height, block_ms, hash_there, oldest_body, is_recovered, expected) in [
             (10, 1_000, same, 0, false, Next::Nothing),

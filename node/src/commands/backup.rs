@@ -55,7 +55,7 @@ enum Action {
         #[arg(long)]
         full: bool,
     },
-    /// List the backups in the target
+    /// List the full backups in the target, and how far their increments reach
     List,
     /// Restore into a scratch folder, which checks all blocks and the state against the node's checkpoint
     Verify {
@@ -295,9 +295,12 @@ fn none(archive: &Archive) -> String {
 fn list(archive: &Archive) -> anyhow::Result<Report> {
     let mut indexes = Vec::new();
     let mut lines = Vec::new();
-    for (series, numbers) in archive.list()? {
-        for number in numbers {
-            let index = match archive.index(Name { series, number }) {
+    let series: Vec<_> = archive.list()?.collect::<anyhow::Result<_>>()?;
+    for last in series.into_iter().rev() {
+        // A series can have thousands of increments, so the last one stands for all.
+        let increments = Some(last).filter(|it| it.number > 0);
+        for name in std::iter::once(Name::full(last.series)).chain(increments) {
+            let index = match archive.index(name) {
                 // Keep listing, so that the user can choose among the remaining backups.
                 Err(error) if error.is::<Unusable>() => {
                     indexes.push(json!({"error": error.to_string()}));
@@ -306,16 +309,18 @@ fn list(archive: &Archive) -> anyhow::Result<Report> {
                 }
                 index => index?,
             };
-            let kind = if number == 0 { "full" } else { "increment" };
+            let is_full = name.number == 0;
+            let kind = if is_full { "full" } else { "increments" };
             let time = date(index.taken_ms);
             let height = index.height;
-            let bytes = index.bytes;
+            let bytes = is_full.then_some(index.bytes);
+            let size = bytes.map(|bytes| format!(", {bytes} bytes")).unwrap_or_default();
             lines.push(format!(
-                "{time}  {kind:9}  to block {height}, {bytes} bytes{}",
+                "{time}  {kind:10}  to block {height}{size}{}",
                 from_block(index.first)
             ));
             indexes
-                .push(json!({"time": time, "full": number == 0, "height": height, "hash": index.hash, "bytes": bytes, "firstBlock": index.first}));
+                .push(json!({"time": time, "full": is_full, "height": height, "hash": index.hash, "bytes": bytes, "firstBlock": index.first}));
         }
     }
     ensure!(!indexes.is_empty(), none(archive));

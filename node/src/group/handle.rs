@@ -192,15 +192,19 @@ impl Group {
     }
 
     /// Stops and joins the threads, which blocks until the current block is done. Committed blocks are already durable; pending
-    /// transactions are saved.
+    /// transactions are saved, and the last blocks are backed up if the target answers within a few seconds.
     pub fn stop(&self) {
         let _stopping = self.stopping.lock();
         self.store.iter().for_each(|store| store.stop());
         self.request_stop();
         self.host.join();
-        self.backups().iter().for_each(|schedule| schedule.stop());
         self.complete_stop();
         self.checkpoint.lock().refresh(self, true);
+        // The backup comes last, because the process may be killed while it waits for the target. A group that has
+        // halted or joined is about to be reopened, which must not wait.
+        let is_orderly = self.halted().is_none() && !self.has_joined();
+        let last_height = is_orderly.then(|| self.ledger().head().height);
+        self.backups().iter().for_each(|schedule| schedule.stop(last_height));
         self.notify_stopped();
         info!(group = %self.id, height = self.ledger().head().height, "group stopped");
     }

@@ -250,9 +250,16 @@ impl Groups {
     pub fn stop(&self) {
         self.state.write().stopped = true;
         self.startup_tasks.stop(|| self.stores.stop());
-        for group in self.running() {
-            group.stop();
-        }
+        // Each group may wait for its backup target, and these waits must not add up.
+        std::thread::scope(|scope| {
+            for group in self.running() {
+                let shared = Arc::clone(&group);
+                let thread = std::thread::Builder::new().name(format!("stop-{}", group.id()));
+                if thread.spawn_scoped(scope, move || shared.stop()).is_err() {
+                    group.stop();
+                }
+            }
+        });
         let stopped = std::mem::take(&mut self.state.write().running);
         for (id, group) in stopped {
             if !wait_closed(group) {

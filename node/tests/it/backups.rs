@@ -26,8 +26,14 @@ sol! {
 const CONSENSUS: Address = address!("0000000000000000000000000000000000001003");
 const FAST: &str = "[consensus]\nmin_block_generation_time=0\n";
 
-/// Gives the node the folder `target`, and its group one transaction in a block.
+/// Gives the node the folder `target`, and its group one transaction in a block. Unless `settings` begins with an
+/// interval, no scheduled backup comes between those that a test requests.
 fn backed_up(folder: Folder, sealer: Option<&Folder>, settings: &str) -> Folder {
+    let interval = if settings.starts_with("interval=") {
+        ""
+    } else {
+        "interval=3600\n"
+    };
     for name in ["target", "backup"] {
         fs::create_dir(folder.file(name)).unwrap();
     }
@@ -35,7 +41,7 @@ fn backed_up(folder: Folder, sealer: Option<&Folder>, settings: &str) -> Folder 
     folder.replace(
         "config.ini",
         "[p2p]",
-        &format!("[backup]\ntarget=target\n{settings}\n[p2p]"),
+        &format!("[backup]\ntarget=target\n{interval}{settings}\n[p2p]"),
     );
     let text = genesis(&[&sealer.unwrap_or(&folder).node_id], 1)
         .replace("max_trans_num=1000", "max_trans_num=1")
@@ -99,6 +105,138 @@ pub(crate) fn files(folder: &Path) -> Vec<PathBuf> {
         .collect()
 }
 
+fn is_index(object: &Path) -> bool {
+    object.iter().any(|it| it == "index")
+}
+
+/// Returns the objects in the target, in ascending order.
+fn objects(folder: &Folder) -> Vec<PathBuf> {
+    let mut all = files(&folder.file("target"));
+    all.sort();
+    all
+}
+
+/// The number of words in a transaction, of which ten make an increment that is too large to be stored in its index.
+const MANY_WORDS: u64 = 3_500;
+
+#[test]
+fn frequent_backups_are_merged_into_few_objects() {
+    let folder = backed_up(Folder::new(), None, "keep=1");
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    let mut account = Account::new(&running, 1);
+    for _ in 0..20 {
+        reaches(&folder, "now", load(&mut account, 1, 1));
+        // The full backup, and increments of which each is more than twice as large as the next.
+        assert!(objects(&folder).len() <= 5, "{:?}", objects(&folder));
+    }
+    reaches(&folder, "verify", 20);
+    // A large increment supersedes all small ones, and stays.
+    reaches(&folder, "now", load(&mut account, 10, MANY_WORDS));
+    let large = objects(&folder);
+    assert_eq!(large.len(), 3, "{large:?}");
+    reaches(&folder, "now", load(&mut account, 10, MANY_WORDS));
+    reaches(&folder, "now", load(&mut account, 1, 1));
+    assert!(large.iter().all(|it| it.exists()));
+    assert_eq!(backup(&folder, "list").as_array().unwrap().len(), 2);
+    running.stop();
+    reaches(&folder, "verify", 41);
+
+    // Without an increment in the middle, the series ends before it.
+    let middle = objects(&folder).into_iter().find(|it| it.ends_with("00000022"));
+    fs::remove_file(middle.unwrap()).unwrap();
+    refuses(
+        &folder,
+        "verify",
+        "00000022 is missing. Put it back; or, to return to block 30 ",
+    );
+    reaches(&folder, "restore --height 7", 7);
+}
+
+#[test]
+fn orderly_stop_backs_up_what_a_disaster_would_lose() {
+    let folder = backed_up(Folder::new(), None, "");
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    assert_eq!(status(&running)["backups"]["1"]["unsaved"], Value::Null);
+    let height = load(&mut Account::new(&running, 1), 3, 1);
+    let unsaved = &status(&running)["backups"]["1"]["unsaved"];
+    assert!(unsaved["blocks"] == 3 && unsaved["transactions"] == 3, "{unsaved}");
+    running.until("the metric of unsaved blocks", |it| {
+        it.page("/metrics")
+            .contains("althing_backup_unsaved_blocks{group=\"1\"} 3")
+    });
+    running.stop();
+    reaches(&folder, "verify", height);
+}
+
+#[test]
+fn silent_backup_target_does_not_prevent_a_stop() {
+    // Connections wait in its backlog for an answer, longer than a test waits for a stop.
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let folder = backed_up_to_s3(&listener);
+    let running = start(&folder);
+    is_ready(&running);
+    load(&mut Account::new(&running, 1), 1, 1);
+    running.stop();
+}
+
+#[test]
+fn idle_ledger_writes_no_backup_for_empty_blocks_and_is_not_overdue() {
+    let folder = backed_up(Folder::new(), None, "interval=1");
+    folder.replace("conf/group.1.genesis", "[state]", "[block]\nheartbeat_ms=500\n[state]");
+    let running = start(&folder);
+    is_ready(&running);
+    let height = load(&mut Account::new(&running, 1), 1, 1);
+    let last_good = |running: &Running| status(running)["backups"]["1"]["lastGood"].take();
+    running.until("a scheduled backup", |it| {
+        last_good(it)["height"].as_u64() >= Some(height)
+    });
+    let first = last_good(&running);
+    let before = objects(&folder);
+    running.until("empty blocks and several intervals", |it| {
+        status(it)["groups"]["1"]["height"].as_u64() > first["height"].as_u64().map(|it| it + 2)
+            && last_good(it)["takenAt"].as_u64() > first["takenAt"].as_u64().map(|it| it + 2)
+    });
+    assert_eq!(last_good(&running)["height"], first["height"]);
+    assert_eq!(status(&running)["backups"]["1"]["unsaved"], Value::Null);
+    assert!(objects(&folder).iter().all(|it| before.contains(it)));
+}
+
+#[test]
+fn full_backup_includes_the_blocks_that_were_backed_up_meanwhile() {
+    let folder = backed_up(Folder::new(), None, "interval=1");
+    let running = start(&folder);
+    is_ready(&running);
+    let mut account = Account::new(&running, 1);
+    for _ in 0..4 {
+        load(&mut account, 10, MANY_WORDS);
+    }
+    let height = load(&mut account, 1, 1);
+    reaches(&folder, "now", height);
+    let began = Instant::now();
+    let mut was_overtaken = false;
+    while !was_overtaken {
+        assert!(began.elapsed() < PATIENCE, "no increment came during a full backup");
+        let mut request = command(&folder, "now --full").stdout(Stdio::null()).spawn().unwrap();
+        let mut loaded = Vec::new();
+        while request.try_wait().unwrap().is_none() {
+            loaded.push(load(&mut account, 1, 1));
+        }
+        let listed = backup(&folder, "list");
+        let listed = listed.as_array().unwrap();
+        let full = listed.iter().rposition(|it| it["full"] == true).unwrap();
+        let [previous, newest] = [full - 1, full].map(|it| listed[it]["height"].as_u64().unwrap());
+        assert!(previous <= newest, "{listed:?}");
+        was_overtaken = previous == newest && loaded.contains(&previous);
+    }
+    let last = load(&mut account, 1, 1);
+    running.stop();
+    reaches(&folder, "verify", last);
+}
+
 #[test]
 fn full_target_keeps_its_backups_and_takes_the_new_blocks() {
     const PAGE: u64 = 4_096;
@@ -133,17 +271,23 @@ fn full_target_keeps_its_backups_and_takes_the_new_blocks() {
         let page = it.page("/metrics");
         let age = page
             .lines()
-            .find_map(|it| it.strip_prefix("althing_backup_age_seconds{group=\"1\"} "));
+            .find_map(|it| it.strip_prefix("althing_backup_unsaved_age_seconds{group=\"1\"} "));
         age.unwrap().parse::<u64>().unwrap() > 1
     });
     while let Some(said) = backup(&folder, "now").get("error") {
         let said = said.to_string();
         assert!(said.contains("No space left") && said.contains("free space"), "{said}");
-        assert_eq!(status(&running)["backups"]["1"]["lastGood"]["height"], saved);
+        let has_increment = files(&target).len() > before.len();
+        let reported = &status(&running)["backups"]["1"];
+        assert_eq!(
+            reported["lastGood"]["height"],
+            if has_increment { height } else { saved }
+        );
+        assert_eq!(reported["unsaved"].is_null(), has_increment);
         assert!(before.iter().all(|it| it.exists()) && room < 100);
         if room == 6 {
             // The increment is there, and nothing of the full backup.
-            assert_eq!(files(&target).len(), before.len() + 2);
+            assert_eq!(files(&target).len(), before.len() + 1);
             verified(height);
         }
         room += 1;
@@ -168,7 +312,6 @@ fn restore_names_a_cut_or_foreign_object_and_changes_nothing() {
     let foreign = files(&other.file("target"));
     for object in files(&folder.file("target")) {
         let whole = fs::read(&object).unwrap();
-        let is_index = |it: &Path| it.parent().unwrap().ends_with("index");
         let alike = foreign.iter().find(|it| is_index(it) == is_index(&object)).unwrap();
         let words = format!("{} does not open", object.strip_prefix(&folder.path).unwrap().display());
         for wrong in [&whole[..whole.len() / 2], &fs::read(alike).unwrap()] {
@@ -241,12 +384,12 @@ fn hidden_or_planted_indexes_cost_no_backup() {
     let height = load(&mut account, 1, 1);
     reaches(&folder, "now", height);
     let mut all = files(&folder.file("target")).into_iter();
-    let increment = all.find(|it| it.ends_with("index/00000001-00000001")).unwrap();
-    let indexes = increment.parent().unwrap();
+    let increment = all.find(|it| it.ends_with("index/00000001/00000000/00000001")).unwrap();
+    let indexes = increment.ancestors().nth(3).unwrap();
     let hidden = folder.file("hidden");
     fs::rename(indexes, &hidden).unwrap();
     reaches(&folder, "now", height);
-    fs::rename(hidden.join("00000001-00000001"), &increment).unwrap();
+    fs::rename(hidden.join("00000001"), indexes.join("00000001")).unwrap();
     reaches(&folder, "now", height);
     reaches(&folder, "verify", height);
 
@@ -261,15 +404,21 @@ fn hidden_or_planted_indexes_cost_no_backup() {
     reaches(&folder, "verify", height);
 }
 
-/// Amazon S3 requires a checksum in a bucket with Object Lock. SeaweedFS does not, so this test reads the request.
-#[test]
-fn upload_to_s3_carries_a_checksum() {
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+/// Gives a node a bucket on the server that `listener` stands for.
+fn backed_up_to_s3(listener: &TcpListener) -> Folder {
     let endpoint = format!("endpoint=http://{}", listener.local_addr().unwrap());
     let folder = backed_up(Folder::new(), None, &endpoint);
     folder.replace("config.ini", "target=target", "target=s3://ledgers/trade");
     folder.write("backup/access-key-id", "id");
     folder.write("backup/secret-access-key", "secret");
+    folder
+}
+
+/// Amazon S3 requires a checksum in a bucket with Object Lock. SeaweedFS does not, so this test reads the request.
+#[test]
+fn upload_to_s3_carries_a_checksum() {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let folder = backed_up_to_s3(&listener);
     let server = std::thread::spawn(move || {
         loop {
             let (mut stream, _) = listener.accept().unwrap();
@@ -295,9 +444,9 @@ fn backup_after_an_interrupted_one_reuses_no_name_of_a_part() {
     is_ready(&running);
     reaches(&folder, "now", 0);
     let mut account = Account::new(&running, 1);
-    for words in ["now --full", "now"] {
+    for (words, blocks) in [("now --full", 1), ("now", 10)] {
         let before = files(&target);
-        let height = load(&mut account, 1, 1);
+        let height = load(&mut account, blocks, MANY_WORDS);
         reaches(&folder, words, height);
         let mut added = files(&target);
         added.retain(|it| !before.contains(it));
@@ -344,7 +493,7 @@ fn expiry_of_the_oldest_objects_breaks_no_later_backup_or_restore() {
     reaches(&folder, "now --full", load(&mut account, 7, 1));
     running.stop();
     // Parts are older than their index. A restore to a height below the snapshot of series 3 prefers series 2.
-    expire("parts/00000002/00000000-");
+    expire("parts/00000002/00000000/");
     reaches(&folder, "restore --height 4", 4);
 }
 
@@ -523,10 +672,10 @@ fn archive_node_has_all_states_after_a_restore() {
 fn truncated_or_deleted_newest_objects_are_named_and_change_nothing() {
     let folder = backed_up(Folder::new(), None, "keep=1");
     write_snapshot_and_increment(&folder);
-    let mut objects = files(&folder.file("target"));
-    objects.sort();
+    let objects = objects(&folder);
+    let increment = objects.iter().find(|it| it.ends_with("00000000/00000001")).unwrap();
     let part = objects.last().unwrap();
-    let shown = part.strip_prefix(&folder.path).unwrap().display();
+    let shown = |object: &Path| object.strip_prefix(&folder.path).unwrap().display().to_string();
     let data = folder.file("data/group1");
     let before = names_in(&data);
     let both_refuse = |expected: &str| {
@@ -534,12 +683,17 @@ fn truncated_or_deleted_newest_objects_are_named_and_change_nothing() {
         refuses(&folder, "restore", expected);
         assert_eq!(names_in(&data), before);
     };
-    fs::write(part, fs::read(part).unwrap().split_last().unwrap().1).unwrap();
-    both_refuse(&format!("{shown} does not open"));
+    let whole = fs::read(part).unwrap();
     fs::remove_file(part).unwrap();
-    both_refuse(&format!("{shown} is missing. Put it back; or, to return to block 13 "));
-    let newest_index = objects.iter().rfind(|it| it.parent().unwrap().ends_with("index"));
-    fs::remove_file(newest_index.unwrap()).unwrap();
+    both_refuse(&format!(
+        "{} is missing. Put it back; or, to return to an older full backup",
+        shown(part)
+    ));
+    fs::write(part, whole).unwrap();
+    fs::write(increment, fs::read(increment).unwrap().split_last().unwrap().1).unwrap();
+    both_refuse(&format!("{} does not open", shown(increment)));
+    both_refuse("Put it back; or, to return to block 13 ");
+    fs::remove_file(increment).unwrap();
     both_refuse("end at block 13, but this node has backed up block 15");
     reaches(&folder, "restore --height 13", 13);
 }
@@ -677,6 +831,9 @@ mod long {
         let admitted = account.send(CONSENSUS, addObserverCall { node }.abi_encode(), 5_000_000);
         receipt(&first, &admitted.unwrap());
         while load(&mut account, 100, 1) < 1_100 {}
+        // Blocks are not pruned before they are backed up, so an increment can add them all.
+        assert!(backup(&sealer, "now")["height"].as_u64() >= Some(1_100));
+        assert_eq!(backup(&sealer, "list")[1]["full"], false);
         first.until("it prunes", |it| {
             status(it)["groups"]["1"]["past"]["oldest"]["body"].as_u64() > Some(10)
         });

@@ -100,7 +100,8 @@ impl Default for BackupConfig {
             server_side_encryption: false,
             kms_key_id: String::new(),
             secret_folder: SECRET_FOLDER.to_owned(),
-            interval_seconds: 3_600,
+            // Half of the minute that a disaster may lose is left for the upload.
+            interval_seconds: 30,
             full_interval_seconds: 7 * 86_400,
             keep: 2,
             restore_from: String::new(),
@@ -170,13 +171,29 @@ pub struct BackupStatus {
     /// that survive only in a backup.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missing_height: Option<u64>,
+    /// What a disaster would lose now, or `None` if the target has every transaction of the ledger.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unsaved: Option<Unsaved>,
+}
+
+/// The newest part of a ledger, which the backup target does not have yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Unsaved {
+    pub blocks: u64,
+    pub transactions: u64,
+    /// The node has stored all of these transactions since this time, in seconds since 1970.
+    pub since: u64,
+    /// Whether that is more than two backup intervals, and more than a minute, ago.
+    pub is_late: bool,
 }
 
 /// The time and block height of a successful backup.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GoodBackup {
-    /// The time of the backup, in seconds since 1970. The backup target has every block that the node had at that time.
+    /// The time of the backup, in seconds since 1970. The backup target has every transaction that the node had at
+    /// that time. It advances while the ledger is idle.
     pub taken_at: u64,
     pub height: u64,
 }

@@ -9,6 +9,7 @@ use althing_planner::disk::is_short;
 use althing_planner::governance::ChainView;
 use althing_planner::name::{GroupName, NodeName};
 use althing_types::available_range::HistoryStatus;
+use althing_types::backup::BackupStatus;
 use althing_types::status::{GroupStatus, NodeStatus};
 use althing_types::{B256, Checkpoint};
 
@@ -182,10 +183,15 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         },
         ..group.clone()
     };
+    // A busy ledger is backed up twice a minute. The periodic reconciliation is enough for the time of the last backup.
+    let health = |it: &BackupStatus| {
+        let is_late = it.unsaved.is_some_and(|it| it.is_late);
+        (it.error.clone(), it.missing_height, it.last_good.is_some(), is_late)
+    };
     (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
         && old.access_digest == *access_digest
         && old.stores == *stores
-        && old.backups == *backups
+        && is_equal_by(&old.backups, backups, |old, new| health(old) == health(new))
         && old.encryption == *encryption
         && old.signer_problem == *signer_problem
         // The free space changes with every write, and on some file systems so does the size.

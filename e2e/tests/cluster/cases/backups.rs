@@ -160,7 +160,9 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     ensure!(said.contains("increment") && said.contains("is sound"), "{said}");
     let status = reader.types("kubectl althing status -n trade || true").await?;
     ensure!(status.contains("node-0: group 1 was backed up at"), "{status}");
-    let lost = ledger.commit(&ledger.account("lost").await?, CONVERGED).await?;
+    // node-0 backs this up when it is stopped.
+    let last = ledger.commit(&ledger.account("last").await?, CONVERGED).await?;
+    ledger.holds(&[last], CONVERGED).await?;
 
     case.kubectl(&["annotate", "namespace", &namespace, "althing.dev/allow-delete=true"])
         .await?;
@@ -210,8 +212,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
 
     whole(&home, CONVERGED).await?;
     ledger.advance(CONVERGED).await?;
-    ledger.holds(&[saved], CONVERGED).await?;
-    ensure!(ledger.rpc("node-0").await?.receipt(lost).await?.is_none());
+    ledger.holds(&[saved, last], CONVERGED).await?;
     let said = reader.types(back_up_and_verify).await?;
     ensure!(said.contains("is sound"), "{said}");
     home.apply(&node("node-4", "backup: {disabled: true}")).await?;

@@ -1,7 +1,8 @@
 //! Git adds a node and a group under load, and the namespace is deleted at a random moment. Git is then applied again, and
 //! the commands of docs/guides/disaster-recovery.md restore the namespace. The credentials of the bucket cannot delete.
+//! Another case repeats the deletion with the default schedule of backups, and measures what is lost.
 //!
-//! `ALTHING_DISASTER_SEED` repeats the choice of the moment.
+//! `ALTHING_DISASTER_SEED` repeats the choice of the moments.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -14,6 +15,9 @@ use althing_e2e::{Page, SeededRng};
 use althing_servers::S3;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
 
 use super::backups::{Reader, block, with_credentials};
 use super::cert_manager;
@@ -29,6 +33,8 @@ const NODES: [&str; 3] = ["node-0", "node-1", "node-2"];
 const LOAD_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the load waits for a pod, whose address does not answer once it is deleted.
 const ATTEMPT: Duration = Duration::from_secs(10);
+/// The age beyond which no acknowledged transaction may be lost with the default schedule.
+const LOSS_MAX: Duration = Duration::from_secs(60);
 
 pub(crate) async fn namespace_deleted_at_a_random_moment_is_restored(case: Case) -> anyhow::Result<()> {
     let home = case.within(&case.another_namespace("lost").await?);
@@ -84,8 +90,8 @@ impl Git {
     }
 }
 
-/// Sets up backups to an S3 server on `host`, as their page says. Returns the Consortium's `spec.backup`.
-async fn set_up(reader: &Reader, s3: &S3, host: &str) -> anyhow::Result<Value> {
+/// Sets up backups to an S3 server, as their page says. Returns the Consortium's `spec.backup`.
+async fn set_up(reader: &Reader, host: &str, port: u16) -> anyhow::Result<Value> {
     let section = "## Set up backups";
     let steps = Page::read(BACKUP_PAGE)?.section(section)?.blocks("sh")?;
     let [generate_key, credentials] = steps.as_slice() else {
@@ -96,20 +102,25 @@ async fn set_up(reader: &Reader, s3: &S3, host: &str) -> anyhow::Result<Value> {
     let mut consortium: Value = serde_yaml::from_str(&block(BACKUP_PAGE, section, "yaml")?)?;
     let mut backup = consortium["spec"]["backup"].take();
     backup["recipients"] = json!([recipient.trim()]);
-    backup["target"]["s3"]["endpoint"] = json!(format!("http://{host}:{}", s3.port()));
-    backup["schedule"]["every"] = json!("3s");
+    backup["target"]["s3"]["endpoint"] = json!(format!("http://{host}:{port}"));
     Ok(backup)
+}
+
+/// Chooses and prints the seed of a case.
+fn seed(case: &Case) -> anyhow::Result<u64> {
+    let seed = match std::env::var(SEED) {
+        Ok(text) => text.parse().context(SEED)?,
+        Err(_) => jiff::Timestamp::now().as_millisecond().unsigned_abs(),
+    };
+    eprintln!("    {}: {SEED}={seed}", case.namespace());
+    Ok(seed)
 }
 
 async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Result<()> {
     let Some(cluster) = case.target().cluster() else {
         return Ok(());
     };
-    let seed: u64 = match std::env::var(SEED) {
-        Ok(text) => text.parse().context(SEED)?,
-        Err(_) => jiff::Timestamp::now().as_millisecond().unsigned_abs(),
-    };
-    eprintln!("    {}: {SEED}={seed}", case.namespace());
+    let seed = seed(case)?;
     let steps = Page::read(PAGE)?.section("## Restore a lost namespace")?.blocks("sh")?;
     let [create, credentials, apply, restore, ..] = steps.as_slice() else {
         anyhow::bail!("{PAGE} has other steps: {steps:?}")
@@ -119,7 +130,8 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
     s3.lock_bucket()?;
     let reader = Reader::of(home)?;
     let operator = Operator::start(home).await?;
-    let backup = set_up(&reader, &s3, &host).await?;
+    let mut backup = set_up(&reader, &host, s3.port()).await?;
+    backup["schedule"]["every"] = json!("3s");
     git.spec("trade")?["backup"] = backup;
     git.apply(&reader, apply).await?;
     whole(home, CONVERGED).await?;
@@ -230,6 +242,153 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
     operator.stop().await
 }
 
+/// Deletes a namespace under load and restores it, five times. Kubernetes stops the pods in an orderly way, which must lose
+/// nothing. In two rounds the target is cut off first, so it receives no more than after a power failure.
+pub(crate) async fn five_disasters_each_lose_at_most_a_minute(case: Case) -> anyhow::Result<()> {
+    let Some(cluster) = case.target().cluster() else {
+        return Ok(());
+    };
+    let mut rng = SeededRng::of(seed(&case)?);
+    let steps = Page::read(PAGE)?.section("## Restore a lost namespace")?.blocks("sh")?;
+    let [create, credentials, apply, restore, ..] = steps.as_slice() else {
+        anyhow::bail!("{PAGE} has other steps: {steps:?}")
+    };
+    let host = cluster.network().gateway().to_string();
+    let s3 = S3::start(&host)?;
+    s3.lock_bucket()?;
+    let relay = Relay::start(&host, s3.port()).await?;
+    let home = case.within(&case.another_namespace("lost").await?);
+    let reader = Reader::of(&home)?;
+    let mut operator = Operator::start(&home).await?;
+    let backup = set_up(&reader, &host, relay.port).await?;
+    ensure!(backup["schedule"].is_null(), "{BACKUP_PAGE} sets a schedule");
+    let mut git = Git::default();
+    git.add(&manifests(2))?;
+    git.spec("trade")?["backup"] = backup;
+    git.apply(&reader, apply).await?;
+    whole(&home, CONVERGED).await?;
+    let origin = reader.types(&block(BACKUP_PAGE, "## Note the origin", "sh")?).await?;
+    let restore = format!(
+        "{} --timeout 150 2>&1 || true",
+        restore.trim_end().replace("ORIGIN", origin.trim())
+    );
+    let ledger = Ledger::new(&home, 1, &NODES[..2]);
+    let mut history = History::default();
+
+    for link in [Link::Open, Link::Silent, Link::Open, Link::Refusing, Link::Open] {
+        // A shorter load could lose everything and still pass.
+        let least = if link == Link::Open { Duration::ZERO } else { LOSS_MAX };
+        let load_time = least + Duration::from_secs(5) + rng.milliseconds(10_000);
+        let began = Instant::now();
+        let disaster = Box::pin(async {
+            let allow = [
+                "annotate",
+                "namespace",
+                home.namespace(),
+                "althing.dev/allow-delete=true",
+            ];
+            case.kubectl(&allow).await?;
+            tokio::time::sleep(load_time).await;
+            relay.link.send_replace(link);
+            let moment = Instant::now();
+            ends(&case, home.namespace()).await.map(|()| moment)
+        });
+        let moment = tokio::select! {
+            moment = disaster => moment?,
+            never = Box::pin(history.record(&ledger)) => match never {},
+        };
+        // Its rights went with the namespace.
+        drop(operator);
+        relay.link.send_replace(Link::Open);
+
+        reader.types(create).await?;
+        // This labels the namespace, so that it is deleted with the case.
+        case.another_namespace("lost").await?;
+        operator = Operator::start(&home).await?;
+        reader.types(&with_credentials(credentials)).await?;
+        git.apply(&reader, apply).await?;
+        waits_for_the_restore(&home).await?;
+        let mut said = reader.types(&restore).await?;
+        if let Some((_, rest)) = said.split_once("Group group-1 needs a new recovery") {
+            git.spec("group-1")?["recovery"] = printed_recovery(rest)?;
+            git.apply(&reader, apply).await?;
+            // Until the nodes have read the document, the command would sign another one.
+            ledger.advance(CONVERGED).await?;
+            said = reader.types(&restore).await?;
+        }
+        commit_recovery(&mut git, "group-1", &said)?;
+        git.apply(&reader, apply).await?;
+        whole(&home, CONVERGED).await?;
+
+        let safe_until = if link == Link::Open {
+            Instant::now()
+        } else {
+            began + (moment - began).saturating_sub(LOSS_MAX)
+        };
+        ensure!(
+            history.0.iter().any(|it| (began..safe_until).contains(&it.at)),
+            "the load had no transaction that must survive"
+        );
+        let oldest_lost = history.forget_lost(&ledger).await?;
+        let age = oldest_lost.map(|at| moment.saturating_duration_since(at));
+        eprintln!("    {link:?} target: the oldest lost transaction was {age:.0?} old");
+        ensure!(
+            oldest_lost.is_none_or(|at| at >= safe_until),
+            "with a target that was {link:?}, a transaction from {age:?} before the disaster is lost"
+        );
+        Box::pin(history.check(&ledger, u64::MAX)).await?;
+    }
+    operator.stop().await
+}
+
+/// How the relay treats new connections to the target.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Link {
+    Open,
+    /// Connections are closed at once.
+    Refusing,
+    /// Connections get no answer.
+    Silent,
+}
+
+/// A TCP relay in front of the S3 server, with which a case cuts the pods off. A node connects anew for each backup.
+struct Relay {
+    port: u16,
+    link: watch::Sender<Link>,
+    _task: JoinSet<()>,
+}
+
+impl Relay {
+    async fn start(host: &str, server_port: u16) -> anyhow::Result<Self> {
+        let listener = TcpListener::bind((host, 0)).await?;
+        let own = listener.local_addr()?;
+        let (link, state) = watch::channel(Link::Open);
+        let mut task = JoinSet::new();
+        task.spawn(async move {
+            let mut unanswered = Vec::new();
+            while let Ok((mut client, _)) = listener.accept().await {
+                let link = *state.borrow();
+                match link {
+                    Link::Refusing => {}
+                    Link::Silent => unanswered.push(client),
+                    Link::Open => {
+                        unanswered.clear();
+                        tokio::spawn(async move {
+                            let mut server = TcpStream::connect((own.ip(), server_port)).await?;
+                            tokio::io::copy_bidirectional(&mut client, &mut server).await
+                        });
+                    }
+                }
+            }
+        });
+        Ok(Self {
+            port: own.port(),
+            link,
+            _task: task,
+        })
+    }
+}
+
 async fn consortium_status(home: &Case) -> anyhow::Result<Value> {
     Ok(home
         .get("consortium/trade")
@@ -304,12 +463,17 @@ async fn waits_for_the_restore(home: &Case) -> anyhow::Result<()> {
 fn commit_recovery(git: &mut Git, name: &str, said: &str) -> anyhow::Result<()> {
     let found = said.split_once(&format!("Group {name} is running"));
     let (_, rest) = found.with_context(|| format!("{name} is not running: {said}"))?;
-    let lines = rest.split_inclusive('\n').skip(1);
+    git.spec(name)?["recovery"] = printed_recovery(rest)?;
+    Ok(())
+}
+
+/// Returns the field `recovery` that follows the first line of `said`.
+fn printed_recovery(said: &str) -> anyhow::Result<Value> {
+    let lines = said.split_inclusive('\n').skip(1);
     let field: String = lines.take_while(|it| it.starts_with(' ')).collect();
     let mut spec: Value = serde_yaml::from_str(&field)?;
-    ensure!(spec["recovery"].is_string(), "{name} runs without a recovery: {said}");
-    git.spec(name)?["recovery"] = spec["recovery"].take();
-    Ok(())
+    ensure!(spec["recovery"].is_string(), "no recovery is printed: {said}");
+    Ok(spec["recovery"].take())
 }
 
 /// A transaction whose receipt a client has seen before the disaster.
@@ -317,6 +481,7 @@ struct Acknowledged {
     transaction: B256,
     height: u64,
     block: B256,
+    at: Instant,
 }
 
 /// The acknowledged transactions of one group.
@@ -334,6 +499,20 @@ impl History {
         }
     }
 
+    /// Removes the first transaction that is no longer in its block, and all later ones. Returns when it was acknowledged.
+    async fn forget_lost(&mut self, ledger: &Ledger) -> anyhow::Result<Option<Instant>> {
+        ledger.advance(CONVERGED).await?;
+        let rpc = ledger.rpc(&ledger.members()[0]).await?;
+        for (position, it) in self.0.iter().enumerate() {
+            if rpc.receipt(it.transaction).await?.map(|it| it.block_hash) != Some(it.block) {
+                let at = it.at;
+                self.0.truncate(position);
+                return Ok(Some(at));
+            }
+        }
+        Ok(None)
+    }
+
     /// Checks that the group makes blocks, that all members have the same chain, and that each transaction up to the
     /// height `backed_up` is in its former block.
     async fn check(&self, ledger: &Ledger, backed_up: u64) -> anyhow::Result<()> {
@@ -349,6 +528,7 @@ impl History {
                 transaction,
                 height,
                 block,
+                ..
             } in &saved
             {
                 let found = rpc.receipt(*transaction).await?.map(|it| it.block_hash);
@@ -375,5 +555,6 @@ async fn send(ledger: &Ledger) -> anyhow::Result<Acknowledged> {
         transaction,
         height: u64::from_str_radix(receipt.block_number.trim_start_matches("0x"), 16)?,
         block: receipt.block_hash,
+        at: Instant::now(),
     })
 }

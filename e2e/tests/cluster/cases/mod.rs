@@ -144,6 +144,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(deletion::the_deletion_policy_decides_about_key_and_volume),
         case!(deletion::deleted_group_and_consortium_leave_records_and_keys),
         case!(deletion::namespace_is_deleted_with_or_without_operator),
+        case!(disaster::five_disasters_each_lose_at_most_a_minute),
         case!(disaster::namespace_deleted_at_a_random_moment_is_restored),
         case!(disaster::namespace_with_cert_manager_as_issuer_is_restored),
         case!(bridge::applied_bridge_carries_a_deposit_and_a_withdrawal),

@@ -30,7 +30,7 @@ pub(crate) async fn backups_are_verified_rehearsed_and_restored_to_a_height(case
     reader.types("kubectl althing backup now -n trade").await?;
     let pods = scene.uids().await?;
 
-    // The node's next backup is an hour away, so only a verification notices the wrong password.
+    // An idle node checks its target only once an hour, so only a verification notices the wrong password.
     let password = |text: &str| json!({"stringData": {"secret-access-key": text}});
     let every = |interval: &str| json!({"backup": {"schedule": {"verifyEvery": interval}}});
     case.patch("secret/bucket", &password("wrong")).await?;

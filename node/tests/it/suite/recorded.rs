@@ -89,7 +89,7 @@ pub(crate) fn keep_backups(folder: &Folder) {
     folder.replace(
         "config.ini",
         "[log]",
-        &format!("[backup]\ntarget={BACKUPS}\nkeep=1\n[log]"),
+        &format!("[backup]\ntarget={BACKUPS}\nkeep=1\ninterval=3600\n[log]"),
     );
 }
 

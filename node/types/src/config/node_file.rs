@@ -302,7 +302,7 @@ fn backup(s: &mut SectionVisitor<'_>, c: &mut BackupConfig) -> Rows {
     s.text("kms_key_id", &mut c.kms_key_id, "The KMS key for server-side encryption on S3. If unset, the server uses its own keys.")?;
     s.text("secret_folder", &mut c.secret_folder, "The folder with the file `encryption-key`, which encrypts the backups, and with the \
         credentials for the target.")?;
-    s.value("interval", &mut c.interval_seconds, number(INTERVALS), "Seconds between two backups.")?;
+    s.value("interval", &mut c.interval_seconds, number(INTERVALS), "Seconds between two backups of new blocks.")?;
     s.value("full_interval", &mut c.full_interval_seconds, number(INTERVALS), "Seconds between two full backups. The backups in between \
         are incremental and hold only new blocks.")?;
     s.text("restore_from", &mut c.restore_from, "The ID of another node, whose backups this node restores if it has none of its own.")?;

@@ -4,7 +4,7 @@ use althing_crds::v1alpha1::{NodeBackup, NodeSpec};
 use althing_planner::health::status::{ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::plan::{FileContent, NamespacePlan};
-use althing_types::backup::{BackupConfig, BackupStatus, GoodBackup};
+use althing_types::backup::{BackupConfig, BackupStatus, GoodBackup, Unsaved};
 use althing_types::config::parse_node_config;
 use althing_types::status::GroupStatus;
 use althing_types::{B256, CheckpointFile};
@@ -138,7 +138,7 @@ fn status_has_the_oldest_good_backup() {
         let backups = BackupStatus {
             last_good: Some(GoodBackup { taken_at, height: 3 }),
             error: error.map(str::to_owned),
-            missing_height: None,
+            ..BackupStatus::default()
         };
         let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
         report.backups.insert(group.try_into().unwrap(), backups);
@@ -149,6 +149,7 @@ fn status_has_the_oldest_good_backup() {
     let failing = report(2, 1_000, Some("the target is full"));
     assert_eq!(second(&failing), Some(1_000));
     assert_eq!(report(2, 3_000, None).notes(), None);
+    assert_eq!(second(&report(1, 2_299, None)), Some(2_000), "the step is too small");
     let mut reports = std::mem::take(&mut edge.observed.reports);
     assert_eq!(second(status(&edge.converge(&all, "trade", now()).1)), Some(2_000));
     // As after a change of target.
@@ -203,6 +204,22 @@ fn failed_backup_is_a_condition_that_outlasts_a_missed_answer() {
 }
 
 #[test]
+fn failed_backup_says_what_the_target_lacks() {
+    let (all, mut edge) = running_with_backups();
+    report_backups(&mut edge, Some("the target is full"));
+    let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
+    report.backups.values_mut().next().unwrap().unsaved = Some(Unsaved {
+        blocks: 4,
+        transactions: 9,
+        since: 60,
+        is_late: true,
+    });
+    let said = backed_up(&mut edge, &all, 0);
+    let loss = "of group 1 after block 3, which date from 1970-01-01T00:01:00Z on";
+    assert!(said.ends_with(loss), "{said}");
+}
+
+#[test]
 fn backups_in_the_former_target_do_not_count() {
     let (all, mut edge) = running_with_backups();
     report_backups(&mut edge, None);
@@ -235,7 +252,7 @@ fn backup_is_overdue_after_two_intervals_also_if_there_never_was_one() {
         if has_backup {
             report_backups(&mut edge, None);
         }
-        let [first, second, third, fourth] = [0, 2, 3, 4].map(|hours| backed_up(&mut edge, &all, hours));
+        let [first, second, third, fourth] = [0, 0, 1, 2].map(|hours| backed_up(&mut edge, &all, hours));
         assert!(first.starts_with(at_first), "{first}");
         assert!(third.starts_with("False BackupOverdue"), "{third}");
         assert_eq!((first, third), (second, fourth), "time alone changes no message");

@@ -4,7 +4,7 @@
 use althing_types::GroupId;
 use althing_types::backup::BackupStatus;
 use althing_types::status::{GroupStatus, NodeStatus};
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 
 use super::StatusContext;
 use crate::backup::target;
@@ -15,8 +15,11 @@ use crate::health::status::{
 use crate::name::NodeName;
 use crate::restarts::Rule;
 
-/// The time beyond two intervals after which a backup is overdue. The alert `AlthingBackupOverdue` waits as long.
-const OVERDUE_GRACE_SECONDS: u64 = 15 * 60;
+/// The time beyond two intervals after which a backup is overdue. Half of it covers the lag of `lastBackupTime`, which
+/// is [`TIME_STEP`] and the time between two periodic reconciliations.
+const OVERDUE_GRACE_SECONDS: u64 = 30 * 60;
+/// The least step by which `lastBackupTime` advances. Backups are too frequent to write the status after each.
+const TIME_STEP: SignedDuration = SignedDuration::from_mins(5);
 
 impl StatusContext<'_> {
     /// Returns the time of the oldest among the latest successful backups of the node's groups, or `None` if a group
@@ -35,7 +38,9 @@ impl StatusContext<'_> {
             .groups
             .keys()
             .all(|id| report.backups.contains_key(id) && !is_opening(report, *id));
-        if is_whole { oldest } else { known }
+        let step = oldest.zip(known).map(|(oldest, known)| oldest.duration_since(known));
+        let is_small_step = step.is_some_and(|it| (SignedDuration::ZERO..TIME_STEP).contains(&it));
+        if is_whole && !is_small_step { oldest } else { known }
     }
 
     /// Returns whether the node was started with another backup target than it should have, or with none. Its reports
@@ -77,8 +82,9 @@ impl StatusContext<'_> {
         }
 
         let backups: Vec<_> = self.current_report(node).into_iter().flat_map(of_open_groups).collect();
+        let loss = backups.iter().find_map(|(id, it)| loss(**id, it)).unwrap_or_default();
         if let Some((id, why)) = backups.iter().find_map(|(id, it)| Some((id, it.error.as_ref()?))) {
-            let text = format!("group {id} is not backed up: {why}");
+            let text = format!("group {id} is not backed up: {why}{loss}");
             return update(ConditionStatus::False, Reason::BackupFailed, &text);
         }
         // A restart or a missed answer does not end a failure.
@@ -100,8 +106,10 @@ impl StatusContext<'_> {
         let interval = crate::backup::target::verify_interval(self.ctx.manifests, node).ok();
         let unverified = interval.and_then(|interval| verification::fault(details, interval, self.ctx.now));
         if is_overdue {
-            let text = "a ledger has had no good backup for more than twice spec.backup.schedule.every; check that the node runs all its groups and waits for no restart, and whether a full backup takes that long";
-            update(ConditionStatus::False, Reason::BackupOverdue, text)
+            let text = format!(
+                "a ledger has had no good backup for more than twice spec.backup.schedule.every; check that the node runs all its groups and waits for no restart, and that the target is fast enough{loss}"
+            );
+            update(ConditionStatus::False, Reason::BackupOverdue, &text)
         } else if let Some((reason, text)) = unverified {
             update(ConditionStatus::False, reason, &text)
         } else if details.last_backup_time.is_some() {
@@ -123,6 +131,17 @@ impl StatusContext<'_> {
         let why = restoring.find_map(|(_, it)| it.error.as_deref())?;
         Some(NotReadyCause::new(Reason::RestoreFailed, why))
     }
+}
+
+/// Returns a sentence to append to a message, which says what a disaster would lose of a ledger whose backups are late.
+/// It has no value that changes until a backup succeeds.
+fn loss(group: GroupId, backup: &BackupStatus) -> Option<String> {
+    let since = backup.unsaved.filter(|it| it.is_late)?.since;
+    let since = Timestamp::from_second(since.try_into().ok()?).ok()?;
+    let height = backup.last_good?.height;
+    Some(format!(
+        ". The target lacks the blocks of group {group} after block {height}, which date from {since} on"
+    ))
 }
 
 /// Returns the backups of the groups that a node has opened. The entry of any other group describes its restore.
