@@ -5,10 +5,10 @@ metadata:
   name: node-0
 spec:
   agency: agency-a
-  log:
-    level: Info
   p2p:
     advertise: node-0.agency-a.example:30300
+  settings:
+    log.level: info
   storage:
     engine: RocksDB
     size: 20Gi

@@ -289,6 +289,13 @@ spec:
                   Consortium's template. A change causes a rolling restart. Ignored by `althing up`.
                 nullable: true
                 properties:
+                  affinity:
+                    description: |-
+                      The affinity of the pods, as in a pod spec. `nodeAffinity` applies to all pods, and `podAffinity` and
+                      `podAntiAffinity` to those of nodes. It is added to the rules that keep sealers apart, and replaces none of them.
+                    nullable: true
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                   annotations:
                     additionalProperties:
                       type: string
@@ -399,6 +406,16 @@ spec:
                     - Zones
                     nullable: true
                     type: string
+                  secretEnv:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      Environment variables of the nodes' containers whose values are in Secrets, as `VARIABLE: secret-name`. The value is
+                      the Secret's entry with the variable's name. That name must be in capitals, must not be one of those for `env`, and
+                      must not begin with `ALTHING_` or `LD_`. The Secret needs the label `althing.dev/secret-of`: `consortium.NAME` in a
+                      Consortium's template, and otherwise `agency.NAME` or `node.NAME`.
+                    maxProperties: 32
+                    type: object
                   tolerations:
                     description: The tolerations of the pods, as in a pod spec.
                     items:
@@ -441,6 +458,14 @@ spec:
                           type: string
                       type: object
                     maxItems: 16
+                    nullable: true
+                    type: array
+                  topologySpreadConstraints:
+                    description: The topology spread constraints of the nodes' pods, as in a pod spec.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 8
                     nullable: true
                     type: array
                 type: object
@@ -622,6 +647,8 @@ spec:
             - message: "spec.external excludes spec.hsm: the agency has no keys here"
               rule: "!has(self.external) || !has(self.hsm)"
           status:
+            default:
+              observedGeneration: 0
             description: The observed state of an agency.
             nullable: true
             properties:

@@ -356,6 +356,8 @@ spec:
             - message: "spec.group, spec.token and the foreign chain are immutable while spec.contracts is set: the contracts were deployed for them"
               rule: "!has(self.contracts) || !has(oldSelf.contracts) || (self.group == oldSelf.group && self.token == oldSelf.token && has(self.foreign.group) == has(oldSelf.foreign.group) && (!has(self.foreign.group) || self.foreign.group == oldSelf.foreign.group) && (!has(self.foreign.chainId) || !has(oldSelf.foreign.chainId) || self.foreign.chainId == oldSelf.foreign.chainId))"
           status:
+            default:
+              observedGeneration: 0
             description: |-
               The observed state of a bridge. Block heights, balances and transfers change too often to be listed here; `althing
               bridge status` shows them.

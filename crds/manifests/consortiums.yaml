@@ -84,11 +84,17 @@ spec:
                     nullable: true
                     properties:
                       every:
-                        description: The time between two backups, such as `15m`. Defaults to `1h`.
+                        description: >-
+                          The longest time before a new block with transactions is sent to the target,
+                          such as `15m`. Defaults to `30s`.
                         maxLength: 32
                         minLength: 2
                         nullable: true
+                        pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                       fullEvery:
                         description: >-
                           The time between two full backups. The backups in between hold only new blocks.
@@ -96,7 +102,11 @@ spec:
                         maxLength: 32
                         minLength: 2
                         nullable: true
+                        pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                       keep:
                         description: >-
                           The number of full backups to keep, each with its incremental backups. Defaults
@@ -113,7 +123,11 @@ spec:
                         maxLength: 32
                         minLength: 2
                         nullable: true
+                        pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                     type: object
                   serviceAccountName:
                     description: |-
@@ -124,15 +138,6 @@ spec:
                     minLength: 1
                     nullable: true
                     pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
-                    type: string
-                  supersedes:
-                    description: |-
-                      The name of a key backup that is newer than this namespace, after which the operator may write further ones. Set it
-                      only when the condition `KeysBackedUp` asks for it. Later backups lack the keys that only this one has.
-                    maxLength: 47
-                    minLength: 47
-                    nullable: true
-                    pattern: ^[0-9a-f]{32}-[0-9]{10}[.]age$
                     type: string
                   target:
                     description: |-
@@ -337,14 +342,6 @@ spec:
                 maximum: 274877906942.0
                 minimum: 1.0
                 type: integer
-              completedRestore:
-                description: |-
-                  Completes the restore with this id, which `kubectl althing namespace restore` prints. Keys that the restored backup lacks
-                  are then generated. It has no effect on any other restore.
-                maxLength: 16
-                minLength: 1
-                nullable: true
-                type: string
               confirmedKeys:
                 description: >-
                   The new CA keys of other agencies that a person here has confirmed. `bundle
@@ -435,62 +432,6 @@ spec:
                     maxItems: 64
                     minItems: 1
                     type: array
-                  httpRoute:
-                    description: Creates an HTTPRoute of the Gateway API for the host of `url`.
-                    nullable: true
-                    properties:
-                      gateway:
-                        description: The name of the Gateway.
-                        maxLength: 253
-                        minLength: 1
-                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
-                        type: string
-                      listener:
-                        description: The name of the Gateway's listener. Defaults to all that accept the host.
-                        maxLength: 253
-                        minLength: 1
-                        nullable: true
-                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
-                        type: string
-                      namespace:
-                        description: The namespace of the Gateway. Defaults to that of the Consortium.
-                        maxLength: 63
-                        minLength: 1
-                        nullable: true
-                        pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
-                        type: string
-                    required:
-                    - gateway
-                    type: object
-                  ingress:
-                    description: Creates an Ingress for the host of `url`.
-                    nullable: true
-                    properties:
-                      annotations:
-                        additionalProperties:
-                          type: string
-                        description: >-
-                          The annotations of the Ingress, such as `cert-manager.io/cluster-issuer`, each
-                          at most 1,024 bytes.
-                        maxProperties: 32
-                        type: object
-                      className:
-                        description: The name of the IngressClass. Defaults to the cluster's default class.
-                        maxLength: 253
-                        minLength: 1
-                        nullable: true
-                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
-                        type: string
-                      tlsSecretName:
-                        description: >-
-                          The name of the Secret with the host's TLS certificate. Defaults to the ingress
-                          controller's own certificate.
-                        maxLength: 253
-                        minLength: 1
-                        nullable: true
-                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
-                        type: string
-                    type: object
                   provider:
                     description: The OpenID Connect provider at which people sign in.
                     properties:
@@ -548,7 +489,8 @@ spec:
                   url:
                     description: |-
                       The address at which people open the console, without a path. It must begin with `https://`, unless it is on a
-                      loopback address. Register it with the provider as a redirect URI, followed by `/sign-in`.
+                      loopback address. Register it with the provider as a redirect URI, followed by `/sign-in`. Route its host to port 80
+                      of the Service `althing-console`, with an Ingress or HTTPRoute of your own.
                     maxLength: 300
                     pattern: ^https?://[a-z0-9]([-a-z0-9.]*[a-z0-9])?(:[0-9]{1,5})?/?$
                     type: string
@@ -713,6 +655,9 @@ spec:
                         minLength: 2
                         pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                     type: object
                   secretName:
                     description: |-
@@ -794,6 +739,13 @@ spec:
                   change causes a rolling restart. Ignored by `althing up`.
                 nullable: true
                 properties:
+                  affinity:
+                    description: |-
+                      The affinity of the pods, as in a pod spec. `nodeAffinity` applies to all pods, and `podAffinity` and
+                      `podAntiAffinity` to those of nodes. It is added to the rules that keep sealers apart, and replaces none of them.
+                    nullable: true
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                   annotations:
                     additionalProperties:
                       type: string
@@ -904,6 +856,16 @@ spec:
                     - Zones
                     nullable: true
                     type: string
+                  secretEnv:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      Environment variables of the nodes' containers whose values are in Secrets, as `VARIABLE: secret-name`. The value is
+                      the Secret's entry with the variable's name. That name must be in capitals, must not be one of those for `env`, and
+                      must not begin with `ALTHING_` or `LD_`. The Secret needs the label `althing.dev/secret-of`: `consortium.NAME` in a
+                      Consortium's template, and otherwise `agency.NAME` or `node.NAME`.
+                    maxProperties: 32
+                    type: object
                   tolerations:
                     description: The tolerations of the pods, as in a pod spec.
                     items:
@@ -946,6 +908,14 @@ spec:
                           type: string
                       type: object
                     maxItems: 16
+                    nullable: true
+                    type: array
+                  topologySpreadConstraints:
+                    description: The topology spread constraints of the nodes' pods, as in a pod spec.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 8
                     nullable: true
                     type: array
                 type: object
@@ -1027,6 +997,8 @@ spec:
                 kept elsewhere) must be given
               rule: has(self.registrar) || (has(self.trust) && self.trust.certificates.size() > 0)
           status:
+            default:
+              observedGeneration: 0
             description: The observed state of a consortium.
             nullable: true
             properties:
@@ -1081,11 +1053,6 @@ spec:
               certificateNotAfter:
                 description: The expiry time of the consortium's root CA certificate.
                 format: date-time
-                nullable: true
-                type: string
-              completedRestore:
-                description: The id of the namespace's last restore, once it is complete.
-                maxLength: 16
                 nullable: true
                 type: string
               conditions:

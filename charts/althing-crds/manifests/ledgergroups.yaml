@@ -214,8 +214,14 @@ spec:
                           description: The key, such as `tx_count_limit`, or `protocol_version` for an upgrade.
                           maxLength: 64
                           minLength: 1
-                          pattern: ^[a-z][a-z0-9_]*$
                           type: string
+                          x-kubernetes-validations:
+                          - message: >-
+                              must be one of tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat,
+                              snapshot_interval, protocol_version
+                            rule: >-
+                              self in ['tx_count_limit', 'tx_gas_limit', 'consensus_timeout', 'heartbeat',
+                              'snapshot_interval', 'protocol_version']
                         value:
                           description: The desired value of the setting, as a string.
                           maxLength: 64
@@ -365,6 +371,9 @@ spec:
                         nullable: true
                         pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                       maxTransactions:
                         default: 1000
                         description: The maximum number of transactions in a block.
@@ -381,6 +390,9 @@ spec:
                         nullable: true
                         pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                       timeout:
                         default: 3s
                         description: >-
@@ -390,6 +402,9 @@ spec:
                         minLength: 2
                         pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                       type:
                         default: PBFT
                         description: |-
@@ -728,15 +743,6 @@ spec:
                       value`, such as `tx_pool.limit: "150000"`.
                     maxProperties: 64
                     type: object
-                  startAtBlock0:
-                    description: |-
-                      Lets the group start at block 0 after the restore with this id, which `kubectl althing namespace restore` prints. Every
-                      new Group of a restored namespace needs it. If the group did have blocks, that forks it. It has no effect once a
-                      block of the group is known, or on any other restore.
-                    maxLength: 16
-                    minLength: 1
-                    nullable: true
-                    type: string
                 type: object
               recovery:
                 description: |-
@@ -758,6 +764,8 @@ spec:
             - message: "spec.groupId is immutable: it is part of the genesis"
               rule: self.groupId == oldSelf.groupId
           status:
+            default:
+              observedGeneration: 0
             description: The observed state of a group.
             nullable: true
             properties:

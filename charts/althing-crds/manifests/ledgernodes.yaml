@@ -134,11 +134,17 @@ spec:
                     nullable: true
                     properties:
                       every:
-                        description: The time between two backups, such as `15m`. Defaults to `1h`.
+                        description: >-
+                          The longest time before a new block with transactions is sent to the target,
+                          such as `15m`. Defaults to `30s`.
                         maxLength: 32
                         minLength: 2
                         nullable: true
+                        pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                       fullEvery:
                         description: >-
                           The time between two full backups. The backups in between hold only new blocks.
@@ -146,7 +152,11 @@ spec:
                         maxLength: 32
                         minLength: 2
                         nullable: true
+                        pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                       keep:
                         description: >-
                           The number of full backups to keep, each with its incremental backups. Defaults
@@ -163,7 +173,11 @@ spec:
                         maxLength: 32
                         minLength: 2
                         nullable: true
+                        pattern: ^([0-9]{1,9}(ms|s|m|h|d))+$
                         type: string
+                        x-kubernetes-validations:
+                        - message: must be a duration with its unit (ms, s, m, h or d), such as 30s, 1h30m or 7d
+                          rule: self.matches('^([0-9]{1,9}(ms|s|m|h|d))+$')
                     type: object
                   target:
                     description: |-
@@ -624,41 +638,6 @@ spec:
                 minLength: 1
                 nullable: true
                 type: string
-              log:
-                description: Logging settings of the node.
-                nullable: true
-                properties:
-                  accessLinesPerMinute:
-                    description: |-
-                      Enables the access log, which records who reads and sends what. The node logs up to this many calls and this many
-                      transactions per client and minute, and counts the rest. By default, there is no access log.
-                    format: int32
-                    maximum: 1000000.0
-                    minimum: 1.0
-                    nullable: true
-                    type: integer
-                  level:
-                    default: Info
-                    description: The minimum severity of logged messages. Defaults to `Info`.
-                    enum:
-                    - Trace
-                    - Debug
-                    - Info
-                    - Warning
-                    - Error
-                    nullable: true
-                    type: string
-                  maxFileSizeMb:
-                    default: 200
-                    description: >-
-                      The size in megabytes at which the log file is rotated. Defaults to 200. Only
-                      nodes of `althing up` write log files.
-                    format: int32
-                    maximum: 4096.0
-                    minimum: 1.0
-                    nullable: true
-                    type: integer
-                type: object
               metrics:
                 description: The listener for metrics and health probes.
                 nullable: true
@@ -678,7 +657,9 @@ spec:
                 nullable: true
                 properties:
                   advertise:
-                    description: The `host:port` other agencies dial. Defaults to the Service's own address.
+                    description: |-
+                      The `host:port` other agencies dial. Defaults to the Service's own address. They send the host as the TLS server
+                      name (SNI), so nodes with different names can share one proxy that passes TLS through.
                     maxLength: 261
                     minLength: 3
                     nullable: true
@@ -768,116 +749,21 @@ spec:
                   `1Gi`; with it, none of these defaults applies. Ignored by `althing up`.
                 nullable: true
                 properties:
-                  claims:
-                    description: |-
-                      Claims lists the names of resources, defined in spec.resourceClaims, that are used by this container.
-
-                      This field depends on the DynamicResourceAllocation feature gate.
-
-                      This field is immutable. It can only be set for containers.
-                    items:
-                      description: ResourceClaim references one entry in PodSpec.ResourceClaims.
-                      properties:
-                        name:
-                          description: >-
-                            Name must match the name of one entry in pod.spec.resourceClaims of the Pod
-                            where this field is used. It makes that resource available inside a container.
-                          type: string
-                        request:
-                          description: >-
-                            Request is the name chosen for a request in the referenced claim. If empty,
-                            everything from the claim is made available, otherwise only the result of this
-                            request.
-                          type: string
-                      required:
-                      - name
-                      type: object
-                    type: array
                   limits:
                     additionalProperties:
-                      description: |-
-                        Quantity is a fixed-point representation of a number. It provides convenient marshaling/unmarshaling in JSON and YAML, in addition to String() and AsInt64() accessors.
-
-                        The serialization format is:
-
-                        ``` <quantity>        ::= <signedNumber><suffix>
-
-                        	(Note that <suffix> may be empty, from the "" case in <decimalSI>.)
-
-                        <digit>           ::= 0 | 1 | ... | 9 <digits>          ::= <digit> | <digit><digits> <number>          ::= <digits> | <digits>.<digits> | <digits>. | .<digits> <sign>            ::= "+" | "-" <signedNumber>    ::= <number> | <sign><number> <suffix>          ::= <binarySI> | <decimalExponent> | <decimalSI> <binarySI>        ::= Ki | Mi | Gi | Ti | Pi | Ei
-
-                        	(International System of units; See: http://physics.nist.gov/cuu/Units/binary.html)
-
-                        <decimalSI>       ::= m | "" | k | M | G | T | P | E
-
-                        	(Note that 1024 = 1Ki but 1000 = 1k; I didn't choose the capitalization.)
-
-                        <decimalExponent> ::= "e" <signedNumber> | "E" <signedNumber> ```
-
-                        No matter which of the three exponent forms is used, no quantity may represent a number greater than 2^63-1 in magnitude, nor may it have more than 3 decimal places. Numbers larger or more precise will be capped or rounded up. (E.g.: 0.1m will rounded up to 1m.) This may be extended in the future if we require larger or smaller quantities.
-
-                        When a Quantity is parsed from a string, it will remember the type of suffix it had, and will use the same type again when it is serialized.
-
-                        Before serializing, Quantity will be put in "canonical form". This means that Exponent/suffix will be adjusted up or down (with a corresponding increase or decrease in Mantissa) such that:
-
-                        - No precision is lost - No fractional digits will be emitted - The exponent (or suffix) is as large as possible.
-
-                        The sign will be omitted unless the number is negative.
-
-                        Examples:
-
-                        - 1.5 will be serialized as "1500m" - 1.5Gi will be serialized as "1536Mi"
-
-                        Note that the quantity will NEVER be internally represented by a floating point number. That is the whole point of this exercise.
-
-                        Non-canonical values will still parse as long as they are well formed, but will be re-emitted in their canonical form. (So always use canonical form, or don't diff.)
-
-                        This format is intended to make it difficult to use these numbers without writing some sort of special handling code in the hopes that that will cause implementors to also use a fixed point implementation.
+                      maxLength: 32
+                      pattern: ^[+]?([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                       x-kubernetes-int-or-string: true
-                    description: "Limits describes the maximum amount of compute resources allowed. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/"
+                    description: "The most that the container may use of each resource, such as `cpu: 2` or `memory: 4Gi`."
+                    maxProperties: 16
                     type: object
                   requests:
                     additionalProperties:
-                      description: |-
-                        Quantity is a fixed-point representation of a number. It provides convenient marshaling/unmarshaling in JSON and YAML, in addition to String() and AsInt64() accessors.
-
-                        The serialization format is:
-
-                        ``` <quantity>        ::= <signedNumber><suffix>
-
-                        	(Note that <suffix> may be empty, from the "" case in <decimalSI>.)
-
-                        <digit>           ::= 0 | 1 | ... | 9 <digits>          ::= <digit> | <digit><digits> <number>          ::= <digits> | <digits>.<digits> | <digits>. | .<digits> <sign>            ::= "+" | "-" <signedNumber>    ::= <number> | <sign><number> <suffix>          ::= <binarySI> | <decimalExponent> | <decimalSI> <binarySI>        ::= Ki | Mi | Gi | Ti | Pi | Ei
-
-                        	(International System of units; See: http://physics.nist.gov/cuu/Units/binary.html)
-
-                        <decimalSI>       ::= m | "" | k | M | G | T | P | E
-
-                        	(Note that 1024 = 1Ki but 1000 = 1k; I didn't choose the capitalization.)
-
-                        <decimalExponent> ::= "e" <signedNumber> | "E" <signedNumber> ```
-
-                        No matter which of the three exponent forms is used, no quantity may represent a number greater than 2^63-1 in magnitude, nor may it have more than 3 decimal places. Numbers larger or more precise will be capped or rounded up. (E.g.: 0.1m will rounded up to 1m.) This may be extended in the future if we require larger or smaller quantities.
-
-                        When a Quantity is parsed from a string, it will remember the type of suffix it had, and will use the same type again when it is serialized.
-
-                        Before serializing, Quantity will be put in "canonical form". This means that Exponent/suffix will be adjusted up or down (with a corresponding increase or decrease in Mantissa) such that:
-
-                        - No precision is lost - No fractional digits will be emitted - The exponent (or suffix) is as large as possible.
-
-                        The sign will be omitted unless the number is negative.
-
-                        Examples:
-
-                        - 1.5 will be serialized as "1500m" - 1.5Gi will be serialized as "1536Mi"
-
-                        Note that the quantity will NEVER be internally represented by a floating point number. That is the whole point of this exercise.
-
-                        Non-canonical values will still parse as long as they are well formed, but will be re-emitted in their canonical form. (So always use canonical form, or don't diff.)
-
-                        This format is intended to make it difficult to use these numbers without writing some sort of special handling code in the hopes that that will cause implementors to also use a fixed point implementation.
+                      maxLength: 32
+                      pattern: ^[+]?([0-9]+([.][0-9]*)?|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$
                       x-kubernetes-int-or-string: true
-                    description: "Requests describes the minimum amount of compute resources required. If Requests is omitted for a container, it defaults to Limits if that is explicitly specified, otherwise to an implementation-defined value. Requests cannot exceed Limits. More info: https://kubernetes.io/docs/concepts/configuration/manage-resources-containers/"
+                    description: "What the scheduler reserves of each resource, such as `cpu: 500m`. Defaults to its limit."
+                    maxProperties: 16
                     type: object
                 type: object
               rpc:
@@ -929,23 +815,17 @@ spec:
                 additionalProperties:
                   type: string
                 description: |-
-                  Settings for the node's `config.ini`, as `section.key: value`, such as `rpc.max_connections: "4096"`. The
-                  allowed keys are `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit` and `flow_control.*`. A change
-                  causes a rolling restart.
+                  The node's settings, as `section.key: value`, such as `log.level: debug`. The allowed keys of `config.ini` are
+                  `rpc.max_*`, `rpc.cors_origin.N`, `p2p.max_nodes_limit`, `flow_control.*`, `log.level`, `log.max_log_file_size`
+                  and `log.access_lines_per_minute`. The keys `storage.archive`, `storage.index_accounts`, `storage.local_blocks` and
+                  `retention.*` apply to all of the node's groups, and override their `spec.local.settings`. A change causes a
+                  rolling restart.
                 maxProperties: 64
                 type: object
               storage:
-                description: >-
-                  Where the node keeps its ledgers (on a volume or in an external database), and
-                  how much history it keeps.
+                description: "Where the node keeps its ledgers: on a volume, or in an external database."
                 nullable: true
                 properties:
-                  archive:
-                    description: |-
-                      Makes the node an archive node, which keeps all blocks, receipts and states, and rebuilds them on an empty disk. It cannot have a
-                      retention. Overrides `storage.archive` in the `spec.local.settings` of its groups.
-                    nullable: true
-                    type: boolean
                   connection:
                     description: |-
                       The connection to the external database. If it is set while `engine` is `RocksDB`, the node migrates its ledgers
@@ -985,31 +865,19 @@ spec:
                     - MongoDB
                     nullable: true
                     type: string
-                  indexAccounts:
-                    description: |-
-                      Whether the node indexes the transactions of new blocks by sender and recipient. Overrides `storage.index_accounts` in the
-                      `spec.local.settings` of its groups.
-                    nullable: true
-                    type: boolean
-                  localBlocks:
-                    description: |-
-                      With an external database, the number of most recent blocks of each group that are also kept on the local disk.
-                      Defaults to 10000.
-                    format: int64
-                    maximum: 1000000000.0
-                    minimum: 16.0
-                    nullable: true
-                    type: integer
                   maxSize:
                     description: |-
-                      The size up to which the operator enlarges the volume when it runs short of space, such as `200Gi`. By default
-                      the volume grows only with `size`, which this field does not limit. It has no effect with an external database
-                      or with `althing up`.
+                      The size up to which the operator enlarges the volume when it runs short of space, such as `200Gi`. It must be at
+                      least `size`. By default the volume grows only with `size`. It has no effect with an external database or with
+                      `althing up`.
                     maxLength: 32
                     minLength: 1
                     nullable: true
                     pattern: ^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
                     type: string
+                    x-kubernetes-validations:
+                    - message: must be a whole number with a unit such as Mi, Gi or Ti, as in 20Gi
+                      rule: self.matches('^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$')
                   restored:
                     default: 0
                     description: |-
@@ -1021,39 +889,6 @@ spec:
                     minimum: 0.0
                     nullable: true
                     type: integer
-                  retention:
-                    description: |-
-                      How much history of each ledger the node keeps; older transactions, receipts and states are pruned. If both
-                      `blocks` and `days` are set, the longer period applies. By default nothing is pruned. Overrides `retention.*` in
-                      the `spec.local.settings` of its groups.
-                    nullable: true
-                    properties:
-                      blocks:
-                        description: The number of most recent blocks to keep.
-                        format: int64
-                        maximum: 1000000000.0
-                        minimum: 1000.0
-                        nullable: true
-                        type: integer
-                      copies:
-                        default: 2
-                        description: |-
-                          The number of non-pruning members that must have a block before this node prunes it. All members of another
-                          agency count as one. One node of the same agency with an external database is always enough. With 0, a block may
-                          be lost from all members. Defaults to 2.
-                        format: int32
-                        maximum: 256.0
-                        minimum: 0.0
-                        nullable: true
-                        type: integer
-                      days:
-                        description: The number of days of history to keep, counted back from the newest block.
-                        format: int32
-                        maximum: 36500.0
-                        minimum: 1.0
-                        nullable: true
-                        type: integer
-                    type: object
                   size:
                     description: |-
                       The size of the volume, such as `20Gi`. Defaults to `10Gi`. It can be increased but not decreased. With an
@@ -1063,6 +898,9 @@ spec:
                     nullable: true
                     pattern: ^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$
                     type: string
+                    x-kubernetes-validations:
+                    - message: must be a whole number with a unit such as Mi, Gi or Ti, as in 20Gi
+                      rule: self.matches('^[0-9]{1,15}(Ki|Mi|Gi|Ti|Pi|k|M|G|T|P)?$')
                   storageClassName:
                     description: >-
                       The storage class of the volume. Defaults to the cluster's default class. An
@@ -1075,8 +913,8 @@ spec:
                 x-kubernetes-validations:
                 - message: "spec.storage.engine: PostgreSQL and MongoDB need spec.storage.connection.secretName, a Secret with the key uri"
                   rule: "!has(self.engine) || self.engine == 'RocksDB' || has(self.connection)"
-                - message: "spec.storage.retention: an external database keeps all blocks; remove the retention, and limit the local copy with spec.storage.localBlocks"
-                  rule: "!has(self.retention) || !has(self.connection)"
+                - message: "spec.storage.maxSize must be at least spec.storage.size (10Gi unless given): raise maxSize, or remove it"
+                  rule: "!has(self.maxSize) || !isQuantity(self.maxSize) || (has(self.size) && !isQuantity(self.size)) || quantity(self.maxSize).compareTo(quantity(has(self.size) ? self.size : '10Gi')) >= 0"
               suspend:
                 description: |-
                   Stops the node and keeps its keys and data. As in a rolling restart, the operator waits until the node can stop
@@ -1088,6 +926,13 @@ spec:
                   change causes a rolling restart. Ignored by `althing up`.
                 nullable: true
                 properties:
+                  affinity:
+                    description: |-
+                      The affinity of the pods, as in a pod spec. `nodeAffinity` applies to all pods, and `podAffinity` and
+                      `podAntiAffinity` to those of nodes. It is added to the rules that keep sealers apart, and replaces none of them.
+                    nullable: true
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                   annotations:
                     additionalProperties:
                       type: string
@@ -1198,6 +1043,16 @@ spec:
                     - Zones
                     nullable: true
                     type: string
+                  secretEnv:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      Environment variables of the nodes' containers whose values are in Secrets, as `VARIABLE: secret-name`. The value is
+                      the Secret's entry with the variable's name. That name must be in capitals, must not be one of those for `env`, and
+                      must not begin with `ALTHING_` or `LD_`. The Secret needs the label `althing.dev/secret-of`: `consortium.NAME` in a
+                      Consortium's template, and otherwise `agency.NAME` or `node.NAME`.
+                    maxProperties: 32
+                    type: object
                   tolerations:
                     description: The tolerations of the pods, as in a pod spec.
                     items:
@@ -1242,6 +1097,14 @@ spec:
                     maxItems: 16
                     nullable: true
                     type: array
+                  topologySpreadConstraints:
+                    description: The topology spread constraints of the nodes' pods, as in a pod spec.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 8
+                    nullable: true
+                    type: array
                 type: object
             required:
             - agency
@@ -1251,8 +1114,8 @@ spec:
               rule: self.agency == oldSelf.agency
             - message: "spec.external: a node cannot change between local and external"
               rule: has(self.external) == has(oldSelf.external)
-            - message: "spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, log, settings and deletionPolicy: they apply only to a local node"
-              rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.log) || has(self.settings) || has(self.deletionPolicy))"
+            - message: "spec.external excludes image, resources, storage, p2p, rpc, channel, metrics, settings and deletionPolicy: they apply only to a local node"
+              rule: "!has(self.external) || !(has(self.image) || has(self.resources) || has(self.storage) || has(self.p2p) || has(self.rpc) || has(self.channel) || has(self.metrics) || has(self.settings) || has(self.deletionPolicy))"
             - message: "spec.external excludes spec.suspend: only its own agency stops a node"
               rule: "!has(self.external) || !has(self.suspend)"
             - message: "spec.external excludes spec.allowEviction: the node has no pod here"
@@ -1265,13 +1128,15 @@ spec:
               rule: "!has(self.external) || !has(self.encryption)"
             - message: "spec.external excludes spec.backup: only its own agency has the node's ledgers"
               rule: "!has(self.external) || !has(self.backup)"
-            - message: "spec.resources: at most 16 entries each in limits, requests and claims"
-              rule: "!has(self.resources) || ((!has(self.resources.limits) || size(self.resources.limits) <= 16) && (!has(self.resources.requests) || size(self.resources.requests) <= 16) && (!has(self.resources.claims) || size(self.resources.claims) <= 16))"
+            - message: "spec.settings: an external database keeps all blocks; remove retention.blocks and retention.days, and limit the local copy with storage.local_blocks"
+              rule: "!has(self.storage) || !has(self.storage.connection) || !has(self.settings) || !('retention.blocks' in self.settings || 'retention.days' in self.settings)"
             - message: >-
                 spec.p2p.port (30300 unless given), rpc.port (8545), channel.port (20200) and
                 metrics.port (9545) must differ
               rule: "[has(self.p2p) && has(self.p2p.port) ? self.p2p.port : 30300, has(self.rpc) && has(self.rpc.port) ? self.rpc.port : 8545, has(self.channel) && has(self.channel.port) ? self.channel.port : 20200, has(self.metrics) && has(self.metrics.port) ? self.metrics.port : 9545].all(one, [has(self.p2p) && has(self.p2p.port) ? self.p2p.port : 30300, has(self.rpc) && has(self.rpc.port) ? self.rpc.port : 8545, has(self.channel) && has(self.channel.port) ? self.channel.port : 20200, has(self.metrics) && has(self.metrics.port) ? self.metrics.port : 9545].exists_one(other, other == one))"
           status:
+            default:
+              observedGeneration: 0
             description: The observed state of a node.
             nullable: true
             properties:
@@ -1380,8 +1245,8 @@ spec:
                 type: string
               lastBackupTime:
                 description: |-
-                  The time up to which all of the node's ledgers are backed up: the backup target has every block that the node
-                  had then.
+                  The time up to which all of the node's ledgers are backed up: the backup target has every transaction that the
+                  node had then. It advances in steps of five minutes or more; `kubectl althing status` shows the present state.
                 format: date-time
                 nullable: true
                 type: string

@@ -2,6 +2,9 @@
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: live-ledgernodes.althing.dev
 spec:
   failurePolicy: Fail
@@ -28,7 +31,9 @@ spec:
     messageExpression: "'node ' + oldObject.metadata.name + ' takes part in ' + oldObject.status.groups.join(', ') + ': without it the group may stop. Let the committee make it a free node first (spec.agreed.members of the group, role: Free). To delete it anyway: kubectl patch ledgernode ' + oldObject.metadata.name + ' -n ' + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\", then delete it again'"
     reason: Forbidden
   variables:
-  - expression: "!has(oldObject.spec.external) && has(oldObject.status) && has(oldObject.status.groups) && size(oldObject.status.groups) > 0"
+  - expression: >-
+      has(oldObject.status) && has(oldObject.status.groups) &&
+      size(oldObject.status.groups) > 0
     name: isLive
   - expression: has(oldObject.spec.allowDelete) && oldObject.spec.allowDelete
     name: isAllowed
@@ -38,6 +43,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: live-ledgernodes.althing.dev
 spec:
   policyName: live-ledgernodes.althing.dev
@@ -47,6 +55,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: live-ledgergroups.althing.dev
 spec:
   failurePolicy: Fail
@@ -87,6 +98,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: live-ledgergroups.althing.dev
 spec:
   policyName: live-ledgergroups.althing.dev
@@ -96,6 +110,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: definitions.althing.dev
 spec:
   failurePolicy: Fail
@@ -137,6 +154,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: definitions.althing.dev
 spec:
   policyName: definitions.althing.dev
@@ -146,6 +166,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: kept-secrets.althing.dev
 spec:
   failurePolicy: Fail
@@ -189,6 +212,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: kept-secrets.althing.dev
 spec:
   policyName: kept-secrets.althing.dev
@@ -198,6 +224,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: kept-persistentvolumeclaims.althing.dev
 spec:
   failurePolicy: Fail
@@ -241,6 +270,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: kept-persistentvolumeclaims.althing.dev
 spec:
   policyName: kept-persistentvolumeclaims.althing.dev
@@ -250,6 +282,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: kept-configmaps.althing.dev
 spec:
   failurePolicy: Fail
@@ -293,6 +328,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: kept-configmaps.althing.dev
 spec:
   policyName: kept-configmaps.althing.dev
@@ -302,6 +340,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: kept-namespaces.althing.dev
 spec:
   failurePolicy: Fail
@@ -345,6 +386,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: kept-namespaces.althing.dev
 spec:
   policyName: kept-namespaces.althing.dev
@@ -354,6 +398,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: live-bridges.althing.dev
 spec:
   failurePolicy: Fail
@@ -390,6 +437,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: live-bridges.althing.dev
 spec:
   policyName: live-bridges.althing.dev
@@ -399,7 +449,10 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: signing-agencies.althing.dev
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  name: live-agencies.althing.dev
 spec:
   failurePolicy: Fail
   matchConditions:
@@ -421,13 +474,13 @@ spec:
       scope: Namespaced
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
-    message: "the agency's signer signs for its nodes: delete them first, or annotate it althing.dev/allow-delete=true"
-    messageExpression: "'agency ' + oldObject.metadata.name + ' has nodes whose keys are in its HSM: without its signer they cast no votes. Delete those nodes first. To delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    message: >-
+      without the agency the operator no longer looks after its nodes; annotate it
+      althing.dev/allow-delete=true
+    messageExpression: "'agency ' + oldObject.metadata.name + ' is a member of ' + oldObject.spec.consortium + ': without it ' + (has(oldObject.spec.external) ? 'the operator can no longer verify its nodes' : has(oldObject.spec.hsm) ? 'its signer stops, and the nodes whose keys are in its HSM cast no votes' : 'the operator no longer repairs its nodes, renews their certificates or applies its revocations') + '. If it has left, or to delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
-  - expression: >-
-      has(oldObject.status) && has(oldObject.status.keys) &&
-      oldObject.status.keys.exists(key, key.startsWith('node/') && oldObject.status.keys[key] != 'file')
+  - expression: has(oldObject.status) && has(oldObject.status.certificate)
     name: isLive
   - expression: >-
       has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
@@ -440,15 +493,207 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
-  name: signing-agencies.althing.dev
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  name: live-agencies.althing.dev
 spec:
-  policyName: signing-agencies.althing.dev
+  policyName: live-agencies.althing.dev
   validationActions:
   - Deny
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  name: live-consortiums.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller'])"
+    name: not-kubernetes-itself
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
+    resourceRules:
+    - apiGroups:
+      - althing.dev
+      apiVersions:
+      - v1alpha1
+      operations:
+      - DELETE
+      resources:
+      - consortiums
+      scope: Namespaced
+  validations:
+  - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
+    message: >-
+      without the consortium the operator no longer looks after its nodes; annotate
+      it althing.dev/allow-delete=true
+    messageExpression: "'consortium ' + oldObject.metadata.name + ' is in use: without it the operator no longer repairs its nodes, renews their certificates or backs up their keys. To delete it anyway: kubectl annotate consortium ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    reason: Forbidden
+  variables:
+  - expression: has(oldObject.status) && has(oldObject.status.certificate)
+    name: isLive
+  - expression: >-
+      has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
+      oldObject.metadata.annotations &&
+      oldObject.metadata.annotations['althing.dev/allow-delete'] != 'false'
+    name: isAllowed
+  - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
+    name: namespaceGoes
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  name: live-consortiums.althing.dev
+spec:
+  policyName: live-consortiums.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  name: supplied-keys.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager'])"
+    name: not-kubernetes-itself
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector:
+      matchExpressions:
+      - key: althing.dev/owner
+        operator: Exists
+      - key: app.kubernetes.io/managed-by
+        operator: NotIn
+        values:
+        - althing
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - secrets
+      scope: Namespaced
+  validations:
+  - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
+    message: >-
+      the private key in it is never made again; annotate it
+      althing.dev/allow-delete=true
+    messageExpression: "'Secret ' + oldObject.metadata.name + ' holds a private key that is never made again: without a backup its identity is lost. To delete it anyway: kubectl annotate secret ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    reason: Forbidden
+  variables:
+  - expression: >-
+      has(oldObject.data) && ['key.pem', 'tls.key'].exists(entry, entry in
+      oldObject.data)
+    name: isLive
+  - expression: >-
+      has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
+      oldObject.metadata.annotations &&
+      oldObject.metadata.annotations['althing.dev/allow-delete'] != 'false'
+    name: isAllowed
+  - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
+    name: namespaceGoes
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  name: supplied-keys.althing.dev
+spec:
+  policyName: supplied-keys.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  name: encryption-keys.althing.dev
+spec:
+  failurePolicy: Fail
+  matchConditions:
+  - expression: "!(request.userInfo.username in ['system:serviceaccount:kube-system:namespace-controller', 'system:serviceaccount:kube-system:generic-garbage-collector', 'system:kube-controller-manager'])"
+    name: not-kubernetes-itself
+  matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector:
+      matchExpressions:
+      - key: althing.dev/secret-of
+        operator: Exists
+      - key: app.kubernetes.io/managed-by
+        operator: NotIn
+        values:
+        - althing
+    resourceRules:
+    - apiGroups:
+      - ""
+      apiVersions:
+      - v1
+      operations:
+      - DELETE
+      resources:
+      - secrets
+      scope: Namespaced
+  validations:
+  - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
+    message: >-
+      a ledger or its backups cannot be read without the key in it; annotate it
+      althing.dev/allow-delete=true
+    messageExpression: "'Secret ' + oldObject.metadata.name + ' holds an encryption key, without which a ledger or its backups cannot be read. To delete it anyway: kubectl annotate secret ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    reason: Forbidden
+  variables:
+  - expression: >-
+      has(oldObject.data) && ['encryption-key', 'key', 'previous'].exists(entry,
+      entry in oldObject.data)
+    name: isLive
+  - expression: >-
+      has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in
+      oldObject.metadata.annotations &&
+      oldObject.metadata.annotations['althing.dev/allow-delete'] != 'false'
+    name: isAllowed
+  - expression: namespaceObject != null && has(namespaceObject.metadata.deletionTimestamp)
+    name: namespaceGoes
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
+  name: encryption-keys.althing.dev
+spec:
+  policyName: encryption-keys.althing.dev
+  validationActions:
+  - Deny
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: deployed-contracts.althing.dev
 spec:
   failurePolicy: Fail
@@ -487,6 +732,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: deployed-contracts.althing.dev
 spec:
   policyName: deployed-contracts.althing.dev
@@ -496,6 +744,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: governed-consortiums.althing.dev
 spec:
   failurePolicy: Fail
@@ -547,16 +798,13 @@ spec:
       spec.console decides about trust or votes. Setting, changing or deleting it
       needs the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
-  - expression: "(object == null ? optional.none() : object.spec.?completedRestore) == (oldObject == null ? optional.none() : oldObject.spec.?completedRestore) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
-    message: >-
-      spec.completedRestore decides about trust or votes. Setting, changing or
-      deleting it needs the right to patch ledgergroups in this namespace (the governance
-      role)
-    reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: governed-consortiums.althing.dev
 spec:
   policyName: governed-consortiums.althing.dev
@@ -566,6 +814,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: governed-agencies.althing.dev
 spec:
   failurePolicy: Fail
@@ -635,6 +886,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: governed-agencies.althing.dev
 spec:
   policyName: governed-agencies.althing.dev
@@ -644,6 +898,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: governed-ledgernodes.althing.dev
 spec:
   failurePolicy: Fail
@@ -696,6 +953,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: governed-ledgernodes.althing.dev
 spec:
   policyName: governed-ledgernodes.althing.dev
@@ -705,6 +965,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: pod-templates.althing.dev
 spec:
   failurePolicy: Fail
@@ -736,6 +999,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: pod-templates.althing.dev
 spec:
   policyName: pod-templates.althing.dev
@@ -745,6 +1011,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: signers.althing.dev
 spec:
   failurePolicy: Fail
@@ -775,6 +1044,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: signers.althing.dev
 spec:
   policyName: signers.althing.dev
@@ -784,6 +1056,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: key-backups.althing.dev
 spec:
   failurePolicy: Fail
@@ -813,6 +1088,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: key-backups.althing.dev
 spec:
   policyName: key-backups.althing.dev
@@ -822,6 +1100,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: backup-targets.althing.dev
 spec:
   failurePolicy: Fail
@@ -851,6 +1132,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: backup-targets.althing.dev
 spec:
   policyName: backup-targets.althing.dev
@@ -860,6 +1144,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: deletion-policies.althing.dev
 spec:
   failurePolicy: Fail
@@ -889,6 +1176,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: deletion-policies.althing.dev
 spec:
   policyName: deletion-policies.althing.dev
@@ -898,123 +1188,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
-  name: console-hosts.althing.dev
-spec:
-  failurePolicy: Fail
-  matchConstraints:
-    matchPolicy: Equivalent
-    namespaceSelector: {}
-    objectSelector: {}
-    resourceRules:
-    - apiGroups:
-      - althing.dev
-      apiVersions:
-      - v1alpha1
-      operations:
-      - CREATE
-      - UPDATE
-      - DELETE
-      resources:
-      - consortiums
-      scope: Namespaced
-  validations:
-  - expression: "(object == null ? optional.none() : object.spec.?console) == (oldObject == null ? optional.none() : oldObject.spec.?console) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('networking.k8s.io').resource('ingresses').namespace(request.namespace).check('create').allowed())"
-    message: >-
-      spec.console can claim a host name. Setting, changing or deleting it needs the
-      right to create ingresses in this namespace
-    reason: Forbidden
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: console-hosts.althing.dev
-spec:
-  policyName: console-hosts.althing.dev
-  validationActions:
-  - Deny
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: console-routes.althing.dev
-spec:
-  failurePolicy: Fail
-  matchConstraints:
-    matchPolicy: Equivalent
-    namespaceSelector: {}
-    objectSelector: {}
-    resourceRules:
-    - apiGroups:
-      - althing.dev
-      apiVersions:
-      - v1alpha1
-      operations:
-      - CREATE
-      - UPDATE
-      - DELETE
-      resources:
-      - consortiums
-      scope: Namespaced
-  validations:
-  - expression: "(object == null ? optional.none() : object.spec.?console.?httpRoute) == (oldObject == null ? optional.none() : oldObject.spec.?console.?httpRoute) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('gateway.networking.k8s.io').resource('httproutes').namespace(request.namespace).check('create').allowed())"
-    message: >-
-      spec.console.httpRoute attaches to a Gateway. Setting, changing or deleting it
-      needs the right to create httproutes in this namespace
-    reason: Forbidden
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: console-routes.althing.dev
-spec:
-  policyName: console-routes.althing.dev
-  validationActions:
-  - Deny
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
-  name: copied-configs.althing.dev
-spec:
-  failurePolicy: Fail
-  matchConditions:
-  - expression: "!has(request.options.fieldManager) || request.options.fieldManager != 'althing-operator'"
-    name: not-the-operator
-  matchConstraints:
-    matchPolicy: Equivalent
-    namespaceSelector: {}
-    objectSelector:
-      matchLabels:
-        althing.dev/kind: Node
-    resourceRules:
-    - apiGroups:
-      - ""
-      apiVersions:
-      - v1
-      operations:
-      - CREATE
-      resources:
-      - configmaps
-      scope: Namespaced
-  validations:
-  - expression: "!has(object.data) || !('config.ini' in object.data) || object.data.all(file, !file.endsWith('.genesis') || file.replace('.genesis', '.checkpoint') in object.data)"
-    message: >-
-      this copy of a node's files has a genesis without a checkpoint, so the node
-      would start that group at block 0 and could fork it; restore the other objects, and
-      the operator writes this ConfigMap itself
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicyBinding
-metadata:
-  name: copied-configs.althing.dev
-spec:
-  policyName: copied-configs.althing.dev
-  validationActions:
-  - Deny
----
-apiVersion: admissionregistration.k8s.io/v1
-kind: ValidatingAdmissionPolicy
-metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: readable-statefulsets.althing.dev
 spec:
   failurePolicy: Fail
@@ -1044,6 +1220,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: readable-statefulsets.althing.dev
 spec:
   policyName: readable-statefulsets.althing.dev
@@ -1053,6 +1232,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: readable-networkpolicies.althing.dev
 spec:
   failurePolicy: Fail
@@ -1080,6 +1262,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: readable-networkpolicies.althing.dev
 spec:
   policyName: readable-networkpolicies.althing.dev
@@ -1089,6 +1274,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: blank-permissions.althing.dev
 spec:
   failurePolicy: Fail
@@ -1115,6 +1303,9 @@ spec:
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
 metadata:
+  annotations:
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    kustomize.toolkit.fluxcd.io/prune: disabled
   name: blank-permissions.althing.dev
 spec:
   policyName: blank-permissions.althing.dev

@@ -177,6 +177,12 @@ fn silent_backup_target_does_not_prevent_a_stop() {
     // Connections wait in its backlog for an answer, longer than a test waits for a stop.
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let folder = backed_up_to_s3(&listener);
+    // A node without a ledger would wait for the target.
+    folder.replace("config.ini", "s3://ledgers/trade", "target");
+    let running = start(&folder);
+    is_ready(&running);
+    running.stop();
+    folder.replace("config.ini", "target=target", "target=s3://ledgers/trade");
     let running = start(&folder);
     is_ready(&running);
     load(&mut Account::new(&running, 1), 1, 1);

@@ -12,6 +12,7 @@ use super::backups::{Reader, block, with_key_backups};
 use super::companies::{has_checkpoint, recovery_from_block_0};
 use super::consortium::{CONVERGENCE, bare, gone, ledger, manifests, uid, whole};
 use super::deletion::ends;
+use super::relay::{Link, Relay};
 
 const PAGE: &str = "guides/disaster-recovery.md";
 const COPY: &str = "this is a copy";
@@ -25,7 +26,8 @@ pub(crate) async fn copies_leave_the_original_and_its_bucket_unchanged(case: Cas
         return Ok(());
     };
     let host = cluster.network().gateway().to_string();
-    let mut s3 = S3::start(&host)?;
+    let s3 = S3::start(&host)?;
+    let relay = Relay::start(&host, s3.port()).await?;
     let mut namespaces = vec![];
     for suffix in ["original", "volumes", "empty", "upload"] {
         namespaces.push(case.another_namespace(suffix).await?);
@@ -34,7 +36,7 @@ pub(crate) async fn copies_leave_the_original_and_its_bucket_unchanged(case: Cas
         [0, 1, 2, 3].map(|index| case.within(&namespaces[index]));
     let reader = Reader::of(&home)?;
     let operator = Operator::start(&home).await?;
-    let endpoint = format!("http://{host}:{}", s3.port());
+    let endpoint = format!("http://{host}:{}", relay.port);
     home.apply(&with_key_backups(&home, &reader, &manifests(1), &endpoint).await?)
         .await?;
     whole(&home, CONVERGENCE).await?;
@@ -44,7 +46,7 @@ pub(crate) async fn copies_leave_the_original_and_its_bucket_unchanged(case: Cas
     gone(&home, &format!("pod/{BACKUP_POD}"), CONVERGENCE).await?;
     let at_rest = objects_of(&home).await?;
 
-    s3.kill()?;
+    relay.link.send_replace(Link::Silent);
     let recipients = json!([
         reader.types("age-keygen -y recipient.key").await?.trim(),
         SECOND_RECIPIENT
@@ -66,7 +68,7 @@ pub(crate) async fn copies_leave_the_original_and_its_bucket_unchanged(case: Cas
     with_upload.push(bare(uploading));
     home.kubectl(&["delete", "pod", BACKUP_POD, "--ignore-not-found"])
         .await?;
-    s3.restart()?;
+    relay.link.send_replace(Link::Open);
     let state = async || {
         anyhow::Ok((
             s3.objects()?,

@@ -15,14 +15,12 @@ use althing_e2e::{Page, SeededRng};
 use althing_servers::S3;
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::sync::watch;
-use tokio::task::JoinSet;
 
 use super::backups::{Reader, block, with_credentials};
 use super::cert_manager;
 use super::consortium::{group, manifests, node, node_id, whole};
 use super::deletion::ends;
+use super::relay::{Link, Relay};
 use super::scene::CONVERGED;
 
 const PAGE: &str = "guides/disaster-recovery.md";
@@ -226,7 +224,7 @@ async fn lose_and_restore(case: &Case, home: &Case, mut git: Git) -> anyhow::Res
     }
     let repeated: Value = serde_json::from_str(&reader.types(&format!("{restore} -o json")).await?)?;
     ensure!(
-        repeated["created"] == json!([]) && repeated["openRestore"].is_null(),
+        repeated["created"] == json!([]) && repeated["isOpen"] == false,
         "{repeated}"
     );
     for (page, section) in [
@@ -339,54 +337,6 @@ pub(crate) async fn five_disasters_each_lose_at_most_a_minute(case: Case) -> any
         Box::pin(history.check(&ledger, u64::MAX)).await?;
     }
     operator.stop().await
-}
-
-/// How the relay treats new connections to the target.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Link {
-    Open,
-    /// Connections are closed at once.
-    Refusing,
-    /// Connections get no answer.
-    Silent,
-}
-
-/// A TCP relay in front of the S3 server, with which a case cuts the pods off. A node connects anew for each backup.
-struct Relay {
-    port: u16,
-    link: watch::Sender<Link>,
-    _task: JoinSet<()>,
-}
-
-impl Relay {
-    async fn start(host: &str, server_port: u16) -> anyhow::Result<Self> {
-        let listener = TcpListener::bind((host, 0)).await?;
-        let own = listener.local_addr()?;
-        let (link, state) = watch::channel(Link::Open);
-        let mut task = JoinSet::new();
-        task.spawn(async move {
-            let mut unanswered = Vec::new();
-            while let Ok((mut client, _)) = listener.accept().await {
-                let link = *state.borrow();
-                match link {
-                    Link::Refusing => {}
-                    Link::Silent => unanswered.push(client),
-                    Link::Open => {
-                        unanswered.clear();
-                        tokio::spawn(async move {
-                            let mut server = TcpStream::connect((own.ip(), server_port)).await?;
-                            tokio::io::copy_bidirectional(&mut client, &mut server).await
-                        });
-                    }
-                }
-            }
-        });
-        Ok(Self {
-            port: own.port(),
-            link,
-            _task: task,
-        })
-    }
 }
 
 async fn consortium_status(home: &Case) -> anyhow::Result<Value> {

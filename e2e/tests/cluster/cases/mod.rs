@@ -44,6 +44,7 @@ mod programs;
 mod protocols;
 mod refusals;
 mod registry;
+mod relay;
 mod revocation;
 mod rollout;
 mod rotation;
