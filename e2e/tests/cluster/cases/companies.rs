@@ -165,10 +165,7 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
         .replace(NODE_0, &format!("{NODE_0}backup: {{disabled: true}}, "));
     git_first.apply(&protected).await?;
     waits_for_its_target(&git_first).await?;
-    for place in [&git_first, &keys_first] {
-        succeeds(&Plugin::new(place)?, &restore).await?;
-    }
-    git_first.apply(&git).await?;
+    succeeds(&Plugin::new(&keys_first)?, &restore).await?;
     let first_id = restore_id(&keys_first).await?;
     succeeds(&Plugin::new(&keys_first)?, &restore).await?;
     ensure!(
@@ -179,7 +176,11 @@ pub(crate) async fn identities_return_when_a_backup_is_restored(case: Case) -> a
     succeeds(&Plugin::new(&keys_first)?, &restore).await?;
     let id = restore_id(&keys_first).await?;
     ensure!(id != first_id, "the decisions of the first restore still apply");
-    keys_first.apply(&git).await?;
+    // The command would refuse a second place once the first has a pod.
+    succeeds(&Plugin::new(&git_first)?, &restore).await?;
+    for place in [&git_first, &keys_first] {
+        place.apply(&git).await?;
+    }
     // A group starts at block 0 again only by its committee's word, or by a recorded decision.
     let document = recovery_from_block_0(&git_first).await?;
     git_first

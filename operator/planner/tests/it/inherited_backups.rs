@@ -70,7 +70,7 @@ fn nodes_inherit_the_target_as_a_whole_and_the_schedule_by_field() {
     for (name, target, seconds, keep, secrets) in [
         ("node-0", "s3://bank/trade/ledgers", 900, 5, "s3 althing.backup"),
         ("node-1", "s3://bank/trade/ledgers", 900, 9, "s3 althing.backup"),
-        ("node-2", "", 3600, 2, ""),
+        ("node-2", "", 30, 2, ""),
         ("node-3", "gs://own", 900, 5, "google key"),
     ] {
         let found = config(&plan, name);
