@@ -1,6 +1,7 @@
 //! Uses a key in an HSM from the user's machine, through port-forwards to its signer.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use althing_crypto::{SignError, SigningKey};
 use althing_operator::names;
@@ -15,6 +16,9 @@ use kube::Api;
 use crate::local_port::LocalPort;
 use crate::snapshot::describe_api_error;
 
+/// The time limit for one signature. It includes opening a port-forward, which takes seconds on a busy API server.
+const SIGN_TIMEOUT: Duration = Duration::from_secs(15);
+
 /// Connects `key`, which is in an HSM, to a pod of `signer`. The forwarding ends when the key is dropped.
 ///
 /// # Errors
@@ -27,10 +31,13 @@ pub(crate) async fn connect(key: PrivateKey, pods: Api<Pod>, signer: &SignerName
     let signer_address = forwarding.address.to_string();
     Ok(key.connect(|reference| {
         Arc::new(ForwardedKey {
-            key: RemoteKey::new(KeyReference {
-                signer_address,
-                ..reference
-            }),
+            key: RemoteKey::with_timeout(
+                KeyReference {
+                    signer_address,
+                    ..reference
+                },
+                SIGN_TIMEOUT,
+            ),
             _forwarding: forwarding,
         })
     }))

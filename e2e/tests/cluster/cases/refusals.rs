@@ -55,7 +55,7 @@ fn refused() -> Vec<(&'static str, String, &'static str)> {
         ),
         (
             "an amount that is none",
-            node("n", "resources: {limits: {memory: plenty}}"),
+            node("n", "").replace("memory: 1Gi", "memory: plenty"),
             "spec.resources.limits.memory",
         ),
         (

@@ -115,8 +115,8 @@ pub(crate) async fn people_sign_in_and_see_the_groups_of_their_claims(case: Case
 /// Applies the sample's Ingress, and checks that its backend is the console's port. This cluster has no ingress controller.
 async fn sample_ingress_leads_to_the_service(case: &Case) -> anyhow::Result<()> {
     let sample = std::fs::read_to_string(repository().join("deploy/samples/console/ingress.yaml"))?;
-    case.apply(&sample.replace("  namespace: trade\n", "")).await?;
-    let ingress = case.get("ingress/althing-console").await?.context("the Ingress")?;
+    let applied = case.apply(&sample.replace("  namespace: trade\n", "")).await?;
+    let ingress = &applied.first().context("the Ingress")?.data;
     let backend = &ingress["spec"]["rules"][0]["http"]["paths"][0]["backend"]["service"];
     let name = backend["name"].as_str().context("the backend's name")?;
     let service = case.get(&format!("service/{name}")).await?.context("the backend")?;

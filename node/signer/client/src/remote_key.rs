@@ -49,8 +49,8 @@ impl RemoteKey {
         Self::with_timeout(reference, SIGN_TIMEOUT)
     }
 
-    /// The same with another time limit for each signature.
-    pub(crate) fn with_timeout(reference: KeyReference, timeout: Duration) -> Self {
+    /// Creates the key that `reference` describes, with another time limit for each signature.
+    pub fn with_timeout(reference: KeyReference, timeout: Duration) -> Self {
         Self {
             reference,
             timeout,
