@@ -79,9 +79,7 @@ const NODES: DeletionGuard = DeletionGuard {
         + request.namespace + ' --type=merge -p \"spec: {allowDelete: true}\", then delete it again'",
 };
 
-/// A Consortium or Agency that has never had a certificate has no running nodes, so it may be deleted.
-const IS_CERTIFIED: &str = "has(oldObject.status) && has(oldObject.status.certificate)";
-
+/// A Consortium that has never had a certificate has no running nodes, so it may be deleted.
 const CONSORTIUMS: DeletionGuard = DeletionGuard {
     name: "live-consortiums",
     api_group: GROUP,
@@ -89,7 +87,7 @@ const CONSORTIUMS: DeletionGuard = DeletionGuard {
     plural: "consortiums",
     scope: "Namespaced",
     objects: Objects::All,
-    is_live: IS_CERTIFIED,
+    is_live: "has(oldObject.status) && has(oldObject.status.certificate)",
     is_allowed: None,
     message: "without the consortium the operator no longer looks after its nodes; annotate it althing.dev/allow-delete=true",
     message_expression: "'consortium ' + oldObject.metadata.name + ' is in use: without it the operator no longer repairs its nodes, \
@@ -97,15 +95,18 @@ const CONSORTIUMS: DeletionGuard = DeletionGuard {
         + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
 };
 
+/// A partner that has left all groups may be deleted. Otherwise a GitOps controller would fail to prune it, and hold up later commits.
 const AGENCIES: DeletionGuard = DeletionGuard {
     name: "live-agencies",
+    is_live: "has(oldObject.status) && has(oldObject.status.certificate) \
+        && (!has(oldObject.spec.external) || (has(oldObject.status.groups) && size(oldObject.status.groups) > 0))",
     plural: "agencies",
     message: "without the agency the operator no longer looks after its nodes; annotate it althing.dev/allow-delete=true",
     message_expression: "'agency ' + oldObject.metadata.name + ' is a member of ' + oldObject.spec.consortium + ': without it ' \
         + (has(oldObject.spec.external) ? 'the operator can no longer verify its nodes' \
         : has(oldObject.spec.hsm) ? 'its signer stops, and the nodes whose keys are in its HSM cast no votes' \
         : 'the operator no longer repairs its nodes, renews their certificates or applies its revocations') \
-        + '. If it has left, or to delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' \
+        + '. To delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' \
         + request.namespace + ' althing.dev/allow-delete=true, then delete it again'",
     ..CONSORTIUMS
 };
@@ -236,9 +237,11 @@ const GENESIS: DeletionGuard = DeletionGuard {
     objects: Objects::Kept,
     is_live: "true",
     is_allowed: None,
-    message: "it is the record of a group's genesis, and no node starts without it; annotate it althing.dev/allow-delete=true",
-    message_expression: "'ConfigMap ' + oldObject.metadata.name + ' is the record of a genesis, without which no node takes part in the group. \
-        To delete it anyway: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace \
+    message: "it is the record of a group's genesis or of a restore, and cannot be made again; annotate it althing.dev/allow-delete=true",
+    message_expression: "'ConfigMap ' + oldObject.metadata.name + (oldObject.metadata.name == 'althing.restore' \
+        ? ' records a restore, and keeps the groups from starting again at block 0, which would fork them.' \
+        : ' is the record of a genesis, without which no node takes part in the group.') \
+        + ' To delete it anyway: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace \
         + ' althing.dev/allow-delete=true, then delete it again'",
 };
 

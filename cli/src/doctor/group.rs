@@ -158,7 +158,8 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
                 that quorum must also commit a transaction that the node sends by itself",
             _ if member.abstains => &format!("has lost its votes, or is new: it abstains until a quorum of other sealers is up (if the \
                 group already has blocks, that quorum must also commit a transaction that the node sends by itself). If the node had a \
-                {storage}, put that back; if fewer sealers than a quorum still have theirs, see docs/guides/disaster-recovery.md"),
+                {storage}, put that back; if fewer sealers than a quorum still have theirs, see docs/guides/disaster-recovery.md. If you have just \
+                declared the group new with `namespace start-group`, restart the node"),
             _ if member.lacks_store() => "cannot write to its database: see the finding about it",
             Some(_) if !member.halted => return None,
             _ => "does not run the group: see the finding about it",

@@ -72,22 +72,23 @@ pub(crate) async fn examine(
     findings.extend(accounts::examine(backend, status).await);
     let of_platform = backend.examine(observation, status, &findings).await?;
     findings.extend(of_platform);
-    // In a copy, everything else is an effect, and its remedies would start a second ledger.
-    let is_copy = |it: &&Finding| {
-        matches!(
-            it.symptom,
-            Symptom::Condition {
-                reason: Some(Reason::NamespaceCopied),
-                ..
-            }
-        )
-    };
-    if let Some(copy) = findings.iter().find(is_copy) {
-        findings = vec![copy.clone()];
-    }
+    drop_effects_of_a_restore(&mut findings);
     for_platform(&mut findings, status);
     findings.sort_by_key(rank);
     Ok(findings)
+}
+
+/// Removes the findings that only follow from a copied or lost namespace, because their remedies would mislead.
+fn drop_effects_of_a_restore(findings: &mut Vec<Finding>) {
+    let reason = |finding: &Finding| match finding.symptom {
+        Symptom::Condition { reason, .. } => reason,
+        _ => None,
+    };
+    if let Some(copy) = findings.iter().find(|it| reason(it) == Some(Reason::NamespaceCopied)) {
+        *findings = vec![copy.clone()];
+    } else if findings.iter().any(|it| reason(it) == Some(Reason::RestoreRequired)) {
+        findings.retain(|it| reason(it) != Some(Reason::AwaitingKeyBackup));
+    }
 }
 
 /// Adapts the locations and commands of findings to the platform.

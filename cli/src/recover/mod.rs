@@ -256,9 +256,9 @@ async fn prepare(
     if !document.incarnations.is_empty() {
         let time = jiff::Timestamp::from_millisecond(view.now.unix_ms.try_into()?)?;
         output::line_to_stderr(&format!(
-            "lost: every transaction of the group that was acknowledged after {time}, which is the time of block {}. These transactions \
+            "lost, if there were any: the transactions of group {} that were acknowledged after {time}, which is the time of block {}. They \
              have no receipts in the recovered ledger, and their senders may send them again",
-            document.height
+            context.genesis.genesis.group_id, document.height
         ));
     }
     RecoveryReport::of(&document, governance, cryptography)

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use althing_client::jsonrpc;
+use althing_crds::v1alpha1::GroupSpec;
 use althing_execution::ChainIds;
 use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader};
 use althing_planner::health::status::abridge_list;
@@ -66,7 +67,7 @@ pub struct LoadArgs {
     #[command(flatten)]
     selection: Selection,
     /// Declare that the group from which the snapshot was exported is stopped for good, at every agency. Needed if this group has
-    /// the same evmChainId, or the same chainId and groupId
+    /// the same evmChainId, or is in another consortium with the same chainId
     #[arg(long)]
     original_stopped: bool,
 }
@@ -246,7 +247,15 @@ pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> any
     let reader =
         Reader::open(LocalFile(File::open(&args.file).with_context(shown)?), snapshot.hash).with_context(shown)?;
     if !args.original_stopped {
-        reader.check_ids(&member.genesis).with_context(shown)?;
+        let manifests = backend.applied().await?;
+        let hash = snapshot.hash.to_string();
+        // A group that was itself founded on this snapshot is not its source.
+        let is_source = |spec: &GroupSpec| spec.genesis.snapshot.as_ref().is_none_or(|it| it.hash != hash);
+        let has_source = |id: althing_types::GroupId| {
+            let mut specs = manifests.groups.values().map(|it| &it.spec);
+            specs.any(|spec| i64::from(spec.group_id) == i64::from(id.get()) && is_source(spec))
+        };
+        reader.check_ids(&member.genesis, has_source).with_context(shown)?;
     }
     // A group that refuses a later chunk would stay half loaded.
     reader.check(&member.genesis).with_context(shown)?;

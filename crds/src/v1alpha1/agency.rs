@@ -266,6 +266,10 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]
     pub node_sequences: BTreeMap<String, i64>,
+    /// For an agency that is managed elsewhere, the names of the groups in which one of its nodes takes part.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1024))]
+    pub groups: Vec<String>,
     /// With `spec.hsm`, where each key is, by its name: a PKCS#11 URI, or `file` for a key in a Secret.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("maxProperties" = 256))]

@@ -189,7 +189,10 @@ fn consortium_and_agency_are_protected_once_they_have_a_certificate() {
         ),
         (
             "agencies",
-            object(&examples::external_agency(), certified()),
+            object(
+                &examples::external_agency(),
+                json!({"certificate": "PEM", "groups": ["main"]}),
+            ),
             "can no longer verify its nodes",
         ),
     ] {
@@ -206,6 +209,8 @@ fn consortium_and_agency_are_protected_once_they_have_a_certificate() {
         object["status"] = json!({"observedGeneration": 1});
         assert!(passes(plural, &object), "{plural} that never worked");
     }
+    let departed = object(&examples::external_agency(), certified());
+    assert!(passes("agencies", &departed));
 }
 
 #[test]

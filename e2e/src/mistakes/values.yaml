@@ -69,8 +69,9 @@ around:
     storage.connection: {secretName: nothing}
 
 lasting:
-  Consortium: [revocations, registrar.managed.keys]
-  Agency: [external.governanceAccount, clientKeys, lockOut, revokedKeys, tokens.revoked, tokens.sequence]
+  # The key of a signer is kept, and is revoked when `hsm` is removed.
+  Consortium: [revocations, registrar.managed.keys, hsm]
+  Agency: [external.governanceAccount, hsm, clientKeys, lockOut, revokedKeys, tokens.revoked, tokens.sequence]
   Group: [agreed, genesis.hash]
   Node: [storage.size, external.nodeId]
 

@@ -241,7 +241,9 @@ static PARTICULAR: LazyLock<Option<Regex>> = LazyLock::new(|| {
     let hash = "(0x)?[0-9a-fA-F]{16,}";
     // Signed data, which includes its sequence number.
     let opaque = "v1[.][A-Za-z0-9+/=]{64,}";
-    Regex::new(&format!("{opaque}|{certificate}|{time}|{sequence}|{hash}")).ok()
+    // Of a ServiceAccount, in the template of a pod.
+    let uid = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}";
+    Regex::new(&format!("{opaque}|{uid}|{certificate}|{time}|{sequence}|{hash}")).ok()
 });
 
 /// Said of a node until it is restarted, for whatever reason.

@@ -123,6 +123,14 @@ fn normal(object: &Value) -> Value {
                 files.retain(|file, _| !file.contains(".checkpoint"));
             }
         }
+        "StatefulSet" => {
+            let variables = normal.pointer_mut("/spec/template/spec/containers/0/env");
+            for variable in variables.and_then(Value::as_array_mut).into_iter().flatten() {
+                if variable["name"] == althing_types::pod_identity::UID_VARIABLE {
+                    remove(variable, &["value"]);
+                }
+            }
+        }
         "PersistentVolumeClaim" => remove(&mut normal["spec"], &["volumeName"]),
         "Service" if object["spec"]["clusterIP"] != "None" => remove(&mut normal["spec"], &["clusterIP", "clusterIPs"]),
         _ => {}

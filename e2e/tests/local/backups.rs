@@ -176,8 +176,9 @@ async fn down_backs_up_the_blocks_that_status_shows_as_unsaved() {
     let status = scene.althing("status").await.unwrap();
     let unwrapped = status.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(unwrapped.contains("a disaster now would lose"), "{status}");
+    let node = scene.node(0);
     scene.consortium.down().await.unwrap();
-    scene.node(0).lose_disk().unwrap();
+    node.lose_disk().unwrap();
     scene.starts_and_stands_at(height).await;
     assert!(scene.has(0, last).await);
 }

@@ -104,7 +104,8 @@ fn load(group: &Weak<Group>, location: &Location, hash: B256) -> anyhow::Result<
     let Some(genesis) = group.upgrade().map(|group| group.ledger().genesis().clone()) else {
         return Ok(());
     };
-    reader.check_ids(&genesis)?;
+    // A node does not know the other groups of its consortium, so only `state load` accepts a snapshot from one of them.
+    reader.check_ids(&genesis, |_| false)?;
     if let Some(group) = group.upgrade() {
         group.load_failure.lock().take();
     }

@@ -8,12 +8,16 @@ use althing_planner::health::status::{NotReadyCause, ObjectStatus, Progress, Rea
 
 use super::snapshot::NamespaceSnapshot;
 use super::state::Reconciliation;
-use super::{key_backups, statuses};
+use super::{history, key_backups, statuses};
 
 /// Reports every manifest as stalled.
 pub(super) async fn report(reconciliation: &Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
     let observed = &snapshot.state.observed;
-    let cause = NotReadyCause::new(Reason::NamespaceCopied, THIS_IS_A_COPY.to_owned());
+    let evidence = history::copied_object(snapshot).map(|object| format!(". The {object} comes from elsewhere"));
+    let cause = NotReadyCause::new(
+        Reason::NamespaceCopied,
+        format!("{THIS_IS_A_COPY}{}", evidence.unwrap_or_default()),
+    );
     let updates = progress_conditions(&Progress::Stalled(cause));
     let key_backup = key_backups::status(reconciliation.context, snapshot);
     let stalled = snapshot.cached.manifests.objects().map(|(object, _)| {

@@ -23,6 +23,7 @@ use crate::apply::{CreateOutcome, Target, WriteError};
 use crate::child::ChildKind;
 use crate::diff::LiveChild;
 use crate::key_backup::restore_record::{self, NAME as RESTORE_RECORD};
+use crate::lower::pod_identity::bound_account;
 use crate::metrics::Failure;
 use crate::names::{self, annotation, label};
 
@@ -51,7 +52,8 @@ pub(super) async fn mark_copy(
     } else {
         witnesses.clone()
     };
-    if !is_copy(record, &evidence, manifest_uid) {
+    let copied = copied_witness(record, &evidence, manifest_uid).filter(|_| !is_established(snapshot));
+    if copied.is_none() {
         // The record of a restore reveals a copy by itself.
         if record.is_some() || !snapshot.plan.steps.iter().any(is_irreversible) {
             return Ok(false);
@@ -71,6 +73,30 @@ pub(super) async fn mark_copy(
     }
     context.metrics.count_write();
     warn!(%namespace, "{THIS_IS_A_COPY}");
+    Ok(true)
+}
+
+/// Declares a record that has no declaration, if the namespace is provably no copy. Somebody has then put the record
+/// back or made it up, which must not stop the operator. Returns whether it has, which leaves an open restore.
+pub(super) async fn accept_stray_record(
+    context: &Context,
+    namespace: &str,
+    snapshot: &NamespaceSnapshot,
+) -> Result<bool, WriteError> {
+    let record = find(snapshot, ChildKind::ConfigMap, RESTORE_RECORD);
+    let Some(record) = record.filter(|_| is_established(snapshot)) else {
+        return Ok(false);
+    };
+    let restore = Restore {
+        id: record.uid().chars().take(8).collect(),
+        is_declared: true,
+        ..Restore::default()
+    };
+    let mut patch = patch(record, &json!({annotation::UID: record.uid()}));
+    patch["data"] = restore_record::data(&restore, record.uid());
+    let target = Target::of(ChildKind::ConfigMap.into());
+    context.writer.merge(namespace, &target, RESTORE_RECORD, &patch).await?;
+    context.metrics.count_write();
     Ok(true)
 }
 
@@ -119,19 +145,43 @@ fn unseen(kind: ChildKind, name: &str) -> WriteError {
     }
 }
 
-/// Returns whether the `witnesses` are copies that the declared restore in `record`, if any, does not cover. `manifest_uid`
-/// returns the UID of the manifest to which an object belongs.
-fn is_copy<'a>(
+/// Returns one of the `witnesses` that is a copy, unless the declared restore in `record` covers it. `manifest_uid` returns the
+/// UID of the manifest to which an object belongs.
+fn copied_witness<'a, 'b>(
     record: Option<&LiveChild>,
-    witnesses: &[&LiveChild],
+    witnesses: &[&'b LiveChild],
     manifest_uid: impl Fn(&LiveChild) -> Option<&'a str>,
-) -> bool {
-    let is_copied = |object: &LiveChild| {
+) -> Option<&'b LiveChild> {
+    let is_just_declared = record.is_some_and(|it| !is_original(it));
+    let is_copied = |object: &&LiveChild| {
         recorded_uid(object).is_some_and(|uid| uid != object.uid() && Some(uid) != manifest_uid(object))
     };
-    let is_just_declared = record.is_some_and(|it| !is_original(it));
-    // If there is an original, single objects were put back into a namespace that is in use.
-    !is_just_declared && !witnesses.iter().copied().any(is_original) && witnesses.iter().copied().any(is_copied)
+    witnesses.iter().copied().find(is_copied).filter(|_| !is_just_declared)
+}
+
+/// Returns whether the operator has recorded a genesis or set up a node in this very namespace. Copied objects were then only put
+/// back. A key proves nothing, because Git may bring a user's key into a copy too.
+fn is_established(snapshot: &NamespaceSnapshot) -> bool {
+    let accounts = &snapshot.state.live_values.accounts;
+    snapshot
+        .state
+        .live
+        .values()
+        .any(|object| match (object.kind, object.owner()) {
+            (ChildKind::ConfigMap, Some(ObjectRef::Group(_))) => is_original(object),
+            (ChildKind::StatefulSet, Some(ObjectRef::Node(_))) => {
+                bound_account(object.body()).is_some_and(|(name, uid)| accounts.get(name).is_some_and(|it| it == uid))
+            }
+            _ => false,
+        })
+}
+
+/// Returns the kind and name of an object that was copied from elsewhere, if there is one.
+pub(super) fn copied_object(snapshot: &NamespaceSnapshot) -> Option<String> {
+    let manifests = &snapshot.cached.manifests;
+    let manifest_uid = |object: &LiveChild| manifests.metadata(&object.owner()?)?.uid.as_deref();
+    let object = copied_witness(None, &Vec::from_iter(annotated(snapshot)), manifest_uid)?;
+    Some(format!("{} {}", object.kind, object.name))
 }
 
 /// Writes the annotations that are missing or outdated. A failure is retried, and holds nothing else up.
@@ -241,14 +291,18 @@ mod tests {
             ("a first start", None, [&new, &new], false),
             ("keys that were just generated", None, [&generated, &new], false),
             ("a copy beside a generated key", None, [&generated, &copy], true),
-            ("a repaired Secret", None, [&copy, &original], false),
+            ("a copy beside a key from Git", None, [&copy, &original], true),
             ("a copied namespace", None, [&new, &copy], true),
             ("a restore that has just begun", Some(&new), [&copy, &copy], false),
             ("a restored namespace", Some(&original), [&original, &new], false),
             ("a loss after a restore", Some(&original), [&copy, &copy], true),
         ] {
-            assert_eq!(is_copy(record, &witnesses, |_| Some("manifest")), is_marked, "{what}");
+            assert_eq!(
+                copied_witness(record, &witnesses, |_| Some("manifest")).is_some(),
+                is_marked,
+                "{what}"
+            );
         }
-        assert!(is_copy(None, &[&generated], |_| Some("the manifest's copy")));
+        assert!(copied_witness(None, &[&generated], |_| Some("the manifest's copy")).is_some());
     }
 }

@@ -127,6 +127,15 @@ impl Reconciliation<'_> {
                 .as_ref()
                 .is_some_and(|it| !it.is_declared)
             {
+                if Box::pin(history::accept_stray_record(
+                    self.context,
+                    self.namespace.as_str(),
+                    &snapshot,
+                ))
+                .await?
+                {
+                    continue;
+                }
                 Box::pin(copy::report(self, &snapshot)).await;
                 return Ok(Some(REQUEUE_WAITING));
             }

@@ -111,8 +111,13 @@ pub fn is_rebuilding(missing: &[&Item], live: &[Item]) -> bool {
         .any(|it| is_empty || it.is_node_config() || it.data.contains_key(names::GENESIS_FILE))
 }
 
+/// Returns whether a namespace has recorded a genesis, without which it runs no group.
+pub fn has_genesis(live: &[Item]) -> bool {
+    live.iter().any(|it| it.data.contains_key(names::GENESIS_FILE))
+}
+
 /// Returns whether a namespace has a genesis or an irreplaceable key, apart from the pairs that an issuer supplies.
-pub fn is_in_use(live: &[Item]) -> bool {
+fn is_in_use(live: &[Item]) -> bool {
     live.iter().any(|it| it.is_irreplaceable() && it.authority().is_none())
 }
 
@@ -159,6 +164,16 @@ impl Item {
         .into_iter();
         (self.is_irreplaceable() || live.is_irreplaceable())
             && fixed.any(|file| self.data.get(file) != live.data.get(file))
+    }
+
+    /// Returns whether this backed-up object should take the place of `live`, which comes from an older copy of the namespace.
+    /// That concerns the objects that change over time, such as client keys and the record of revocations.
+    pub fn updates(&self, live: &Self) -> bool {
+        let is_own = live.metadata.labels.contains_key(label::OWNER);
+        is_own
+            && !live.is_irreplaceable()
+            && !live.is_user_secret()
+            && self.significant_data() != live.significant_data()
     }
 
     /// Converts a Secret that was read from the API server.

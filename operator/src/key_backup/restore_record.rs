@@ -41,7 +41,7 @@ pub fn data(restore: &Restore, uid: &str) -> Value {
 
 /// Returns a new ConfigMap, which marks its namespace as a copy. It has no owner, so it is never part of a backup.
 pub fn undeclared() -> Value {
-    let metadata = json!({"name": NAME, "labels": {label::MANAGED_BY: label::ALTHING}});
+    let metadata = json!({"name": NAME, "labels": {label::MANAGED_BY: label::ALTHING, label::KEEP: "true"}});
     json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata})
 }
 

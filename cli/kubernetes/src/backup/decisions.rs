@@ -123,8 +123,8 @@ pub(super) async fn start_group(record: Record, group: &str, format: Format) -> 
     let name = GroupName::new(group).context("GROUP must be the name of a Group")?;
     record.change(|restore| restore.new_groups.extend([name])).await?;
     let text = format!(
-        "The Group named {group} starts at block 0, unless a block of it is known. If you have already applied it, delete the pods of \
-         its sealers, one at a time."
+        "A Group named {group} may now start at block 0. This has no effect on a group of which a block is known. If you have already \
+         applied the new Group, delete the pods of its sealers, one at a time."
     );
     report(&text, format)
 }

@@ -45,10 +45,15 @@ pub(super) async fn fetch(
     Ok((downloaded, archive))
 }
 
-/// Returns when the target last received an object. That needs no private key.
-pub(super) async fn last_write(client: &Client, namespace: &str) -> anyhow::Result<Option<Timestamp>> {
+/// Returns when the target last received an object. That needs no private key. Fails if the target cannot be
+/// searched, which must not pass for silence.
+pub(super) async fn last_write(client: &Client, namespace: &str) -> anyhow::Result<Timestamp> {
     let (downloaded, _) = Box::pin(get(client, namespace, None)).await?;
-    Ok(downloaded.last_write.and_then(|it| Timestamp::from_second(it).ok()))
+    let time = downloaded.last_write.and_then(|it| Timestamp::from_second(it).ok());
+    time.context(
+        "the backup target could not be searched for recent writes, which would show that the original still runs. Check that its \
+         credentials may list all objects, and repeat this command",
+    )
 }
 
 /// Runs the pod that downloads a backup, and returns its result and its log.

@@ -73,6 +73,9 @@ pub(super) async fn recover(
             !manifests.groups.is_empty(),
             "the namespace has no Group; apply your manifests"
         );
+        if let Some((name, _)) = manifests.consortiums.iter().find(|(_, it)| it.spec.suspend) {
+            anyhow::bail!("Consortium {name} has spec.suspend, so its nodes do not start");
+        }
         for wanted in start_empty {
             althing_cli::group_arg::in_manifests(wanted, &manifests)?;
         }

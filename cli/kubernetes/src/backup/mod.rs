@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use althing_cli::terminal::output::printable_lines;
 use althing_cli::terminal::output::{self, Format};
-use althing_operator::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, is_in_use, is_rebuilding};
+use althing_operator::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, has_genesis, is_rebuilding};
 use althing_operator::names::{MANAGER, label};
 use althing_planner::backup::access::BACKUP_SECRET;
 use althing_planner::backup::restore::HOW_TO_COMPLETE;
@@ -154,6 +154,8 @@ fn parse_backup_name(name: &str) -> Result<KeyBackupId, &'static str> {
 struct RestoreReport {
     created: Vec<String>,
     replaced: Vec<String>,
+    /// The objects of a copied namespace of which the backup has a newer version.
+    updated: Vec<String>,
     kept: Vec<String>,
     /// Whether the user has to complete the restore.
     is_open: bool,
@@ -176,6 +178,12 @@ impl RestoreReport {
                 .iter()
                 .map(|it| format!("the unused key and certificate in {it} {verb} replaced")),
         );
+        if !self.updated.is_empty() {
+            lines.push(format!(
+                "{} objects that are older than the backup {verb} replaced",
+                self.updated.len()
+            ));
+        }
         lines.extend(self.is_open.then(|| HOW_TO_COMPLETE.to_owned()));
         lines.join("\n")
     }
@@ -341,8 +349,8 @@ async fn check_provenance(
     let applied_at = consortiums
         .filter_map(|it| it.metadata.creation_timestamp.as_ref().map(|time| time.0))
         .min();
-    // A namespace whose nodes may run writes to the target and answers by itself.
-    let is_idle = record.is_copy() || !is_in_use(&live);
+    // A namespace whose nodes may run writes to the target and answers by itself. Keys do not show that, because Git may supply them.
+    let is_idle = record.is_copy() || (record.restore().is_none() && !has_genesis(&live));
     let foreign = |write: Option<Timestamp>| write.filter(|time| is_idle && Some(*time) > applied_at);
     let provenance = Provenance {
         is_file: options.file.is_some() || options.identity.is_none(),
@@ -353,7 +361,7 @@ async fn check_provenance(
         destination: &store.namespace,
         destination_origin: destination_origin.as_deref(),
         expected_origin: options.origin.as_deref(),
-        is_original: archive.was_written_among(&live),
+        is_original: (options.identity.is_some() || !record.is_copy()) && archive.was_written_among(&live),
         running: &running,
         foreign_write: foreign(last_write),
         copied_volumes: &[],
@@ -373,7 +381,7 @@ async fn check_provenance(
     if let Some(manifests) = manifests {
         answering = Box::pin(original::nodes_at_their_addresses(archive, manifests)).await;
         if last_write.is_none() && declared(manifests).is_some() {
-            last_write = Box::pin(download::last_write(&store.client, &store.namespace)).await?;
+            last_write = Some(Box::pin(download::last_write(&store.client, &store.namespace)).await?);
         }
         if let Some(time) = last_write.filter(|_| answering.is_empty()) {
             last_write = Some(Box::pin(original::watch_target(store, manifests, time)).await?);
@@ -405,6 +413,10 @@ async fn restore_objects(
         "nothing was restored: the backup holds none of the keys that namespace {} has. Check the namespace and the backup",
         store.namespace
     );
+    // Everywhere but in a copy, the live objects are at least as new as a backup.
+    let copied_backup = Archive::of_copy(archive.namespace.clone(), existing.clone()).id();
+    let is_newer = record.is_copy() && archive.id().map(|it| it.number) > copied_backup.map(|it| it.number);
+    let mut outdated = vec![];
     let mut missing = vec![];
     let mut kept = vec![];
     let mut unused = vec![];
@@ -416,6 +428,7 @@ async fn restore_objects(
                 Some(certificate) if live.authority() == item.authority() => unused.push((item, certificate)),
                 _ => conflicts.push(item.title()),
             },
+            Some(live) if is_newer && (item.updates(&live) || item.is_backup_secret()) => outdated.push(item),
             Some(_) => kept.push(item.title()),
         }
     }
@@ -427,6 +440,10 @@ async fn restore_objects(
         conflicts.join(", ")
     );
     let incomplete = "the restore is incomplete; remove the cause and run it again";
+    // This precedes the declaration, after which the operator would hand the copy's old client keys to the nodes.
+    for item in outdated.iter().filter(|_| !options.dry_run) {
+        store.update(item).await.context(incomplete)?;
+    }
     // The operator generates no key while this Secret is missing, and it is written last.
     let is_awaited = missing
         .iter()
@@ -444,7 +461,8 @@ async fn restore_objects(
                  them. If a key has been replaced or stolen since, run `kubectl althing lock-out AGENCY` after the restore",
             );
         }
-        record.begin(is_newest && is_awaited).await?;
+        let lacks_no_key = is_awaited || (record.is_copy() && missing.is_empty());
+        record.begin(is_newest && lacks_no_key).await?;
     }
     let mut replaced = vec![];
     for (item, certificate) in unused {
@@ -460,6 +478,7 @@ async fn restore_objects(
     Ok(RestoreReport {
         created: missing.into_iter().map(Item::title).collect(),
         replaced,
+        updated: outdated.into_iter().map(Item::title).collect(),
         kept,
         is_open: record.restore().is_some_and(|it| it.is_declared && !it.is_complete),
         dry_run: options.dry_run,
@@ -583,6 +602,19 @@ impl Store {
             }
         }
         Ok(())
+    }
+
+    /// Replaces an object even if it is immutable. The data of the backup Secret never changes, and it is protected from deletion.
+    async fn update(&self, item: &Item) -> anyhow::Result<()> {
+        if item.is_backup_secret() {
+            return self.replace(item).await;
+        }
+        let deleted = self
+            .api(item.kind)
+            .delete(&item.metadata.name, &DeleteParams::default())
+            .await;
+        deleted.map_err(|error| anyhow!("delete {}: {}", item.title(), describe_api_error(&error)))?;
+        self.create(item, false).await
     }
 
     async fn replace(&self, item: &Item) -> anyhow::Result<()> {

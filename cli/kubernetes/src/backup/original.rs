@@ -5,7 +5,7 @@ use althing_cli::peer_probe::presented_node_id;
 use althing_cli::terminal::output;
 use althing_operator::key_backup::archive::Archive;
 use althing_operator::names;
-use althing_planner::backup::target::declared;
+use althing_planner::backup::target::of_node;
 use althing_planner::manifest::NamespaceManifests;
 use anyhow::{anyhow, bail};
 use jiff::{SignedDuration, Timestamp};
@@ -72,9 +72,12 @@ pub(super) async fn watch_target(
     manifests: &NamespaceManifests,
     last_write: Timestamp,
 ) -> anyhow::Result<Timestamp> {
-    let every =
-        declared(manifests).and_then(|(_, it)| it.schedule.as_ref()?.every.as_ref()?.parse::<SignedDuration>().ok());
-    let window = every.unwrap_or(WATCHED_INTERVAL_MAX).min(WATCHED_INTERVAL_MAX) + UPLOAD_TIME;
+    let accesses = manifests.nodes.keys().filter_map(|node| of_node(manifests, node).ok()?);
+    let shortest = accesses.map(|it| it.config.interval_seconds).min();
+    let interval = shortest
+        .and_then(|it| i64::try_from(it).ok())
+        .map_or(WATCHED_INTERVAL_MAX, SignedDuration::from_secs);
+    let window = interval.min(WATCHED_INTERVAL_MAX) + UPLOAD_TIME;
     let remaining = (window - Timestamp::now().duration_since(last_write)).min(window);
     if !remaining.is_positive() {
         return Ok(last_write);
@@ -84,6 +87,5 @@ pub(super) async fn watch_target(
         remaining.as_secs() + 1
     ));
     tokio::time::sleep(remaining.unsigned_abs()).await;
-    let again = Box::pin(download::last_write(&store.client, &store.namespace)).await?;
-    Ok(again.unwrap_or(last_write))
+    Box::pin(download::last_write(&store.client, &store.namespace)).await
 }

@@ -56,7 +56,15 @@ pub(super) fn state_of(manifests: &NamespaceManifests, subject: &ObjectRef) -> O
     let it = manifests.get(subject)?;
     let found = object_state(it.metadata().generation, it.observed_generation(), it.conditions());
     // An object may be usable and in sync, and still have a problem.
-    let worst = unhealthy_conditions(manifests, subject).into_iter().next();
+    let unhealthy = unhealthy_conditions(manifests, subject);
+    // Waiting for a key backup never ends while another condition says that the backup cannot be written.
+    let obstacles = [Reason::RestoreRequired, Reason::KeyBackupFailed];
+    if found.reason.as_deref() == Some(Reason::AwaitingKeyBackup.as_str())
+        && let Some((_, obstacle)) = unhealthy.iter().find(|(_, it)| obstacles.contains(&it.reason))
+    {
+        return Some(ObjectState::at_risk(obstacle.clone()));
+    }
+    let worst = unhealthy.into_iter().next();
     Some(
         match worst.filter(|(severity, _)| *severity == Severity::Problem && found.is_ready()) {
             Some((_, condition)) => ObjectState::at_risk(condition),

@@ -203,7 +203,7 @@ pub(crate) async fn deleted_namespace_returns_from_git_s3_and_its_keys(case: Cas
     })
     .await?;
     let said = reader.types(&format!("exec 2>&1\n{recover}")).await?;
-    ensure!(said.contains("lost: every transaction"), "{said}");
+    ensure!(said.contains("lost, if there were any"), "{said}");
     let document = std::fs::read_to_string(reader.shell.folder().join("group.1.recovery"))?;
     let is_named = |incarnation: &Value| incarnation.as_str().is_some_and(|it| document.contains(&it[2..]));
     ensure!(incarnations.iter().all(is_named), "{incarnations:?} {document}");

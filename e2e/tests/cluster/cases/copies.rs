@@ -16,6 +16,7 @@ use super::relay::{Link, Relay};
 
 const PAGE: &str = "guides/disaster-recovery.md";
 const COPY: &str = "this is a copy";
+const RECORD: &str = "configmap/althing.restore";
 const BACKUP_POD: &str = "althing-key-backup";
 const SECOND_RECIPIENT: &str = "age1p25fsc8p7kwt6dqe88cwvv2lp5lkv9x45kzw2kz85zkr7tj6eddsjrhzgx";
 
@@ -45,6 +46,22 @@ pub(crate) async fn copies_leave_the_original_and_its_bucket_unchanged(case: Cas
     reader.types("kubectl althing backup now -n trade").await?;
     gone(&home, &format!("pod/{BACKUP_POD}"), CONVERGENCE).await?;
     let at_rest = objects_of(&home).await?;
+
+    // The copies are older than the revocation of a key.
+    let stolen = admin_key(&home).await?;
+    home.patch("agency/agency-a", &json!({"spec": {"revokedKeys": [stolen]}}))
+        .await?;
+    let current = home.eventually("a backup with the new key", CONVERGENCE, || async {
+        let current = admin_key(&home).await?;
+        ensure!(current != stolen);
+        let status = home.get("agency/agency-a").await?.unwrap_or_default()["status"].to_string();
+        ensure!(!status.contains("Progressing"), "{status}");
+        Ok(current)
+    });
+    let current = current.await?;
+    home.condition("althing.dev/v1alpha1/Consortium", "trade", "KeysBackedUp", CONVERGENCE)
+        .await?;
+    gone(&home, &format!("pod/{BACKUP_POD}"), CONVERGENCE).await?;
 
     relay.link.send_replace(Link::Silent);
     let recipients = json!([
@@ -83,6 +100,10 @@ pub(crate) async fn copies_leave_the_original_and_its_bucket_unchanged(case: Cas
     copy_claim(&home, &with_volumes).await?;
     create(&with_volumes, &at_rest).await?;
     create(&without_volumes, &at_rest).await?;
+    // The operator annotates a user's key like this if Git brings it before the copy arrives.
+    let key = "secret/agency-a-governance";
+    let own_uid = json!({"metadata": {"annotations": {"althing.dev/uid": uid(&without_volumes, key).await?}}});
+    without_volumes.patch(key, &own_uid).await?;
     create(&during_upload, &with_upload).await?;
     refuses_to_start(&with_volumes, "node-0-0").await?;
     refuses_to_start(&during_upload, BACKUP_POD).await?;
@@ -154,7 +175,20 @@ pub(crate) async fn copies_leave_the_original_and_its_bucket_unchanged(case: Cas
     let restored = ledger(&with_volumes, 1);
     restored.advance(CONVERGENCE).await?;
     restored.holds(&[saved], CONVERGENCE).await?;
+    ensure!(
+        admin_key(&with_volumes).await? == current,
+        "the copy has kept the revoked key"
+    );
+    with_volumes
+        .condition("althing.dev/v1alpha1/Consortium", "trade", "KeysBackedUp", CONVERGENCE)
+        .await?;
     operator.stop().await
+}
+
+/// Returns the hash of the key of agency-a's administrators.
+async fn admin_key(case: &Case) -> anyhow::Result<Value> {
+    let mut agency = case.get("agency/agency-a").await?.context("the Agency")?;
+    Ok(agency["status"]["access"]["keys"]["admin/agency-a"].take())
 }
 
 /// The copy has no checkpoint file and an empty volume, so its pod would start the group again at block 0.
@@ -183,6 +217,20 @@ pub(crate) async fn copy_from_before_the_first_block_starts_no_group(case: Case)
     Reader::of(&copy)?.types(&restore).await?;
     recovery_from_block_0(&copy).await?;
     has_checkpoint(&copy).await?;
+    let deletion = copy.kubectl(&["delete", RECORD]).await;
+    ensure!(format!("{deletion:?}").contains("records a restore"), "{deletion:?}");
+
+    // A record from elsewhere does not turn the original into a copy.
+    create(&case, &[bare(copy.get(RECORD).await?.context(RECORD)?)]).await?;
+    case.eventually("the original to have an open restore", CONVERGENCE, || async {
+        let status = case.get("consortium/trade").await?.unwrap_or_default()["status"].to_string();
+        ensure!(
+            status.contains("complete-restore") && !status.contains(COPY),
+            "{status}"
+        );
+        Ok(())
+    })
+    .await?;
     operator.stop().await
 }
 

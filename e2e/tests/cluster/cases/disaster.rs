@@ -397,6 +397,8 @@ async fn waits_for_the_restore(home: &Case) -> anyhow::Result<()> {
         Ok(())
     })
     .await?;
+    let doctor = Reader::of(home)?.types("! kubectl althing doctor -n trade").await?;
+    ensure!(doctor.contains("--original-stopped"), "{doctor}");
     let kept = home
         .kubectl(&[
             "get",

@@ -43,8 +43,8 @@ pub enum FileError {
     Refused(String),
     /// The group has the given ids in common with the group from which the snapshot was exported.
     #[error(
-        "it was exported from a group that also has {0}, so a transaction that is signed for one group would be valid in the other. \
-         For a staging ledger, declare a new Group with other ids (docs/guides/drills.md#make-a-staging-ledger). To move a ledger, \
+        "it was exported from a group that also has {0}, so a transaction that is signed for one ledger could be valid in another. \
+         For a staging ledger, start again in an empty namespace, with another chainId and evmChainId (docs/guides/drills.md#make-a-staging-ledger). To move a ledger, \
          first stop the old group for good at every agency, and then run `state load` with --original-stopped"
     )]
     SameIds(String),
@@ -201,13 +201,20 @@ impl<R: ReadAt> Reader<R> {
     /// Checks that no transaction is valid both in the group with this `genesis` and in the group from which the snapshot was
     /// exported. A snapshot of another chain records no source, and passes.
     ///
+    /// An equal `chainId` passes only if `has_source` confirms that this consortium has the source, given by its id. The groups of
+    /// another consortium could share their ids with any other group of the source's consortium.
+    ///
     /// This is no rule of execution, because a ledger that has moved may keep its ids. Whoever loads a snapshot calls it, unless a
     /// person has declared that the source has stopped.
     ///
     /// # Errors
     ///
     /// Fails with [`FileError::SameIds`], or if a chunk cannot be read.
-    pub fn check_ids(&self, genesis: &Genesis) -> Result<(), FileError> {
+    pub fn check_ids(
+        &self,
+        genesis: &Genesis,
+        has_source: impl FnOnce(althing_types::GroupId) -> bool,
+    ) -> Result<(), FileError> {
         let own = ChainIds::of(genesis);
         let Some(source) = self.source_ids(&Entry::Source(own).key())? else {
             return Ok(());
@@ -218,6 +225,8 @@ impl<R: ReadAt> Reader<R> {
         }
         if (source.chain, source.group) == (own.chain, own.group) {
             shared.push(format!("the chainId {} with the groupId {}", own.chain, own.group));
+        } else if source.chain == own.chain && !has_source(source.group) {
+            shared.push(format!("the chainId {}", own.chain));
         }
         if shared.is_empty() {
             return Ok(());

@@ -20,8 +20,8 @@ use crate::plan::Observed;
 use crate::recovery::digest;
 
 /// Tells a user how to complete an open restore.
-pub const HOW_TO_COMPLETE: &str = "the restored backup may lack keys, so no missing key is generated. Restore the newest backup, and \
-     then run `kubectl althing namespace complete-restore` (docs/guides/disaster-recovery.md#complete-a-restore)";
+pub const HOW_TO_COMPLETE: &str = "the restored backup may lack keys, so no missing key is generated. If no newer backup \
+     exists, run `kubectl althing namespace complete-restore` (docs/guides/disaster-recovery.md#complete-a-restore)";
 
 /// Tells a user why nothing happens in a copied namespace, and what to do.
 pub const THIS_IS_A_COPY: &str = "this is a copy of another namespace, so nothing starts, signs or writes backups here. For a drill, \

@@ -224,7 +224,7 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
             "spec.backup.target holds the backup {name}, and the namespace lacks its Secret {BACKUP_SECRET}, so no key is \
              generated. If the backup is of a namespace that still runs, in any cluster, choose another prefix: a second copy would \
              fork its ledgers. Otherwise stop the old nodes for good, and run {restore} --origin ORIGIN --original-stopped \
-             OLD-NAMESPACE, with the origin from your own notes (docs/guides/disaster-recovery.md)"
+             OLD-NAMESPACE --recover, with the origin from your own notes (docs/guides/disaster-recovery.md)"
         ))),
     })
 }

@@ -234,12 +234,18 @@ fn group_must_differ_from_the_source_in_the_ids_of_both_transaction_formats() {
         };
         let loading = Loading::of(&[Entry::Options(Options::of(&genesis(&[]))), Entry::Source(source)]);
         let reader = Reader::open(&loading.file[..], loading.hash).unwrap();
-        let checked = reader.check_ids(&loading.genesis).map_err(|error| error.to_string());
+        let checked = reader
+            .check_ids(&loading.genesis, |id| id.get() == own.group.get() + 1)
+            .map_err(|error| error.to_string());
         // A ledger that moves keeps its ids, so the group itself accepts every source.
         loading.finish();
         checked
     };
     assert_eq!([check(1, 1, 0), check(1, 0, 1)], [Ok(()), Ok(())]);
+    assert!(
+        check(1, 0, 2).unwrap_err().contains("also has the chainId"),
+        "the source is of another consortium"
+    );
     let same_evm = check(0, 1, 1).unwrap_err();
     assert!(
         same_evm.contains("evmChainId") && !same_evm.contains("groupId"),

@@ -269,6 +269,16 @@ impl StatusContext<'_> {
         if let Some(account) = self.outcomes.accounts.get(name) {
             details.governance_account = Some(*account);
         }
+        if access.is_none() {
+            let nodes = self
+                .ctx
+                .manifests
+                .nodes
+                .iter()
+                .filter(|(_, it)| it.spec.agency == name.as_str());
+            let groups = nodes.flat_map(|(node, _)| self.outcomes.groups_of(self.ctx, node));
+            details.groups = Vec::from_iter(groups.collect::<std::collections::BTreeSet<_>>());
+        }
         let next_ca = self.ctx.next_agency_ca(name);
         details.next_ca_key = next_ca.and_then(|it| Some(it.as_agency_ca()?.1.into()));
         details.unused_ca_key = access.map(|_| self.ctx.unused_ca_number(name).into());

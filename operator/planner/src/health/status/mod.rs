@@ -485,7 +485,7 @@ pub struct StatusDetails {
     /// A Group's governance changes: those open on the chain, and those declared but not open.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<Change>,
-    /// The groups in which a Node takes part.
+    /// The groups in which a Node takes part, or any node of an external Agency.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<GroupName>,
     /// The identifier of the disruption rule that blocks a Node's restart or eviction.

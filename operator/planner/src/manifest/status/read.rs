@@ -42,6 +42,7 @@ impl From<&AgencyStatus> for StatusDetails {
             governance_account: parsed(status.governance_account.as_ref()),
             certificate: status.certificate.clone(),
             node_sequences: status.node_sequences.clone(),
+            groups: group_names(&status.groups),
             keys: status.keys.clone(),
             client_authority: status.client_authority.clone(),
             access: status.access.clone(),
@@ -96,11 +97,7 @@ impl From<&NodeStatus> for StatusDetails {
         Self {
             node_id: parsed(status.node_id.as_ref()),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
-            groups: status
-                .groups
-                .iter()
-                .filter_map(|name| GroupName::new(name.as_str()).ok())
-                .collect(),
+            groups: group_names(&status.groups),
             address: status.address.clone(),
             source: status.source,
             store: status.store,
@@ -197,6 +194,13 @@ fn variant<'a, T: Deserialize<'a>>(text: &'a str) -> Option<T> {
 
 fn parsed<T: FromStr>(text: Option<&String>) -> Option<T> {
     text?.parse().ok()
+}
+
+fn group_names(names: &[String]) -> Vec<GroupName> {
+    names
+        .iter()
+        .filter_map(|name| GroupName::new(name.as_str()).ok())
+        .collect()
 }
 
 fn time(time: Option<&Time>) -> Option<jiff::Timestamp> {

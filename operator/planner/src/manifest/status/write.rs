@@ -70,6 +70,7 @@ impl From<&StatusDetails> for AgencyStatus {
             csr_fingerprint: details.csr_fingerprint.clone(),
             certificate: pem(details.certificate.as_ref()),
             node_sequences: details.node_sequences.clone(),
+            groups: group_names(details),
             keys: details.keys.clone(),
             client_authority: pem(details.client_authority.as_ref()),
             access: details.access.clone(),
@@ -127,12 +128,7 @@ impl From<&StatusDetails> for NodeStatus {
     fn from(details: &StatusDetails) -> Self {
         Self {
             node_id: details.node_id.map(|id| id.to_string()),
-            groups: details
-                .groups
-                .iter()
-                .take(GROUPS_MAX)
-                .map(ToString::to_string)
-                .collect(),
+            groups: group_names(details),
             certificate_not_after: not_after(details),
             address: details.address.clone(),
             source: details.source,
@@ -210,6 +206,15 @@ const fn truth(truth: ConditionStatus) -> &'static str {
 /// Truncates `time` to whole seconds, the precision of Kubernetes timestamps.
 fn seconds(time: Timestamp) -> Timestamp {
     Timestamp::from_second(time.as_second()).unwrap_or(time)
+}
+
+fn group_names(details: &StatusDetails) -> Vec<String> {
+    details
+        .groups
+        .iter()
+        .take(GROUPS_MAX)
+        .map(ToString::to_string)
+        .collect()
 }
 
 fn not_after(details: &StatusDetails) -> Option<Time> {

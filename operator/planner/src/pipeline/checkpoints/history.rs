@@ -59,7 +59,8 @@ impl History {
         match self {
             Self::Presumed => Some(
                 "the group may have had blocks before the restore, so it does not start at block 0 by itself. Only if no member and no \
-                 backup has a block, run `kubectl althing namespace start-group` (docs/guides/disaster-recovery.md)"
+                 backup has a block, run `kubectl althing namespace start-group` for a new group, or `namespace restore` with \
+                 --start-empty for one that existed (docs/guides/disaster-recovery.md)"
                     .to_owned(),
             ),
             Self::Denied => Some(
