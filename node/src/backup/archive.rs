@@ -11,7 +11,7 @@
 //! Each object is compressed and then encrypted. Its name is authenticated too, so that one object cannot be
 //! substituted for another.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use althing_types::{B256, GroupId};
 use anyhow::{Context, ensure};
 use futures::{StreamExt, TryStreamExt};
 use object_store::path::Path;
-use object_store::{ObjectStore, ObjectStoreExt};
+use object_store::{ObjectMeta, ObjectStore, ObjectStoreExt, PutMode};
 use serde::{Deserialize, Serialize};
 use tokio::runtime::Runtime;
 use tokio_util::sync::CancellationToken;
@@ -37,7 +37,7 @@ use super::target::{self, OBJECT_BYTES_MAX};
 /// The minimum length of the backup encryption secret. The key is derived by plain hashing, so a memorable password
 /// could be guessed.
 const KEY_BYTES_MIN: usize = 32;
-/// The maximum number of parts that are listed for one series.
+/// The maximum number of increments, or of unneeded parts, that are listed for one series.
 const LISTED_MAX: usize = 2_000_000;
 /// The number of consecutive increments whose indexes share a folder.
 const FOLDER_SIZE: u64 = 256;
@@ -159,6 +159,8 @@ type Paths = futures::stream::BoxStream<'static, object_store::Result<Path>>;
 /// async runtime.
 pub(crate) struct Archive {
     store: Box<dyn ObjectStore>,
+    /// Whether the target is asked to refuse an upload under a name that exists.
+    put_mode: PutMode,
     cipher: Cipher,
     /// The path of this ledger's backups within the backup storage.
     folder: String,
@@ -202,6 +204,8 @@ impl Archive {
             .to_ascii_lowercase();
         Ok(Self {
             store: target::connect(config, &location.base).with_context(|| format!("the target {}", config.target))?,
+            // In a folder, `Create` needs hard links, which some file systems lack.
+            put_mode: config.provider().map_or(PutMode::Overwrite, |_| PutMode::Create),
             cipher: Cipher::new(&*location.suite, &location.suite.hash_fn()(&material).0)?,
             folder: format!("{node}/group{group}-{:.16}", alloy_primitives::hex::encode(genesis)),
             target: config.target.trim_end_matches('/').to_owned(),
@@ -325,7 +329,24 @@ impl Archive {
             self.shown(object)
         );
         let bytes = sealed.len() as u64;
-        self.wait(self.store.put(&self.path(&stored_name(object, attempt)), sealed.into()))?;
+        let stored = stored_name(object, attempt);
+        let path = self.path(&stored);
+        let is_new = self.wait(async {
+            match self
+                .store
+                .put_opts(&path, sealed.into(), self.put_mode.clone().into())
+                .await
+            {
+                Err(object_store::Error::AlreadyExists { .. } | object_store::Error::Precondition { .. }) => Ok(false),
+                result => result.map(|_| true),
+            }
+        })?;
+        // The library repeats an upload whose answer was lost, and then meets its own object.
+        ensure!(
+            is_new || self.get(object, attempt)? == plain,
+            "{} exists with other content; if this recurs, make sure that no copy of this node writes to the same target",
+            self.shown(&stored)
+        );
         Ok(bytes)
     }
 
@@ -400,18 +421,38 @@ impl Archive {
         Ok(index)
     }
 
+    /// Reads an index. Returns `None` if it is missing, damaged or encrypted with another key.
+    pub(super) fn usable_index(&self, name: Name) -> anyhow::Result<Option<Index>> {
+        match self.index(name) {
+            Err(error) if error.is::<Unusable>() => Ok(None),
+            index => index.map(Some),
+        }
+    }
+
+    /// Lists the indexes of a series' increments, including superseded ones, by number.
+    pub(super) fn increments(&self, series: u64) -> anyhow::Result<BTreeMap<u64, ObjectMeta>> {
+        let objects = self.store.list(Some(&self.path(&increments_folder(series))));
+        let numbered = objects.take(LISTED_MAX).try_filter_map(|object| {
+            let is_named = |&number: &u64| object.location == self.path(&Name { series, number }.index());
+            let number = number_of(&object.location).filter(is_named);
+            std::future::ready(Ok(number.map(|number| (number, object))))
+        });
+        self.wait(numbered.try_collect())
+    }
+
     pub(crate) fn part(&self, index: &Index, part: u64) -> anyhow::Result<Vec<u8>> {
         self.get(&index.name.part(part), index.attempt)
     }
 
     /// Returns whether the target still has every data object (part) of these backups of one series.
-    pub(crate) fn has_parts<'a>(
-        &self,
-        series: u64,
-        mut indexes: impl Iterator<Item = &'a Index>,
-    ) -> anyhow::Result<bool> {
-        let found: HashSet<Path> = self.wait(self.all_in(&parts_folder(series)).take(LISTED_MAX).try_collect())?;
-        Ok(indexes.all(|index| {
+    pub(crate) fn has_parts<'a>(&self, series: u64, indexes: impl Iterator<Item = &'a Index>) -> anyhow::Result<bool> {
+        let indexes: Vec<_> = indexes.collect();
+        let needed = indexes.iter().map(|it| usize::try_from(it.parts).unwrap_or(usize::MAX));
+        let listed = self
+            .all_in(&parts_folder(series))
+            .take(needed.fold(LISTED_MAX, usize::saturating_add));
+        let found: HashSet<Path> = self.wait(listed.try_collect())?;
+        Ok(indexes.iter().all(|index| {
             let mut names = (0..index.parts).map(|part| stored_name(&index.name.part(part), index.attempt));
             names.all(|name| found.contains(&self.path(&name)))
         }))
@@ -463,6 +504,7 @@ impl Archive {
     pub(super) fn in_memory(suite: &dyn Suite) -> anyhow::Result<Self> {
         Ok(Self {
             store: Box::new(object_store::memory::InMemory::new()),
+            put_mode: PutMode::Create,
             cipher: Cipher::with_first_nonce(suite, &[1; 32], 0),
             folder: "ledger".to_owned(),
             target: "memory".to_owned(),
@@ -538,6 +580,7 @@ mod tests {
     fn empty() -> Archive {
         Archive {
             store: Box::new(object_store::memory::InMemory::new()),
+            put_mode: PutMode::Create,
             cipher: Cipher::new(&althing_crypto::StandardSuite, &[1; 32]).unwrap(),
             folder: "ledger".to_owned(),
             target: "memory".to_owned(),
@@ -565,6 +608,17 @@ mod tests {
 
         archive.delete_series(2).unwrap();
         assert_eq!(archive.list().unwrap().count(), 2);
+    }
+
+    #[test]
+    fn upload_may_be_repeated_but_replaces_nothing() {
+        let archive = empty();
+        for _ in 0..2 {
+            archive.put("index", B256::ZERO, b"first").unwrap();
+        }
+        let error = archive.put("index", B256::ZERO, b"second").unwrap_err().to_string();
+        assert!(error.contains("exists with other content"), "{error}");
+        assert_eq!(archive.get("index", B256::ZERO).unwrap(), b"first");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //!
 //! A *series* is a full backup followed by incremental backups that add newer blocks. Each backup consists of *parts*
 //! with the data, and an *index* that describes them. A small increment has its blocks inside its index, and later
-//! increments supersede it (`merge`).
+//! increments supersede it (`merge`). A series that has lost an object gets no more increments (`check`).
 //!
 //! ```text
 //! schedule ─▶ take ─▶ archive (compressed, sealed) ─▶ target: a folder or a bucket
@@ -15,6 +15,7 @@
 //! order to succeed.
 
 pub(crate) mod archive;
+mod check;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
 pub(crate) mod genesis_snapshot;

@@ -10,16 +10,17 @@ use std::{fs, io};
 
 use althing_ledger::{Head, Ledger, PruningGuard};
 use althing_replica::folder::RESTORING;
-use althing_types::backup::{BackupStatus, GoodBackup, Unsaved};
+use althing_types::backup::{BackupConfig, BackupStatus, GoodBackup, Unsaved};
 use anyhow::{Context, bail, ensure};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, warn};
 
-use super::archive::{Archive, Location};
+use super::archive::{Archive, Location, Name};
+use super::check::{Checker, Finding};
 use super::lock;
-use super::take::{Backup, MissingBlock, Saved};
+use super::take::{Backup, Extension, MissingBlock, Saved};
 use crate::os::clock::{Clock, unix_seconds};
 use crate::os::durable;
 use crate::os::one_line::one_line;
@@ -39,6 +40,9 @@ const RETRY: Duration = Duration::from_secs(15);
 /// A failed full backup is retried after this multiple of its duration, or after [`CHECK_INTERVAL`] if that is shorter.
 /// It may keep failing just before its end.
 const FULL_RETRY_FACTOR: u32 = 10;
+/// A full backup may catch up with the blocks that arrived meanwhile for this multiple of the time that the rest took.
+/// Those blocks are uploaded to two series, so on a slow target it would never end.
+const CATCH_UP_FACTOR: u32 = 4;
 /// How often the target is checked, empty blocks are saved and old series are deleted, even if the ledger is idle.
 const CHECK_INTERVAL: Duration = Duration::from_hours(1);
 /// For how long failing backups keep the unsaved blocks from being pruned. An outage must not fill the node's disk.
@@ -62,6 +66,9 @@ struct Record {
     /// The number of transactions in all blocks up to that of `status.last_good`.
     transactions: u64,
     status: BackupStatus,
+    /// The height of the last good backup, while the target no longer has it. A restore must still notice the loss.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    lost_height: Option<u64>,
     /// Whether old backups could not be deleted after the last successful one. Each start finds this out anew.
     #[serde(skip)]
     has_cleanup_failed: bool,
@@ -75,6 +82,7 @@ impl Record {
             place,
             since,
             transactions: found.as_ref().map_or(0, |it| it.transactions),
+            lost_height: found.as_ref().and_then(|it| it.lost_height),
             status: found.map(|it| it.status).unwrap_or_default(),
             has_cleanup_failed: false,
         }
@@ -109,11 +117,13 @@ pub(crate) struct Schedule {
 
 impl Schedule {
     /// Starts the backup thread of the group whose data is in `folder`. No backup is written while `may_be_forged`
-    /// returns true, that is, while the trusted checkpoint has not confirmed the ledger.
+    /// returns true, that is, while the trusted checkpoint has not confirmed the ledger. `protection` comes from
+    /// [`protect_unsaved`].
     pub(crate) fn start(
         location: Location,
         ledger: Ledger,
         folder: PathBuf,
+        protection: Option<PruningGuard>,
         may_be_forged: impl Fn() -> bool + Send + 'static,
     ) -> io::Result<Self> {
         let place = location.config.place().map(str::to_owned);
@@ -126,7 +136,9 @@ impl Schedule {
             due: now,
             check_due: now,
             saved: None,
-            protection: None,
+            protection: Protection::new(protection),
+            checker: Checker::default(),
+            broken: None,
             full_failure: None,
             may_delete: true,
             location,
@@ -193,6 +205,45 @@ struct FullFailure {
     retry_at: Instant,
 }
 
+/// Keeps the blocks after the last backup from being pruned. A gap would force an early full backup, which displaces
+/// an older series.
+struct Protection<Guard = PruningGuard> {
+    guard: Option<Guard>,
+    /// The time of the first failure after that backup, or after the start.
+    failing_since: Option<Instant>,
+}
+
+impl<Guard> Protection<Guard> {
+    const fn new(guard: Option<Guard>) -> Self {
+        Self {
+            guard,
+            failing_since: None,
+        }
+    }
+
+    /// Ends the protection if backups have been failing for [`PROTECTION_TIME`].
+    fn note_failure(&mut self, now: Instant) {
+        if now - *self.failing_since.get_or_insert(now) > PROTECTION_TIME {
+            self.guard = None;
+        }
+    }
+}
+
+/// Limits the time for which a full backup follows the increments of the previous series.
+struct CatchUp {
+    began: Instant,
+    interval: Duration,
+    deadline: Option<Instant>,
+}
+
+impl CatchUp {
+    /// Returns whether the time is up. It starts to run at the first call with `is_catching_up`.
+    fn is_over(&mut self, is_catching_up: bool, now: Instant) -> bool {
+        let allowed = (now - self.began).max(self.interval) * CATCH_UP_FACTOR;
+        is_catching_up && now > *self.deadline.get_or_insert(now + allowed)
+    }
+}
+
 struct Worker {
     location: Location,
     ledger: Ledger,
@@ -209,9 +260,10 @@ struct Worker {
     check_due: Instant,
     /// The last successful backup of this thread.
     saved: Option<Saved>,
-    /// Keeps the blocks after that backup from being pruned, with the time of the backup. A gap would force an early
-    /// full backup, which displaces an older series.
-    protection: Option<(PruningGuard, Instant)>,
+    protection: Protection,
+    checker: Checker,
+    /// The number of the series that the last check has found damaged.
+    broken: Option<u64>,
     full_failure: Option<FullFailure>,
     /// False from a refused deletion until the next check, so that a write-once bucket is not asked at every backup.
     may_delete: bool,
@@ -257,7 +309,7 @@ impl Worker {
             } else {
                 self.due = Instant::now() + retry.min(self.interval());
                 retry = (retry * 2).min(self.interval());
-                self.protection.take_if(|(_, since)| since.elapsed() > PROTECTION_TIME);
+                self.protection.note_failure(Instant::now());
             }
             self.conclude(outcome);
             let _ = fs::remove_file(&begun);
@@ -328,10 +380,16 @@ impl Worker {
                 .ok()
                 .and_then(|it| it[..].try_into().ok()),
         };
+        let is_check_due = occasion != Occasion::Schedule || Instant::now() >= self.check_due;
+        let mut superseded = Vec::new();
         let is_full_due = if occasion == Occasion::RequestForFull {
             backup.require_replaceable()?;
             true
         } else {
+            // A damaged series is checked again each time, because the missing object may have been put back.
+            if occasion != Occasion::Stop && (is_check_due || self.broken.is_some()) {
+                superseded = self.check(&backup)?;
+            }
             // New blocks are saved incrementally even if a full backup is due, since that may take hours or run out of
             // space.
             let saved = self.extend(&backup)?;
@@ -342,10 +400,10 @@ impl Worker {
         }
         self.full_failure = None;
         // This does not only follow a full backup, because the last deletion may have been interrupted.
-        let is_check_due = is_full_due || occasion != Occasion::Schedule || Instant::now() >= self.check_due;
-        if is_check_due && !self.ending.is_cancelled() {
+        if (is_check_due || is_full_due) && !self.ending.is_cancelled() {
             self.check_due = Instant::now() + CHECK_INTERVAL;
             self.may_delete = true;
+            self.delete_superseded(&backup, &superseded);
             self.delete_old_series(&backup);
         }
         Ok(())
@@ -360,20 +418,62 @@ impl Worker {
         Ok(())
     }
 
-    /// Saves the new blocks in an increment. Returns `None` if that needs a full backup.
-    fn extend(&mut self, backup: &Backup) -> anyhow::Result<Option<Saved>> {
-        let Some(saved) = backup.extend(now_ms())? else {
-            return Ok(None);
-        };
-        self.note_saved(saved.clone());
-        // Superseded increments that cannot be deleted are removed with their series.
-        if self.may_delete && !saved.superseded.is_empty() {
-            self.may_delete = backup.archive.delete_indexes(&saved.superseded).is_ok();
+    /// Finds out whether the newest series is damaged. Returns its superseded increments that the target still has.
+    fn check(&mut self, backup: &Backup) -> anyhow::Result<Vec<Name>> {
+        let mut checker = std::mem::take(&mut self.checker);
+        let finding = checker.check(&backup.archive, &mut || self.extend_if_due(backup).map(drop));
+        self.checker = checker;
+        match finding? {
+            Finding::Whole(superseded) => {
+                self.broken = None;
+                Ok(superseded)
+            }
+            Finding::Broken(series) => {
+                self.broken = Some(series);
+                Ok(Vec::new())
+            }
         }
-        Ok(Some(saved))
     }
 
-    /// Writes a full backup, and meanwhile keeps adding new blocks to the previous series.
+    /// Saves the new blocks in an increment. Returns `None` if that needs a full backup.
+    fn extend(&mut self, backup: &Backup) -> anyhow::Result<Option<Saved>> {
+        match backup.extend(now_ms(), self.broken)? {
+            Extension::Saved(saved) => {
+                self.note_saved(saved.clone());
+                self.delete_superseded(backup, &saved.superseded);
+                return Ok(Some(saved));
+            }
+            Extension::NeedsFull => {}
+            Extension::NoSeries => self.note_lost(),
+        }
+        Ok(None)
+    }
+
+    /// Saves the new blocks during a long task, if their time has come. Fails if the task must end.
+    fn extend_if_due(&mut self, backup: &Backup) -> anyhow::Result<Option<Saved>> {
+        ensure!(!self.ending.is_cancelled(), "the group was stopped during a backup");
+        if Instant::now() < self.due {
+            return Ok(None);
+        }
+        self.due = Instant::now() + self.interval();
+        if self.is_idle() {
+            self.rest();
+            return Ok(None);
+        }
+        self.require_confirmed()?;
+        // The series may be damaged. If the target has failed instead, the task's next request reports that.
+        Ok(self.extend(backup).unwrap_or_default())
+    }
+
+    /// Tries to delete superseded increments. Those that remain are found again by the next check.
+    fn delete_superseded(&mut self, backup: &Backup, superseded: &[Name]) {
+        if self.may_delete && !superseded.is_empty() {
+            self.may_delete = backup.archive.delete_indexes(superseded).is_ok();
+        }
+    }
+
+    /// Writes a full backup, and meanwhile keeps adding new blocks to the previous series. If it cannot catch up with
+    /// them, it fails, unless an administrator has asked for it: then the new blocks wait until it is complete.
     fn full(&mut self, backup: &Backup, occasion: Occasion) -> anyhow::Result<()> {
         if let Some(failure) = &self.full_failure
             && occasion == Occasion::Schedule
@@ -382,22 +482,21 @@ impl Worker {
             bail!(failure.why.clone());
         }
         let began = Instant::now();
-        let outcome = backup.full(now_ms(), &mut || {
+        let mut catch_up = CatchUp {
+            began,
+            interval: self.interval(),
+            deadline: None,
+        };
+        let outcome = backup.full(now_ms(), &mut |is_catching_up| {
+            if self.ending.is_cancelled() || !catch_up.is_over(is_catching_up, Instant::now()) {
+                return self.extend_if_due(backup);
+            }
             ensure!(
-                !self.ending.is_cancelled(),
-                "the group was stopped during a full backup"
+                occasion == Occasion::RequestForFull || self.saved.is_none(),
+                "the full backup cannot catch up with the new blocks, which are still saved in increments; use a faster target, or \
+                 run `backup now --full`, which makes the new blocks wait if it must (docs/guides/backup.md)"
             );
-            if Instant::now() < self.due {
-                return Ok(None);
-            }
-            self.due = Instant::now() + self.interval();
-            if self.is_idle() {
-                self.rest();
-                return Ok(None);
-            }
-            self.require_confirmed()?;
-            // The previous series may be damaged. If the target has failed instead, the next part reports that.
-            Ok(self.extend(backup).unwrap_or_default())
+            Ok(None)
         });
         if let Err(error) = &outcome {
             self.full_failure = Some(FullFailure {
@@ -429,14 +528,35 @@ impl Worker {
     fn note_saved(&mut self, saved: Saved) {
         let height = saved.head.height;
         let taken_at = saved.taken_ms / 1_000;
-        self.protection = Some((self.ledger.protect_from_pruning(height + 1), Instant::now()));
+        self.protection = Protection::new(Some(self.ledger.protect_from_pruning(height + 1)));
         self.update(|record| {
             record.since = taken_at;
             record.transactions = saved.head.transactions_total;
             record.status.last_good = Some(GoodBackup { taken_at, height });
             record.status.missing_height = None;
+            record.lost_height = None;
         });
         self.saved = Some(saved);
+    }
+
+    /// Records that the target has no series that can be restored, so that the whole ledger is unsaved.
+    fn note_lost(&mut self) {
+        self.saved = None;
+        self.protection.guard = None;
+        let Some(GoodBackup { height, .. }) = self.record.lock().status.last_good else {
+            return;
+        };
+        warn!(
+            "the backups of group {} up to block {height} are missing or damaged, so a new full backup is written",
+            self.location.group
+        );
+        let first = self.ledger.header(self.ledger.oldest().header.max(1)).ok().flatten();
+        self.update(|record| {
+            record.since = first.map_or(record.since, |it| record.since.min(it.section.unix_ms / 1_000));
+            record.transactions = 0;
+            record.status.last_good = None;
+            record.lost_height = Some(height);
+        });
     }
 
     /// Records whether an attempt has failed.
@@ -476,9 +596,15 @@ fn now_ms() -> u64 {
 
 /// Returns the height of the last backup that this node wrote to the currently configured backup location, according to
 /// its local status file, or `None` if the file records none.
-pub(crate) fn last_written(folder: &Path, config: &althing_types::backup::BackupConfig) -> Option<u64> {
+pub(crate) fn last_written(folder: &Path, config: &BackupConfig) -> Option<u64> {
     let record = read_record(folder).filter(|it| it.place == config.place())?;
-    Some(record.status.last_good?.height)
+    record.status.last_good.map(|it| it.height).or(record.lost_height)
+}
+
+/// Keeps the blocks after the last recorded backup from being pruned, for a group that is about to start.
+pub(crate) fn protect_unsaved(config: &BackupConfig, ledger: &Ledger, folder: &Path) -> Option<PruningGuard> {
+    let record = read_record(folder).filter(|it| config.is_set() && it.place == config.place())?;
+    Some(ledger.protect_from_pruning(record.status.last_good?.height.saturating_add(1)))
 }
 
 fn read_record(folder: &Path) -> Option<Record> {
@@ -538,6 +664,43 @@ mod tests {
         assert!(record.unsaved(8, 9, 161, 30).unwrap().is_late);
         record.status.missing_height = Some(20);
         assert_eq!(record.unsaved(8, 9, 161, 30), None, "the target is ahead");
+    }
+
+    #[test]
+    fn protection_lasts_an_hour_from_the_first_failure() {
+        let mut protection = Protection::new(Some(()));
+        let first = Instant::now() + Duration::from_hours(24);
+        for (minutes, is_kept) in [(0, true), (59, true), (61, false)] {
+            protection.note_failure(first + Duration::from_mins(minutes));
+            assert_eq!(protection.guard.is_some(), is_kept, "{minutes}");
+        }
+    }
+
+    /// Simulates a full backup of 1 GB under a load of 500 kB/s, and returns whether it catches up in time.
+    fn catches_up(target_kb_per_second: u64) -> bool {
+        const LOAD: u64 = 500;
+        const LEDGER: u64 = 1_000_000;
+        let began = Instant::now();
+        let mut catch_up = CatchUp {
+            began,
+            interval: Duration::from_secs(30),
+            deadline: None,
+        };
+        for second in 0..100_000 {
+            let written = second * (target_kb_per_second - LOAD);
+            if written >= LEDGER + second * LOAD {
+                return true;
+            }
+            if catch_up.is_over(written > LEDGER, began + Duration::from_secs(second)) {
+                return false;
+            }
+        }
+        panic!("the backup does not end");
+    }
+
+    #[test]
+    fn full_backup_ends_under_a_steady_load() {
+        assert_eq!([800, 1_000, 1_150, 50_000].map(catches_up), [false, false, true, true]);
     }
 
     #[test]

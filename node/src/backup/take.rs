@@ -116,9 +116,19 @@ pub(super) struct Saved {
     pub(super) superseded: Vec<Name>,
 }
 
+/// The result of an attempt to add the ledger's new blocks to the newest series.
+pub(super) enum Extension {
+    Saved(Saved),
+    /// The series can be restored, but only a full backup can save the later blocks.
+    NeedsFull,
+    /// The target has no series, or the newest one is damaged.
+    NoSeries,
+}
+
 /// A function that a full backup calls between its parts, so that the previous series can receive new blocks meanwhile.
-/// It returns what it has saved, if anything. An error aborts the full backup.
-pub(super) type Meanwhile<'a> = &'a mut dyn FnMut() -> anyhow::Result<Option<Saved>>;
+/// Its argument says whether the full backup is *catching up*, that is, has only such blocks left to write. It returns
+/// what it has saved, if anything. An error aborts the full backup.
+pub(super) type Meanwhile<'a> = &'a mut dyn FnMut(bool) -> anyhow::Result<Option<Saved>>;
 
 /// The inputs for writing backups of a ledger.
 pub(super) struct Backup {
@@ -130,21 +140,26 @@ pub(super) struct Backup {
 }
 
 impl Backup {
-    /// Adds the ledger's new blocks, if it has any, to the newest series. Returns `None` if only a full backup can save
-    /// them.
-    pub(super) fn extend(&self, now_ms: u64) -> anyhow::Result<Option<Saved>> {
+    /// Adds the ledger's new blocks, if it has any, to the newest series. `broken` is the number of a series that is
+    /// known to be damaged.
+    pub(super) fn extend(&self, now_ms: u64, broken: Option<u64>) -> anyhow::Result<Extension> {
         let newest = match self.newest() {
             Err(error) if error.is::<Unusable>() => bail!(
                 "{error}; put the key back that encrypted the backups, or start a new series of backups with `backup now --full`"
             ),
             newest => newest?,
         };
-        let Some(newest) = newest else { return Ok(None) };
+        let Some(newest) = newest else {
+            return Ok(Extension::NoSeries);
+        };
         let _guard = self.ledger.protect_from_pruning(newest.height + 1);
         let head = self.ledger.head();
         let next = self.require_newest_block(&newest, &head)?;
-        if next == Next::Full || !self.has_its_full_backup(&newest)? {
-            return Ok(None);
+        if broken == Some(newest.name.series) || !self.has_its_full_backup(&newest)? {
+            return Ok(Extension::NoSeries);
+        }
+        if next == Next::Full {
+            return Ok(Extension::NeedsFull);
         }
         // An archive node can restore only a backup that begins at block 1.
         let has_gained_old_blocks = newest.first.is_some() && first_block(&self.ledger).is_none();
@@ -159,9 +174,11 @@ impl Backup {
             superseded: Vec::new(),
         };
         if next == Next::Nothing {
-            return Ok(Some(saved));
+            return Ok(Extension::Saved(saved));
         }
-        self.increment(newest, saved)
+        Ok(self
+            .increment(newest, saved)?
+            .map_or(Extension::NoSeries, Extension::Saved))
     }
 
     /// Fails if a full backup would displace blocks that the ledger lacks. An unusable newest backup is no obstacle,
@@ -210,15 +227,8 @@ impl Backup {
     /// incomplete listing once caused the series number to be reused.
     fn has_its_full_backup(&self, newest: &Index) -> anyhow::Result<bool> {
         let Some(base) = newest.base else { return Ok(true) };
-        let full = self.opened(Name::full(newest.name.series))?;
+        let full = self.archive.usable_index(Name::full(newest.name.series))?;
         Ok(full.is_some_and(|it| it.attempt == base))
-    }
-
-    fn opened(&self, name: Name) -> anyhow::Result<Option<Index>> {
-        match self.archive.index(name) {
-            Err(error) if error.is::<Unusable>() => Ok(None),
-            index => index.map(Some),
-        }
     }
 
     /// Deletes all backup series (each a full backup and its increments) except the newest `keep` readable ones and
@@ -234,7 +244,7 @@ impl Backup {
         while wanted > 0
             && let Some(Name { series, .. }) = remaining.next()
         {
-            match self.opened(Name::full(series)) {
+            match self.archive.usable_index(Name::full(series)) {
                 Err(error) if error.is::<OtherFormat>() => {}
                 full => wanted -= u32::from(full?.is_some()),
             }
@@ -254,7 +264,7 @@ impl Backup {
     /// blocks that the chain has abandoned, which no ledger has any more.
     fn must_keep(&self, last: Name) -> anyhow::Result<bool> {
         let head = self.ledger.head();
-        match self.opened(last) {
+        match self.archive.usable_index(last) {
             Ok(Some(last)) => {
                 Ok(last.height > head.height || self.hash_at(last.height, &head)?.is_some_and(|it| it != last.hash))
             }
@@ -347,7 +357,7 @@ impl Backup {
         // Superseded blocks come from the target, because the ledger may have pruned them.
         let mut previous = newest;
         while supersedes(elements.len(), previous.inline.len()) {
-            let earlier = self.opened(Name {
+            let earlier = self.archive.usable_index(Name {
                 number: previous.after,
                 ..name
             })?;
@@ -360,7 +370,7 @@ impl Backup {
         }
         index.after = previous.name.number;
         index.block_parts.push(previous.height + 1);
-        let saved = self.write(index, end, &mut || Ok(None), |parts| {
+        let saved = self.write(index, end, &mut |_| Ok(None), |parts| {
             if elements.len() < LARGE_BYTES {
                 parts.index.inline = elements;
                 return Ok(());
@@ -406,6 +416,8 @@ impl Backup {
             archive: &self.archive,
             source: &self.source(),
             index,
+            first_end: end.head.height,
+            is_catching_up: false,
             end,
             meanwhile,
             elements: Vec::new(),
@@ -443,6 +455,10 @@ struct Parts<'a> {
     /// The backup's last block. A full backup moves it to whatever the previous series receives meanwhile, because a
     /// restore reads only the newest series.
     end: Saved,
+    /// The height of `end` when the backup began.
+    first_end: u64,
+    /// Whether the blocks up to `first_end` have been added.
+    is_catching_up: bool,
     meanwhile: Meanwhile<'a>,
     /// The encoded elements of the backup's next data object (part).
     elements: Vec<u8>,
@@ -489,6 +505,7 @@ impl Parts<'_> {
             if self.elements.is_empty() {
                 self.index.block_parts.push(height);
             }
+            self.is_catching_up = height > self.first_end;
             self.add(&self.source.block(height)?)?;
             height += 1;
         }
@@ -510,7 +527,7 @@ impl Parts<'_> {
             return Ok(());
         }
         self.flush()?;
-        if let Some(saved) = (self.meanwhile)().map_err(JoinError::Unreadable)? {
+        if let Some(saved) = (self.meanwhile)(self.is_catching_up).map_err(JoinError::Unreadable)? {
             self.end.head = saved.head;
             self.end.taken_ms = saved.taken_ms;
             self.cpu = CpuTimer::start(thread_time);

@@ -174,6 +174,8 @@ impl Supervisor {
         let location = Location::of(group.spec(), self.files.base(), &self.suite);
         Scratch::remove_abandoned(group.spec());
         let checkpoint_file = self.files.checkpoint_path(&self.config, id);
+        // This precedes the start of the group, which prunes.
+        let protection = crate::backup::schedule::protect_unsaved(&location.config, group.ledger(), &self.data(id));
         let _entered = self.runtime.enter();
         let started = Group::start(
             group,
@@ -193,7 +195,13 @@ impl Supervisor {
             }
             let owner = Arc::downgrade(&group);
             let may_be_forged = move || owner.upgrade().is_some_and(|group| group.may_be_forged());
-            let schedule = Schedule::start(location, group.ledger().clone(), self.data(id), may_be_forged);
+            let schedule = Schedule::start(
+                location,
+                group.ledger().clone(),
+                self.data(id),
+                protection,
+                may_be_forged,
+            );
             let schedule = schedule.inspect_err(|_| group.stop());
             group.set_backups(schedule.with_context(|| format!("group {id}: its threads cannot be started"))?);
         }

@@ -154,6 +154,81 @@ fn frequent_backups_are_merged_into_few_objects() {
     reaches(&folder, "restore --height 7", 7);
 }
 
+/// Returns the first object in the target whose path contains `text`.
+fn object(folder: &Folder, text: &str) -> PathBuf {
+    let mut all = objects(folder).into_iter();
+    all.find(|it| it.to_str().unwrap().contains(text)).expect(text)
+}
+
+#[test]
+fn backup_begins_a_new_series_after_damage_in_the_middle() {
+    let folder = backed_up(Folder::new(), None, "keep=9");
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    let mut account = Account::new(&running, 1);
+    for (damaged, is_removed) in [
+        ("index/00000001/00000000/00000001", true),
+        ("parts/00000002/00000001/", true),
+        ("index/00000003/00000000/00000001", false),
+    ] {
+        reaches(&folder, "now", load(&mut account, 10, MANY_WORDS));
+        // No later increment reads the first, because the second is large too.
+        let height = load(&mut account, 10, MANY_WORDS);
+        reaches(&folder, "now", height);
+        reaches(&folder, "now", height);
+        let damaged = object(&folder, damaged);
+        if is_removed {
+            fs::remove_file(damaged).unwrap();
+        } else {
+            fs::write(damaged, "damaged").unwrap();
+        }
+        reaches(&folder, "now", height);
+        reaches(&folder, "verify", height);
+    }
+}
+
+#[test]
+fn backup_status_counts_everything_as_unsaved_once_the_target_is_empty() {
+    let folder = backed_up(Folder::new(), None, "");
+    let running = start(&folder);
+    is_ready(&running);
+    let mut account = Account::new(&running, 1);
+    reaches(&folder, "now --full", load(&mut account, 2, 1));
+    let parts = object(&folder, "/parts/").ancestors().nth(3).unwrap().to_owned();
+    fs::remove_dir_all(parts.with_file_name("index")).unwrap();
+    // A file in the place of this folder fails the new full backup.
+    fs::remove_dir_all(&parts).unwrap();
+    fs::write(&parts, "").unwrap();
+    load(&mut account, 1, 1);
+    refuses(&folder, "now", "failed");
+    let reported = &status(&running)["backups"]["1"];
+    assert!(reported["lastGood"].is_null(), "{reported}");
+    let unsaved = &reported["unsaved"];
+    assert!(unsaved["blocks"] == 3 && unsaved["transactions"] == 3, "{unsaved}");
+    fs::remove_file(parts).unwrap();
+    reaches(&folder, "now", 3);
+    assert_eq!(status(&running)["backups"]["1"]["unsaved"], Value::Null);
+}
+
+#[test]
+fn superseded_backup_that_was_left_behind_is_deleted_later() {
+    let folder = backed_up(Folder::new(), None, "");
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    let mut account = Account::new(&running, 1);
+    reaches(&folder, "now", load(&mut account, 1, 1));
+    let first = object(&folder, "index/00000001/00000000/00000001");
+    let bytes = fs::read(&first).unwrap();
+    reaches(&folder, "now", load(&mut account, 1, 1));
+    assert!(!first.exists());
+    fs::write(&first, bytes).unwrap();
+    reaches(&folder, "now", 2);
+    assert!(!first.exists());
+    reaches(&folder, "verify", 2);
+}
+
 #[test]
 fn orderly_stop_backs_up_what_a_disaster_would_lose() {
     let folder = backed_up(Folder::new(), None, "");
@@ -790,7 +865,119 @@ mod postgres {
 }
 
 mod long {
+    use std::collections::{BTreeMap, BTreeSet};
+    use std::io::Read;
+    use std::net::TcpStream;
+    use std::sync::mpsc;
+    use std::time::Duration;
+
     use super::*;
+
+    /// Answers one request as an S3 server that refuses deletions. `on_upload` receives the name of a new object.
+    fn answer(mut stream: &TcpStream, objects: &mut BTreeMap<String, Vec<u8>>, on_upload: impl Fn(&str)) -> Option<()> {
+        let mut reader = BufReader::new(stream);
+        let lines = reader.by_ref().lines().map_while(Result::ok);
+        let head: Vec<_> = lines.take_while(|it| !it.is_empty()).collect();
+        let length = head.iter().find_map(|it| it.strip_prefix("content-length: "));
+        let mut sent = vec![0; length.map_or(0, |it| it.parse().unwrap())];
+        reader.read_exact(&mut sent).ok()?;
+        let (method, rest) = head.first()?.split_once(" /ledgers")?;
+        let url = rest.split(' ').next()?.trim_start_matches('/').replace("%2F", "/");
+        let prefix = url.split(['?', '&']).find_map(|it| it.strip_prefix("prefix="));
+        let (code, body) = match (method, prefix) {
+            ("PUT", _) => {
+                on_upload(&url);
+                objects.insert(url, sent);
+                (200, Vec::new())
+            }
+            ("GET", None) => objects.get(&url).map_or((404, Vec::new()), |it| (200, it.clone())),
+            ("GET", Some(prefix)) => {
+                let rows = objects.iter().filter_map(|(key, bytes)| {
+                    let folder = key.strip_prefix(prefix)?.split_once('/');
+                    Some(match folder.filter(|_| url.contains("delimiter=")) {
+                        Some((folder, _)) => format!("<CommonPrefixes><Prefix>{prefix}{folder}/</Prefix></CommonPrefixes>"),
+                        None => format!(
+                            "<Contents><Key>{key}</Key><Size>{}</Size><LastModified>2026-01-01T00:00:00Z</LastModified></Contents>",
+                            bytes.len()
+                        ),
+                    })
+                });
+                let rows: String = rows.collect::<BTreeSet<_>>().into_iter().collect();
+                (200, format!("<ListBucketResult>{rows}</ListBucketResult>").into())
+            }
+            _ => (403, Vec::new()),
+        };
+        let head = format!(
+            "HTTP/1.1 {code} \r\nconnection: close\r\netag: \"0\"\r\ncontent-length: {}\r\n\r\n",
+            body.len()
+        );
+        stream.write_all(&[head.as_bytes(), &body].concat()).ok()
+    }
+
+    #[test]
+    fn full_backup_ends_although_the_ledger_grows_as_fast_as_it_is_uploaded() {
+        let load_one_part = |account: &mut Account<'_>| (0..4).fold(0, |_, _| load(account, 10, MANY_WORDS));
+        for is_requested in [false, true] {
+            let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+            let folder = backed_up_to_s3(&listener);
+            folder.replace("config.ini", "interval=3600", "interval=1\nfull_interval=3600");
+            folder.replace(
+                "conf/group.1.genesis",
+                "snapshot_interval=50",
+                "snapshot_interval=10000",
+            );
+            // Each part of the second full backup takes an interval, and waits until the test drops what it receives.
+            let (uploading, uploads) = mpsc::channel();
+            std::thread::spawn(move || {
+                let mut objects = BTreeMap::new();
+                for stream in listener.incoming() {
+                    answer(&stream.unwrap(), &mut objects, |name| {
+                        let (hold, released) = mpsc::channel::<()>();
+                        if name.contains("/parts/00000002/00000000/") && uploading.send(hold).is_ok() {
+                            std::thread::sleep(Duration::from_secs(1));
+                            let _ = released.recv();
+                        }
+                    });
+                }
+            });
+            let running = start(&folder);
+            is_ready(&running);
+            reaches(&folder, "now", 0);
+            let mut height = load_one_part(&mut Account::new(&running, 1));
+            running.stop();
+            if !is_requested {
+                folder.replace("config.ini", "full_interval=3600", "full_interval=1");
+            }
+            let running = start(&folder);
+            is_ready(&running);
+            let mut account = Account::new(&running, 2);
+            let ask = || command(&folder, "now --full").stdout(Stdio::null()).spawn().unwrap();
+            let mut request = is_requested.then(ask);
+            let error = || status(&running)["backups"]["1"]["error"].take();
+            let mut parts = 0;
+            while error().is_null() && request.as_mut().is_none_or(|it| it.try_wait().unwrap().is_none()) {
+                if let Ok(_hold) = uploads.recv_timeout(Duration::from_millis(100)) {
+                    parts += 1;
+                    assert!(parts < 30, "the full backup does not end");
+                    height = load_one_part(&mut account);
+                }
+            }
+            drop(uploads);
+            assert!(parts > 2, "the full backup has not followed the increments");
+            assert_eq!(
+                error().to_string().contains("cannot catch up"),
+                !is_requested,
+                "{}",
+                error()
+            );
+            assert!(request.is_none_or(|mut it| it.wait().unwrap().success()));
+            running.until("the last blocks are saved", |it| {
+                status(it)["backups"]["1"]["lastGood"]["height"] == height
+            });
+            running.stop();
+            reaches(&folder, "verify", height);
+        }
+    }
 
     #[test]
     fn backups_under_load_include_the_blocks_that_only_the_database_has() {
@@ -818,6 +1005,26 @@ mod long {
             running.stop();
             fs::remove_dir_all(folder.file("data")).unwrap();
         }
+    }
+
+    #[test]
+    fn restart_during_an_outage_prunes_no_block_that_the_backups_lack() {
+        let folder = backed_up(Folder::new(), None, "");
+        let running = start(&folder);
+        is_ready(&running);
+        let mut account = Account::new(&running, 1);
+        reaches(&folder, "now", load(&mut account, 20, 1));
+        fs::rename(folder.file("target"), folder.file("unmounted")).unwrap();
+        while load(&mut account, 100, 1) < 1_100 {}
+        running.stop();
+        folder.write(
+            "conf/group.1.ini",
+            format!("{FAST}[retention]\nblocks=1000\ncopies=0\n"),
+        );
+        let running = start(&folder);
+        let oldest = |it: &Running| status(it)["groups"]["1"]["past"]["oldest"]["body"].as_u64();
+        running.until("it prunes", |it| oldest(it) > Some(1));
+        assert_eq!(oldest(&running), Some(21));
     }
 
     #[test]
