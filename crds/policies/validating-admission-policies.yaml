@@ -310,9 +310,9 @@ spec:
   validations:
   - expression: "!variables.isLive || variables.isAllowed || variables.namespaceGoes"
     message: >-
-      it is the record of a group's genesis, and no node starts without it; annotate
-      it althing.dev/allow-delete=true
-    messageExpression: "'ConfigMap ' + oldObject.metadata.name + ' is the record of a genesis, without which no node takes part in the group. To delete it anyway: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+      it is the record of a group's genesis or of a restore, and cannot be made
+      again; annotate it althing.dev/allow-delete=true
+    messageExpression: "'ConfigMap ' + oldObject.metadata.name + (oldObject.metadata.name == 'althing.restore' ? ' records a restore, and keeps the groups from starting again at block 0, which would fork them.' : ' is the record of a genesis, without which no node takes part in the group.') + ' To delete it anyway: kubectl annotate configmap ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
   - expression: "true"
@@ -477,10 +477,13 @@ spec:
     message: >-
       without the agency the operator no longer looks after its nodes; annotate it
       althing.dev/allow-delete=true
-    messageExpression: "'agency ' + oldObject.metadata.name + ' is a member of ' + oldObject.spec.consortium + ': without it ' + (has(oldObject.spec.external) ? 'the operator can no longer verify its nodes' : has(oldObject.spec.hsm) ? 'its signer stops, and the nodes whose keys are in its HSM cast no votes' : 'the operator no longer repairs its nodes, renews their certificates or applies its revocations') + '. If it has left, or to delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
+    messageExpression: "'agency ' + oldObject.metadata.name + ' is a member of ' + oldObject.spec.consortium + ': without it ' + (has(oldObject.spec.external) ? 'the operator can no longer verify its nodes' : has(oldObject.spec.hsm) ? 'its signer stops, and the nodes whose keys are in its HSM cast no votes' : 'the operator no longer repairs its nodes, renews their certificates or applies its revocations') + '. To delete it anyway: kubectl annotate agency ' + oldObject.metadata.name + ' -n ' + request.namespace + ' althing.dev/allow-delete=true, then delete it again'"
     reason: Forbidden
   variables:
-  - expression: has(oldObject.status) && has(oldObject.status.certificate)
+  - expression: >-
+      has(oldObject.status) && has(oldObject.status.certificate) &&
+      (!has(oldObject.spec.external) || (has(oldObject.status.groups) && size(oldObject.status.groups) >
+      0))
     name: isLive
   - expression: >-
       has(oldObject.metadata.annotations) && 'althing.dev/allow-delete' in

@@ -827,6 +827,14 @@ spec:
                 maxLength: 4096
                 nullable: true
                 type: string
+              groups:
+                description: >-
+                  For an agency that is managed elsewhere, the names of the groups in which one
+                  of its nodes takes part.
+                items:
+                  type: string
+                maxItems: 1024
+                type: array
               keyHash:
                 description: |-
                   The SHA-256 hash of the public key in `certificate`, 64 hex digits. Nodes and revocation lists identify the
