@@ -8,8 +8,8 @@
 //!
 //! The increments are spread over folders, so that the newest is found without listing them all.
 //!
-//! Each object is compressed and then encrypted. Its name is authenticated too, so that one object cannot be
-//! substituted for another.
+//! Each object is compressed and then encrypted. Its path below the target is authenticated too, so that one
+//! object cannot be substituted for another.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
@@ -42,6 +42,8 @@ const LISTED_MAX: usize = 2_000_000;
 /// The number of consecutive increments whose indexes share a folder.
 const FOLDER_SIZE: u64 = 256;
 const FULL_SUFFIX: &str = "-00000000";
+/// The name of the folder with a ledger's parts.
+pub(super) const PARTS_FOLDER: &str = "parts";
 
 /// Identifies one node's backups of one ledger, with the settings needed to access them.
 #[derive(Clone, Debug)]
@@ -243,6 +245,12 @@ impl Archive {
         Path::from(format!("{}/{object}", self.folder))
     }
 
+    /// Returns what an object's encryption authenticates besides its content. That includes the folder, because the nodes
+    /// of an agency share the key, and one node's indexes must not pass for another's.
+    fn context(&self, object: &str, attempt: B256) -> Vec<u8> {
+        [attempt.as_slice(), self.path(object).as_ref().as_bytes()].concat()
+    }
+
     /// Returns the full path or URL of an object, for messages.
     pub(crate) fn shown(&self, object: &str) -> String {
         format!("{}/{}/{object}", self.target, self.folder)
@@ -321,7 +329,7 @@ impl Archive {
     /// large for [`Self::get`], so that a backup which cannot be restored never counts as good.
     fn put(&self, object: &str, attempt: B256, plain: &[u8]) -> anyhow::Result<u64> {
         let packed = lz4_flex::block::compress_prepend_size(plain);
-        let sealed = self.cipher.seal(&context(object, attempt), &packed);
+        let sealed = self.cipher.seal(&self.context(object, attempt), &packed);
         let size = plain.len().max(sealed.len());
         ensure!(
             size <= OBJECT_BYTES_MAX,
@@ -363,9 +371,9 @@ impl Archive {
             }
         })?;
         let sealed = sealed.ok_or_else(|| Unusable(format!("{shown} is missing")))?;
-        let packed = self.cipher.open(&context(object, attempt), &sealed).ok_or_else(|| {
+        let packed = self.cipher.open(&self.context(object, attempt), &sealed).ok_or_else(|| {
             Unusable(format!(
-                "{shown} does not open (decryption failed): it is cut off, was modified or belongs to another ledger, or {KEY_FILE} is \
+                "{shown} does not open (decryption failed): it is cut off, was modified or belongs to another node or ledger, or {KEY_FILE} is \
                  not the key that it was written with"
             ))
         })?;
@@ -478,7 +486,7 @@ impl Archive {
     /// Deletes the data objects (parts) of all series that are not in `kept` and are older than the newest one in it.
     pub(crate) fn retain_parts(&self, kept: &[u64]) -> anyhow::Result<()> {
         let newest = kept.iter().max().copied().unwrap_or(0);
-        let folders = self.wait(self.store.list_with_delimiter(Some(&self.path("parts"))))?;
+        let folders = self.wait(self.store.list_with_delimiter(Some(&self.path(PARTS_FOLDER))))?;
         for folder in folders.common_prefixes {
             let series = folder.filename().and_then(|name| name.parse().ok());
             if let Some(series) = series.filter(|series| *series < newest && !kept.contains(series)) {
@@ -516,7 +524,7 @@ impl Archive {
     /// Encrypts any bytes and stores them in the place of the compressed index of the backup `name`.
     pub(super) fn put_packed_index(&self, name: Name, packed: &[u8]) -> anyhow::Result<()> {
         let object = name.index();
-        let sealed = self.cipher.seal(&context(&object, B256::ZERO), packed);
+        let sealed = self.cipher.seal(&self.context(&object, B256::ZERO), packed);
         self.wait(self.store.put(&self.path(&object), sealed.into()))?;
         Ok(())
     }
@@ -557,7 +565,7 @@ fn number_of(path: &Path) -> Option<u64> {
 }
 
 fn parts_folder(series: u64) -> String {
-    format!("parts/{series:08}")
+    format!("{PARTS_FOLDER}/{series:08}")
 }
 
 /// Returns the name under which an object is stored. That of a part ends with 16 digits of its attempt's id. For an
@@ -567,10 +575,6 @@ fn stored_name(object: &str, attempt: B256) -> String {
         return object.to_owned();
     }
     format!("{object}-{:.16}", alloy_primitives::hex::encode(attempt))
-}
-
-fn context(object: &str, attempt: B256) -> Vec<u8> {
-    [attempt.as_slice(), object.as_bytes()].concat()
 }
 
 #[cfg(test)]
@@ -619,6 +623,17 @@ mod tests {
         let error = archive.put("index", B256::ZERO, b"second").unwrap_err().to_string();
         assert!(error.contains("exists with other content"), "{error}");
         assert_eq!(archive.get("index", B256::ZERO).unwrap(), b"first");
+    }
+
+    #[test]
+    fn object_of_another_node_does_not_open() {
+        let mut archive = empty();
+        archive.put("index", B256::ZERO, b"first").unwrap();
+        let original = archive.path("index");
+        archive.folder = "other".to_owned();
+        let copy = archive.path("index");
+        archive.wait(archive.store.copy(&original, &copy)).unwrap();
+        assert!(archive.get("index", B256::ZERO).unwrap_err().is::<Unusable>());
     }
 
     #[test]

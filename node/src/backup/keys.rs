@@ -2,23 +2,27 @@
 //! here. No backup is ever overwritten or deleted.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use alloy_primitives::{B256, keccak256};
 use althing_types::backup::BackupConfig;
 use althing_types::key_backup::{BYTES_MAX, KEYS_FOLDER, KeyBackupId, KeyBackups, ORIGINS_MAX};
 use anyhow::{Context, bail, ensure};
 use bytes::Bytes;
-use futures::TryStreamExt;
+use futures::{StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode};
 
+use super::archive::PARTS_FOLDER;
 use super::target;
 
 /// The maximum number of objects in the folder of key backups.
 const LISTED_MAX: usize = 200_000;
 /// How long the search for the newest object may take. A large target must not make a download miss its deadline.
 const SEARCH_LIMIT: Duration = Duration::from_mins(1);
+/// The number of segments in the path of a series: `NODE/LEDGER/index/SERIES`.
+const SERIES_DEPTH: usize = 4;
+const CONCURRENT_LISTINGS: usize = 16;
 
 /// The key backups in one target.
 pub(crate) struct KeyStore {
@@ -138,26 +142,35 @@ impl KeyStore {
         found.bytes().await.map_err(|error| self.failure(error))
     }
 
-    /// Returns when the target last received any object, including ledger backups, in seconds since 1970. If the listing
-    /// fails or takes too long, only the objects that were listed until then count.
+    /// Returns when the target last received a key backup or the index of a ledger backup, in seconds since 1970. Returns
+    /// `None` if it has neither, or if the search fails or takes too long, because a partial search could miss the newest.
     pub(crate) async fn last_write(&self) -> Option<i64> {
-        let started = Instant::now();
+        tokio::time::timeout(SEARCH_LIMIT, self.search()).await.ok()?.ok()?
+    }
+
+    /// Lists every series, and not only the one with the highest number, because anybody who can write to the target
+    /// could add a higher one.
+    async fn search(&self) -> object_store::Result<Option<i64>> {
         let mut folders = vec![Path::default()];
         let mut newest = None;
-        while let Some(folder) = folders.pop()
-            && let Some(left) = SEARCH_LIMIT.checked_sub(started.elapsed())
-            && let Ok(Ok(found)) = tokio::time::timeout(left, self.store.list_with_delimiter(Some(&folder))).await
-        {
-            newest = newest.max(found.objects.iter().map(|it| it.last_modified.timestamp()).max());
-            // Ledger backups fill their numbered folders in order, and can have far too many objects to list.
-            let is_numbered = |it: &Path| {
-                it.filename()
-                    .is_some_and(|it| it.len() == 8 && it.parse::<u32>().is_ok())
-            };
-            let (numbered, others): (Vec<_>, Vec<_>) = found.common_prefixes.into_iter().partition(is_numbered);
-            folders.extend(others.into_iter().chain(numbered.into_iter().max()));
+        for _ in 0..SERIES_DEPTH {
+            let mut listings = stream::iter(std::mem::take(&mut folders))
+                .map(|folder| async move { self.store.list_with_delimiter(Some(&folder)).await })
+                .buffer_unordered(CONCURRENT_LISTINGS);
+            while let Some(found) = listings.try_next().await? {
+                newest = newest.max(found.objects.iter().map(|it| it.last_modified).max());
+                // A large ledger has very many parts, and each completed backup has an index too.
+                let indexes = found.common_prefixes.into_iter();
+                folders.extend(indexes.filter(|it| it.filename() != Some(PARTS_FOLDER)));
+            }
         }
-        newest
+        let mut increments = stream::iter(folders)
+            .map(|series| self.store.list(Some(&series)))
+            .flatten_unordered(CONCURRENT_LISTINGS);
+        while let Some(object) = increments.try_next().await? {
+            newest = newest.max(Some(object.last_modified));
+        }
+        Ok(newest.map(|it| it.timestamp()))
     }
 
     /// Lists all backups. Objects with other names, or in subfolders, are ignored.
@@ -250,6 +263,21 @@ mod tests {
             .await
             .unwrap();
         assert!(keys.last_write().await.is_some());
+    }
+
+    #[tokio::test]
+    async fn planted_folders_hide_no_later_write() {
+        let (folder, keys) = empty();
+        let write = |name: &str, seconds: u64| {
+            let file = folder.path().join("node/ledger/index").join(name);
+            std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+            let time = std::time::UNIX_EPOCH + Duration::from_secs(seconds);
+            std::fs::File::create(file).unwrap().set_modified(time).unwrap();
+        };
+        write("99999999/x", 100);
+        write("00000002/00000001/x", 100);
+        write("00000002/00000000/00000007", 200);
+        assert_eq!(keys.last_write().await, Some(200));
     }
 
     #[tokio::test]

@@ -135,7 +135,8 @@ fn with_remedy(archive: &Archive, error: anyhow::Error, name: Name, before: Opti
     let instead = before.map_or_else(|| "an older full backup".to_owned(), |height| format!("block {height}"));
     let index = archive.shown_index(name);
     anyhow!(
-        "{error}. Put it back; or, to return to {instead} and give up all later backups, move {index} and the later indexes away"
+        "{error}. Put it back; or, to return to {instead} and give up all later backups, move {index} and the later indexes away. \
+         If the target allows no deletion, copy its other objects to a new prefix, and name that in spec.backup.target"
     )
 }
 

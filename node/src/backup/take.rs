@@ -231,8 +231,8 @@ impl Backup {
         Ok(full.is_some_and(|it| it.attempt == base))
     }
 
-    /// Deletes all backup series (each a full backup and its increments) except the newest `keep` readable ones and
-    /// those that [`Self::must_keep`] names.
+    /// Deletes all backup series (each a full backup and its increments) except the newest `keep` whose full backup is
+    /// complete, and those that [`Self::must_keep`] names.
     ///
     /// It stops at the first failure, so its cost does not grow with the series that pile up in a target that refuses
     /// deletions. It begins with the oldest series, whose retention period in a write-once bucket ends first.
@@ -246,7 +246,13 @@ impl Backup {
         {
             match self.archive.usable_index(Name::full(series)) {
                 Err(error) if error.is::<OtherFormat>() => {}
-                full => wanted -= u32::from(full?.is_some()),
+                full => {
+                    if let Some(full) = full?
+                        && self.archive.has_parts(series, std::iter::once(&full))?
+                    {
+                        wanted -= 1;
+                    }
+                }
             }
             kept.push(series);
         }
@@ -307,7 +313,8 @@ impl Backup {
         let series = self.archive.newest()?.map_or(0, |it| it.series);
         ensure!(
             series < u64::from(u32::MAX),
-            "no backup can follow number {series}; move it out of {}, or choose another target",
+            "no backup can follow number {series}, which no node reaches by itself. Find out who can write to the target. Then move \
+             that backup out of {}, or, if the target allows no deletion, choose a new prefix in spec.backup.target",
             self.archive.shown("index")
         );
         // Keep pruning from deleting any block during the backup.

@@ -485,6 +485,22 @@ fn hidden_or_planted_indexes_cost_no_backup() {
     reaches(&folder, "verify", height);
 }
 
+#[test]
+fn series_that_has_lost_a_part_displaces_no_complete_one() {
+    let folder = backed_up(Folder::new(), None, "keep=2");
+    let running = start(&folder);
+    is_ready(&running);
+    reaches(&folder, "now", 0);
+    let height = load(&mut Account::new(&running, 1), 1, 1);
+    for _ in 0..2 {
+        reaches(&folder, "now --full", height);
+    }
+    let complete = object(&folder, "index/00000002-");
+    fs::remove_file(object(&folder, "parts/00000003/")).unwrap();
+    reaches(&folder, "now --full", height);
+    assert!(complete.exists());
+}
+
 /// Gives a node a bucket on the server that `listener` stands for.
 fn backed_up_to_s3(listener: &TcpListener) -> Folder {
     let endpoint = format!("endpoint=http://{}", listener.local_addr().unwrap());
