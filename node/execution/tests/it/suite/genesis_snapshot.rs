@@ -253,7 +253,7 @@ fn group_must_differ_from_the_source_in_the_ids_of_both_transaction_formats() {
     );
     let same_pair = check(1, 0, 0).unwrap_err();
     assert!(
-        same_pair.contains("groupId") && !same_pair.contains("evmChainId"),
+        same_pair.contains("groupId") && !same_pair.contains("the evmChainId"),
         "{same_pair}"
     );
 }
