@@ -17,10 +17,6 @@ interface IMultisig {
     function validatorsAndThreshold(bytes calldata message) external view returns (address[] memory, uint8);
 }
 
-interface ISafe {
-    function checkSignatures(bytes32 hash, bytes calldata data, bytes calldata signatures) external view;
-}
-
 interface IToken {
     function balanceOf(address account) external view returns (uint256);
     function transfer(address to, uint256 amount) external returns (bool);
@@ -96,11 +92,12 @@ contract Hook {
     /// unless the sender supplies metadata of its own.
     uint256 private constant REFUND_ADDRESS_OFFSET = 66;
     bytes32 private constant DOMAIN_TYPE = keccak256("EIP712Domain(uint256 chainId,address verifyingContract)");
-    bytes32 private constant PAUSE_TYPE = keccak256("EmergencyPause(uint64 nonce)");
+    bytes32 private constant PAUSE_TYPE = keccak256("Pause(bytes32 stateId)");
+    uint256 private constant SIGNATURE_BYTES = 65;
     /// The slot of transient storage that is 1 once the lock has begun a payment in the present transaction.
     uint256 private constant HAS_PAID_SLOT = 0;
 
-    /// The agencies' Safe.
+    /// The owners' Safe. No key of an agent is among its owners.
     address public immutable owner;
     address private immutable mailbox;
     address private immutable multisig;
@@ -111,18 +108,16 @@ contract Hook {
 
     Limits public limits;
     Fee public fee;
-    /// Signatures count only in their epoch. The agencies begin a new one after a chain has lost blocks.
+    /// The number of the present epoch. Each resumption begins a new one, and signatures of transfers count only in theirs.
     uint64 public epoch;
     /// The number of the block in which the present epoch began.
     uint64 public epochBegan = uint64(block.number);
-    /// The pause that follows the agencies' manifests. A new bridge is paused, so that it takes no deposit under settings that
-    /// only its deployer has chosen.
-    bool public pausedByManifest = true;
-    /// The number of emergency pauses so far, which is the nonce of the next one.
-    uint64 public emergencyNonce;
+    /// A new bridge is paused, so that it takes no deposit under settings that only its deployer has chosen.
+    bool public paused = true;
     bool private restricted;
-    /// The id of the present emergency pause, or 0. Agents never end one.
-    bytes32 public emergency;
+    /// An unpredictable id of the last pause or resumption. The signatures for the next one name it, so that none can be
+    /// collected in advance or used twice.
+    bytes32 public stateId;
     address[] private allowed;
     /// The index of an account in `allowed`, plus 1.
     mapping(address => uint256) private position;
@@ -147,15 +142,14 @@ contract Hook {
     uint256 private releases;
 
     event Signed(address indexed signer, bytes32 indexed subject, uint8 kind, uint32 nonce, uint64 epoch, bytes32 r, bytes32 s, uint8 v);
-    event EpochBegan(uint64 epoch);
     event Configured(Limits limits, Fee fee, bool restricted, address[] added, address[] removed);
     event PauseSet(bool paused);
-    event EmergencySet(bytes32 id);
+    event EpochBegan(uint64 epoch);
     event Cancelled(bytes32 indexed id);
     event Released(address indexed recipient, uint256 amount);
 
     modifier onlySafe() {
-        require(msg.sender == owner, "only the agencies' Safe may do this");
+        require(msg.sender == owner, "only the owners' Safe may do this");
         _;
     }
 
@@ -191,36 +185,13 @@ contract Hook {
         set(limits_, fee_, restricted_, add, remove);
     }
 
-    function setPaused(bool paused_) external onlySafe {
-        pausedByManifest = paused_;
-        emit PauseSet(paused_);
-    }
-
-    /// Pauses this side until `endEmergency`. It needs the signatures of the Safe's owners, but is no transaction of the Safe.
-    /// One agency could otherwise void the signatures, by executing another transaction that has the same nonce.
-    function pauseForEmergency(bytes calldata signatures) external {
-        bytes32 domain = keccak256(abi.encode(DOMAIN_TYPE, chainId, address(this)));
-        bytes32 hash = keccak256(abi.encodePacked("\x19\x01", domain, keccak256(abi.encode(PAUSE_TYPE, emergencyNonce))));
-        ISafe(owner).checkSignatures(hash, "", signatures);
-        emergencyNonce++;
-        // A chain that loses blocks also loses the nonce. The block makes the id differ from that of a lost pause.
-        emergency = keccak256(abi.encode(hash, blockhash(block.number - 1), block.timestamp));
-        emit EmergencySet(emergency);
-    }
-
-    /// Ends the emergency pause `id`. The signatures for that cannot end a later pause.
-    // slither-disable-next-line timestamp,incorrect-equality
-    function endEmergency(bytes32 id) external onlySafe {
-        require(id == emergency, "this is not the present emergency pause");
-        emergency = 0;
-        emit EmergencySet(0);
-    }
-
-    function beginEpoch(uint64 epoch_) external onlySafe {
+    /// Opens this side in a new epoch, which voids all earlier signatures of transfers and frees all nonces.
+    function resume(bytes32 stateId_, uint64 epoch_) external onlySafe {
         require(epoch_ > epoch, "a new epoch must have a higher number");
         epoch = epoch_;
         epochBegan = uint64(block.number);
         emit EpochBegan(epoch_);
+        setPaused(stateId_, false);
     }
 
     /// Makes sure that a transfer from the other side is never delivered here, so that its origin can refund it.
@@ -230,17 +201,19 @@ contract Hook {
         recordCancellation(id);
     }
 
-    /// Pays back the transfer that left here with `nonce`, once. The record keeps agents from signing it again if its destination
+    /// Pays the transfer that left here with `nonce` back to `payee`, once. `recipient` and `amount` must be those of that transfer,
+    /// so that the owners sign what they were shown. The record keeps agents from signing the transfer again if its destination
     /// loses the cancellation.
-    function refund(uint32 nonce, address recipient) external onlySafe {
+    function refund(uint32 nonce, address recipient, uint256 amount, address payee) external onlySafe {
         require(nonce < departures.length, "no transfer has this nonce");
         Departure memory it = departures[nonce];
+        require(it.recipient == recipient && it.amount == amount, "the transfer with this nonce has another recipient or amount");
         (uint32 domain, bytes32 peer) = otherSide();
         bytes memory header = abi.encodePacked(MESSAGE_VERSION, nonce, IMailbox(mailbox).localDomain(), word(router), domain, peer);
-        bytes32 id = keccak256(abi.encodePacked(header, word(it.recipient), uint256(it.amount)));
+        bytes32 id = keccak256(abi.encodePacked(header, word(recipient), amount));
         require(!cancelled[id], "the transfer is already refunded");
         recordCancellation(id);
-        release(recipient, it.amount);
+        release(payee, amount);
     }
 
     /// Pays locked tokens, or mints wrapped ones, without a transfer. Neither a pause nor a limit applies.
@@ -299,10 +272,10 @@ contract Hook {
         require(uint256(bytes32(metadata[32:64])) == epoch, "the signatures are of another epoch");
         require(IMultisig(multisig).verify(metadata, message), "the signatures do not suffice");
         requireOpen();
-        require(!cancelled[id], "the agencies have cancelled this transfer");
+        require(!cancelled[id], "the owners have cancelled this transfer");
         useNonce(uint32(bytes4(message[1:5])));
         uint256 amount = uint256(bytes32(message[109:141]));
-        require(amount <= limits.daily, "the amount is above the whole daily limit; the agencies must raise that");
+        require(amount <= limits.daily, "the amount is above the whole daily limit; the owners must raise that");
         require(amount <= room(arriving), "the daily limit is used up; deliver this later");
         use(arriving, amount);
         unlock(amount);
@@ -330,6 +303,18 @@ contract Hook {
 
     // What agents and users call
 
+    /// Pauses this side until the Safe resumes it. The Safe needs no signatures. Anybody else needs those of a threshold of the
+    /// present validators, in the order of their list.
+    function pause(bytes32 stateId_, bytes calldata signatures) external {
+        if (msg.sender != owner) {
+            // A second pause would change the id, and so void the owners' signatures for a resumption.
+            require(!paused, "the bridge is paused");
+            bytes32 domain = keccak256(abi.encode(DOMAIN_TYPE, chainId, address(this)));
+            requireValidators(keccak256(abi.encodePacked("\x19\x01", domain, keccak256(abi.encode(PAUSE_TYPE, stateId_)))), signatures);
+        }
+        setPaused(stateId_, true);
+    }
+
     /// Publishes signatures as events. Anybody may do so: readers select by `signer`, and check each signature.
     function publish(Entry[] calldata entries) external {
         for (uint256 i = 0; i < entries.length; i++) {
@@ -348,12 +333,6 @@ contract Hook {
         // The fee counts towards the minimum, so that the smallest deposit can be withdrawn again.
         require(amount > 0 && amount + feeFor(amount) >= limits.minimum, "the amount is below the minimum");
         require(amount <= room(leaving), "the amount is above what is left of the daily limit");
-    }
-
-    /// Returns whether either kind of pause is in force.
-    // slither-disable-next-line timestamp
-    function paused() public view returns (bool) {
-        return pausedByManifest || emergency != 0;
     }
 
     /// Returns the amounts that may leave and arrive now.
@@ -411,6 +390,28 @@ contract Hook {
         emit Configured(limits_, fee_, restricted_, add, remove);
     }
 
+    // slither-disable-next-line timestamp,incorrect-equality
+    function setPaused(bytes32 stateId_, bool paused_) private {
+        require(stateId_ == stateId, "the bridge was paused or resumed after this was signed");
+        // The block also makes the id differ from one that the chain has lost.
+        stateId = keccak256(abi.encode(stateId_, blockhash(block.number - 1), block.timestamp));
+        paused = paused_;
+        emit PauseSet(paused_);
+    }
+
+    /// Reverts unless a threshold of the validators has signed `hash`. Each validator is compared once, so none counts twice.
+    function requireValidators(bytes32 hash, bytes calldata signatures) private view {
+        (address[] memory validators, uint8 threshold) = IMultisig(multisig).validatorsAndThreshold("");
+        require(signatures.length == threshold * SIGNATURE_BYTES, "the signatures do not suffice");
+        uint256 found = 0;
+        for (uint256 i = 0; i < validators.length && found < threshold; i++) {
+            bytes calldata next = signatures[found * SIGNATURE_BYTES:];
+            address signer = ecrecover(hash, uint8(next[64]), bytes32(next[:32]), bytes32(next[32:64]));
+            if (signer != address(0) && signer == validators[i]) found++;
+        }
+        require(found == threshold, "the signatures do not suffice");
+    }
+
     function recordCancellation(bytes32 id) private {
         cancelled[id] = true;
         arrivals.push(Arrival(id, uint64(block.number), true));
@@ -449,7 +450,7 @@ contract Hook {
 
     function requireOpen() private view {
         require(block.chainid == chainId, "this chain is a fork of the bridge's chain");
-        require(!paused(), "the bridge is paused");
+        require(!paused, "the bridge is paused");
     }
 
     /// Accepts each nonce once in an epoch. The mailbox refuses only the same message, so both branches of a forked origin could be paid.

@@ -99,9 +99,9 @@ sol! {
         uint256 nonce;
     }
 
-    /// The message that the owners of a Safe sign to pause its hook in an emergency (EIP-712).
-    struct EmergencyPause {
-        uint64 nonce;
+    /// The message that agents sign to pause one side of the bridge (EIP-712).
+    struct Pause {
+        bytes32 stateId;
     }
 
     interface Hook {
@@ -130,9 +130,8 @@ sol! {
             bool isCancelled;
         }
 
-        /// A signature that a bridge agent publishes for the other agents. `kind` is 0 for a deposit, 1 for a
-        /// withdrawal and 2 for a Safe (multi-signature wallet) transaction. `subject` is the transfer's id or the
-        /// transaction's hash.
+        /// A signature that an agent publishes for the other agents. `kind` is 0 for a deposit, 1 for a withdrawal and 2 for
+        /// a pause. `subject` is the transfer's id or the digest of the pause.
         struct Entry {
             bytes32 subject;
             uint8 kind;
@@ -148,12 +147,10 @@ sol! {
 
         function publish(Entry[] entries);
         function configure(Limits limits, Fee fee, bool restricted, address[] add, address[] remove);
-        function setPaused(bool paused);
-        function pauseForEmergency(bytes signatures);
-        function endEmergency(bytes32 id);
-        function beginEpoch(uint64 epoch);
+        function pause(bytes32 stateId, bytes signatures);
+        function resume(bytes32 stateId, uint64 epoch);
         function cancel(uint32 nonce, address recipient, uint256 amount);
-        function refund(uint32 nonce, address recipient);
+        function refund(uint32 nonce, address recipient, uint256 amount, address payee);
         function release(address recipient, uint256 amount);
         function collectFees(address recipient);
         /// Checks a transfer without making it, and reverts with the reason if this hook contract, which enforces the
@@ -162,9 +159,8 @@ sol! {
         function limits() returns (Limits);
         function left() returns (uint256 toLeave, uint256 toArrive);
         function allowList() returns (bool restricted, address[] accounts);
-        function pausedByManifest() returns (bool);
-        function emergency() returns (bytes32);
-        function emergencyNonce() returns (uint64);
+        function paused() returns (bool);
+        function stateId() returns (bytes32);
         function refundAddresses(uint256 nonce) returns (address);
         function fee() returns (Fee);
         function epoch() returns (uint64);
@@ -200,6 +196,7 @@ sol! {
         string symbol;
         uint8 decimals;
         address[] validators;
+        address[] owners;
         uint8 threshold;
         Hook.Limits limits;
         Hook.Fee withdrawalFee;

@@ -1,68 +1,40 @@
-//! Builds the transactions that change a bridge's settings.
-//!
-//! On each chain, a Safe (a multi-signature wallet) owns the bridge's contracts. Its next transaction is derived from
-//! the difference between the declared settings and those in force, so agencies that declare the same settings sign the
-//! same transaction.
+//! Derives the calls with which a bridge's Safe changes its settings, from the difference between the declared settings and
+//! those in force. Agencies that declare the same settings get the same calls, so each can check a proposal against its manifest.
 
 use std::collections::BTreeSet;
 
 use alloy_primitives::{Address, U256};
-use althing_bridge_types::{Settings, Side};
+use althing_bridge_types::{Settings, Side, Sides};
 
 use crate::abi::{Call, Hook, Multisig, Safe};
-use crate::deployment::{Contracts, Deployment};
-use crate::safe::{SENTINEL, SafeState, SafeTransaction};
-use crate::settings::{InvalidSettings, LIST_STEP, OnChain, accounts, check_settings, fee_on};
+use crate::deployment::Deployment;
+use crate::safe::{SENTINEL, SafeState};
+use crate::settings::{LIST_STEP, OnChain, fee_on};
 
-/// A Safe transaction that changes the bridge's settings on one chain.
+/// A change of the bridge's settings on one chain. It has no calls if the settings are already in force.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SettingsChange {
-    pub transaction: SafeTransaction,
-    /// The calls that the transaction makes.
     pub calls: Vec<Call>,
-    /// A description of what the transaction changes, for people.
-    pub summary: String,
+    /// What the calls do, for people.
+    pub effects: Vec<String>,
+    /// Whether the allow-list still admits undeclared accounts afterwards, because one transaction cannot remove them all.
+    pub leaves_undeclared: bool,
 }
 
-impl SettingsChange {
-    pub(crate) fn new(contracts: &Contracts, nonce: u64, calls: Vec<Call>, summary: String) -> Self {
-        Self {
-            transaction: SafeTransaction::new(contracts, nonce, &calls),
-            calls,
-            summary,
-        }
-    }
-}
-
-/// Returns the next Safe (multi-signature wallet) transaction that moves the contracts on `side` towards the `desired`
-/// settings, or `None` if they already match. A large change of the allow-list takes several transactions.
-///
-/// Validators and owners change in one transaction. Pending transfers then need the signatures of the new validators.
-/// A new bridge is resumed in the transaction that applies its declared settings. No change ends an emergency pause.
-///
-/// # Errors
-///
-/// Fails if `check_settings` rejects `desired`.
-pub fn next_change(
-    deployment: &Deployment,
-    side: Side,
-    on_chain: &OnChain,
-    desired: &Settings,
-) -> Result<Option<SettingsChange>, InvalidSettings> {
-    check_settings(desired)?;
+/// Returns the next change that moves the contracts on `side` towards the `desired` settings, which must have passed
+/// [`check_settings`](crate::check_settings). A large change of the allow-list takes several. No change pauses or resumes.
+pub fn next_change(deployment: &Deployment, side: Side, on_chain: &OnChain, desired: &Settings) -> SettingsChange {
     let contracts = &deployment.sides[side];
-    let change = |calls, summary| SettingsChange::new(contracts, on_chain.safe.nonce, calls, summary);
-    let set_paused = |paused| Call::new(contracts.hook, &Hook::setPausedCall { paused });
-    // A pause goes alone, so that agencies whose manifests differ in other fields still sign the same transaction.
-    if desired.paused && !on_chain.paused {
-        return Ok(Some(change(vec![set_paused(true)], "pause".to_owned())));
-    }
-    let validators = accounts(desired);
     let threshold = desired.threshold;
-    let mut calls = owner_calls(contracts.safe, &on_chain.safe, &validators, threshold);
+    let count = desired.signers.len();
+    let mut calls = owner_calls(contracts.safe, &on_chain.safe, &desired.owners(), threshold);
     let mut effects = Vec::new();
-    if !calls.is_empty() || (&validators, threshold) != (&on_chain.validators, on_chain.threshold) {
-        effects.push(format!("set {} signers with threshold {threshold}", validators.len()));
+    if !calls.is_empty() {
+        effects.push(format!("set {count} owners with threshold {threshold}"));
+    }
+    let validators: Vec<_> = desired.agents().into_iter().collect();
+    if (&validators, threshold) != (&on_chain.validators, on_chain.threshold) {
+        effects.push(format!("set {count} agents with threshold {threshold}"));
         let function = Multisig::setValidatorsAndThresholdCall { validators, threshold };
         calls.push(Call::new(contracts.multisig, &function));
     }
@@ -96,18 +68,25 @@ pub fn next_change(
         calls.push(Call::new(contracts.hook, &configure));
     }
     effects.extend(differences.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
-    // The deployer of a new bridge may have listed more accounts of its own than one transaction removes.
-    let has_strangers = list.is_some() && listed.difference(wanted).count() > LIST_STEP;
-    if on_chain.paused && !desired.paused && !has_strangers {
-        calls.push(set_paused(false));
-        effects.push("resume".to_owned());
+    SettingsChange {
+        calls,
+        effects,
+        leaves_undeclared: list.is_some() && listed.difference(wanted).count() > LIST_STEP,
     }
-    Ok((!calls.is_empty()).then(|| change(calls, effects.join(", "))))
+}
+
+/// Returns the call that resumes `side`. It begins the same new epoch on both sides.
+pub fn resumption(deployment: &Deployment, side: Side, on_chain: &Sides<OnChain>) -> Call {
+    let function = Hook::resumeCall {
+        stateId: on_chain[side].state_id,
+        epoch: on_chain.foreign.epoch.max(on_chain.home.epoch).saturating_add(1),
+    };
+    Call::new(deployment.sides[side].hook, &function)
 }
 
 /// Returns the calls that set the Safe's owners to `wanted` and its threshold to `threshold`. Additions come before
 /// removals, so that the Safe never has fewer owners than its threshold.
-fn owner_calls(safe: Address, state: &SafeState, wanted: &[Address], threshold: u8) -> Vec<Call> {
+fn owner_calls(safe: Address, state: &SafeState, wanted: &BTreeSet<Address>, threshold: u8) -> Vec<Call> {
     let mut calls = Vec::new();
     let mut owners = state.owners.clone();
     let before = U256::from(state.threshold);

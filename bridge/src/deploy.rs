@@ -17,7 +17,7 @@ use crate::group;
 use crate::key::Key;
 use crate::rpc::{Block, Client};
 use crate::script;
-use crate::settings::{LIST_STEP, accounts, check_settings};
+use crate::settings::{LIST_STEP, check_settings};
 use crate::token::read_token;
 use crate::verify::{check_block_number, verify};
 
@@ -36,7 +36,7 @@ pub struct Party<'a> {
 /// completed and returned. `progress` receives a message before each step.
 ///
 /// The account on the foreign chain must hold some of the token, for a simulated transfer. The contracts are
-/// paused until the agents have confirmed their settings. The agents also add any allow-list entries beyond the first 64.
+/// paused until the owners resume them. The owners also add any allow-list entries beyond the first 64.
 ///
 /// # Errors
 ///
@@ -168,7 +168,8 @@ pub(crate) fn charter(chain_ids: Sides<u64>, token: Token, settings: &Settings) 
         name: token.name,
         symbol: token.symbol,
         decimals: token.decimals,
-        validators: accounts(settings),
+        validators: settings.agents().into_iter().collect(),
+        owners: settings.owners().into_iter().collect(),
         threshold: settings.threshold,
         limits: settings.limits.into(),
         withdrawalFee: settings.withdrawal_fee.into(),

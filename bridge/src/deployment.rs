@@ -4,11 +4,13 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::{Address, B256, U256, eip191_hash_message, keccak256};
+use alloy_sol_types::SolStruct;
 use althing_bridge_types::{Config, Side, Sides};
 
-use crate::abi::{Call, Mailbox, Router};
+use crate::abi::{Call, Hook, Mailbox, Pause, Router};
 use crate::key::Signature;
 use crate::message::Message;
+use crate::safe::signing_domain;
 use crate::settings::OnChain;
 
 /// Returns the Hyperlane domain (a 32-bit chain identifier) for `chain_id`: the id itself if it fits, and otherwise a
@@ -183,9 +185,37 @@ impl Deployment {
         destination: &OnChain,
         signatures: &BTreeMap<Address, Signature>,
     ) -> Option<Call> {
-        let needed = usize::from(destination.threshold);
-        let signed = destination.validators.iter().filter_map(|it| signatures.get(it));
-        let signed: Vec<_> = signed.take(needed).copied().collect();
-        (signed.len() == needed).then(|| self.process(origin, message, destination.epoch, &signed))
+        let signed = threshold_of(destination, signatures)?;
+        Some(self.process(origin, message, destination.epoch, &signed))
     }
+
+    /// Returns the digest that agents sign to pause `side` in its present state.
+    pub fn pause_digest(&self, side: Side, on_chain: &OnChain) -> B256 {
+        let Contracts { chain_id, hook, .. } = self.sides[side];
+        Pause {
+            stateId: on_chain.state_id,
+        }
+        .eip712_signing_hash(&signing_domain(chain_id, hook))
+    }
+
+    /// Returns the call that pauses `side`, or `None` if too few of its validators have signed. The caller must have verified
+    /// `signatures` against [`Self::pause_digest`].
+    pub fn pause(&self, side: Side, on_chain: &OnChain, signatures: &BTreeMap<Address, Signature>) -> Option<Call> {
+        let function = Hook::pauseCall {
+            stateId: on_chain.state_id,
+            signatures: threshold_of(on_chain, signatures)?
+                .iter()
+                .flat_map(Signature::bytes)
+                .collect(),
+        };
+        Some(Call::new(self.sides[side].hook, &function))
+    }
+}
+
+/// Returns the signatures of a threshold of the validators, in the order of their list, or `None` if too few have signed.
+fn threshold_of(on_chain: &OnChain, signatures: &BTreeMap<Address, Signature>) -> Option<Vec<Signature>> {
+    let needed = usize::from(on_chain.threshold);
+    let signed = on_chain.validators.iter().filter_map(|it| signatures.get(it));
+    let signed: Vec<_> = signed.take(needed).copied().collect();
+    (signed.len() == needed).then_some(signed)
 }

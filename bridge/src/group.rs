@@ -16,7 +16,7 @@ use crate::rpc::{Block, Client, Error};
 
 /// Reads a group's governance state at `block`. Returns `None` if the chain is not a group.
 pub(crate) async fn governance(client: &Client, block: Block) -> Result<Option<Governance>, Error> {
-    let params = json!([{"to": abi::ADDRESS, "data": abi::state()}, block]);
+    let params = json!([{"to": abi::ADDRESS, "data": abi::state()}, client.pin(block).await?]);
     let answer = match client.request::<Bytes>("eth_call", params).await {
         Err(Error::Reverted(_)) => return Ok(None),
         answer => answer?,

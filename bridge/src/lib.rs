@@ -2,11 +2,11 @@
 //!
 //! The bridge locks an ERC-20 token on the foreign chain and mints a wrapped token on the group. Each signing agency
 //! runs an agent, and a transfer needs the signatures of a threshold of agents. On each chain, a Safe (a
-//! multi-signature wallet) of the same agents owns the contracts. The contracts are deployed, checked and changed as
-//! follows:
+//! multi-signature wallet) of other keys, the *owners*, controls the contracts. The contracts are deployed, checked and
+//! changed as follows:
 //!
 //! ```text
-//! Settings ─▶ script ─▶ deploy ─▶ two chains ─▶ verify ─▶ OnChain ─▶ change ─▶ a transaction of a Safe
+//! Settings ─▶ script ─▶ deploy ─▶ two chains ─▶ verify ─▶ OnChain ─▶ change ─▶ a proposal
 //!              pure       io         rpc          io                  pure
 //! ```
 //!
@@ -17,12 +17,12 @@
 //! - `deployment` and `message` derive the contract addresses, and the messages and digests of transfers.
 //! - `script` lists the deployment steps, and `deploy` runs them on both chains.
 //! - `verify` checks deployed contracts and reads their settings, and `token` reads a token's name and decimals.
-//! - `settings` validates declared settings, and `change` derives the Safe transaction that applies them.
-//! - `safe` builds the transactions of a Safe, and `proposal` is the file in which agencies sign one without their agents.
+//! - `settings` validates declared settings, and `change` derives the calls that apply them.
+//! - `safe` builds the transactions of a Safe, and `proposal` is the file in which the owners sign one.
 //! - `group` reads a group's governance state, and deals with the managers of its contracts.
 //! - `state` reads balances and the progress of transfers without an agent.
 //! - `agent` signs and delivers transfers. It runs as the program `althing-bridge`.
-//! - `rpc` is a client for Ethereum's JSON-RPC, and `key` signs digests and transactions.
+//! - `rpc` is a client for Ethereum's JSON-RPC that believes a majority, and `key` signs digests and transactions.
 //! - `testing` provides fixtures for tests.
 
 pub mod abi;

@@ -1,23 +1,18 @@
-//! Proposals: transactions of the bridge's Safes that the agencies sign without their agents, by exchanging a file.
-//!
-//! An emergency pause is the one proposal that the Safe does not execute. The hook checks the owners' signatures itself, under a
-//! nonce of its own, so that no other transaction of the Safe can make them invalid.
+//! Proposals: transactions of the bridge's Safes, which their owners sign by exchanging a file.
 //!
 //! The file comes from another company, so nothing in it is trusted. It has no description: a signer decodes the calls
 //! itself. It names the chain and the Safe only so that a file for another bridge gets a clear error.
 
 use std::collections::BTreeMap;
 
-use alloy_primitives::{Address, B256, FixedBytes};
-use alloy_sol_types::SolStruct;
+use alloy_primitives::{Address, FixedBytes};
 use althing_bridge_types::Side;
 use serde::{Deserialize, Serialize};
 
-use crate::abi::{Call, EmergencyPause, Hook};
+use crate::abi::Call;
 use crate::deployment::{Contracts, Deployment};
-use crate::key::{Key, Signature};
-use crate::rpc::{self, Block, Client};
-use crate::safe::{SafeState, SafeTransaction, signing_domain};
+use crate::key::Signature;
+use crate::safe::SafeTransaction;
 
 /// The content of a proposal's file: at most one Safe transaction for each chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,7 +28,7 @@ pub struct Proposed {
     pub chain: Side,
     chain_id: u64,
     safe: Address,
-    /// The Safe's nonce, or for an emergency pause the hook's. Any other transaction with this nonce makes the signatures invalid.
+    /// The Safe's nonce. Any other transaction with this nonce makes the signatures invalid.
     pub nonce: u64,
     pub calls: Vec<Call>,
     /// Signatures as `r`, `s` and `v`, by signer.
@@ -77,7 +72,7 @@ impl Proposal {
             if chain_id != contracts.chain_id || safe != contracts.safe {
                 return Err(ProposalError::OtherBridge { chain_id, safe });
             }
-            let hash = proposed.hash(deployment);
+            let hash = proposed.transaction(deployment).hash;
             for (signer, signature) in proposed.signatures() {
                 if signature.signer(hash) != Some(signer) {
                     return Err(ProposalError::Signature(signer));
@@ -122,56 +117,14 @@ impl Proposed {
         }
     }
 
-    /// Returns the call that stands for an emergency pause in a proposal. It gets its signatures when it is executed.
-    pub fn pause_call(contracts: &Contracts) -> Call {
-        Call::new(contracts.hook, &Hook::pauseForEmergencyCall::default())
+    /// Returns the transaction of the Safe, with the digest that its owners sign.
+    pub fn transaction(&self, deployment: &Deployment) -> SafeTransaction {
+        SafeTransaction::new(&deployment.sides[self.chain], self.nonce, &self.calls)
     }
 
-    /// Returns whether this is an emergency pause.
-    pub fn is_pause(&self, deployment: &Deployment) -> bool {
-        self.calls == [Self::pause_call(&deployment.sides[self.chain])]
-    }
-
-    /// Reads the nonce that this transaction needs in order to be executed next. Fails if the chain cannot be read.
-    pub async fn next_nonce(&self, client: &Client, deployment: &Deployment) -> Result<u64, rpc::Error> {
-        let contracts = &deployment.sides[self.chain];
-        if self.is_pause(deployment) {
-            client
-                .call(contracts.hook, &Hook::emergencyNonceCall, Block::Latest)
-                .await
-        } else {
-            Ok(SafeState::read(client, contracts.safe, Block::Latest).await?.nonce)
-        }
-    }
-
-    /// Returns the digest that the owners sign.
-    fn hash(&self, deployment: &Deployment) -> B256 {
-        let contracts = &deployment.sides[self.chain];
-        if self.is_pause(deployment) {
-            let domain = signing_domain(contracts.chain_id, contracts.hook);
-            EmergencyPause { nonce: self.nonce }.eip712_signing_hash(&domain)
-        } else {
-            SafeTransaction::new(contracts, self.nonce, &self.calls).hash
-        }
-    }
-
-    /// Returns the call that executes this transaction, which any account may send, or `None` if too few of the present
-    /// owners of `safe` have signed.
-    pub fn execution(&self, deployment: &Deployment, safe: &SafeState) -> Option<Call> {
-        let contracts = &deployment.sides[self.chain];
-        if self.is_pause(deployment) {
-            let signatures = safe.pack(&self.signatures())?;
-            Some(Call::new(contracts.hook, &Hook::pauseForEmergencyCall { signatures }))
-        } else {
-            SafeTransaction::new(contracts, self.nonce, &self.calls).execution(safe, &self.signatures())
-        }
-    }
-
-    /// Adds the signature of `key`. Fails if the key's HSM cannot be used.
-    pub fn sign(&mut self, deployment: &Deployment, key: &Key) -> Result<(), althing_crypto::SignError> {
-        let signature = key.sign(self.hash(deployment))?;
-        self.signatures.insert(key.address(), signature.bytes().into());
-        Ok(())
+    /// Adds the signature of `signer`, which the caller has verified.
+    pub fn add(&mut self, signer: Address, signature: Signature) {
+        self.signatures.insert(signer, signature.bytes().into());
     }
 
     /// Returns the signatures by signer. The signers need not be owners of the Safe.
@@ -201,9 +154,10 @@ mod tests {
     fn pause(nonce: u64, signer: &str) -> Proposal {
         let deployment = deployment(1);
         let contracts = &deployment.sides.home;
-        let call = Call::new(contracts.hook, &Hook::setPausedCall { paused: true });
+        let call = Call::new(contracts.hook, &crate::abi::Hook::pauseCall::default());
         let mut proposed = Proposed::new(Side::Home, contracts, nonce, vec![call]);
-        proposed.sign(&deployment, &key(signer).unwrap()).unwrap();
+        let key = key(signer).unwrap();
+        proposed.add(key.address(), key.sign(proposed.transaction(&deployment).hash).unwrap());
         Proposal {
             transactions: vec![proposed],
         }
@@ -219,7 +173,7 @@ mod tests {
                 1,
                 "changed after it was signed",
             ),
-            (text.replace("0001\"", "0000\""), 1, "changed after it was signed"),
+            (text.replace("0000\"", "0001\""), 1, "changed after it was signed"),
             (
                 text.replace("\"nonce\"", "\"summary\": \"pause\", \"nonce\""),
                 1,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use alloy_primitives::{Address, B256, Bytes, U256};
+use alloy_primitives::{Address, B256, U256};
 use alloy_sol_types::{Eip712Domain, SolCall, SolStruct};
 
 use crate::abi::{Call, Safe, SafeTx};
@@ -28,20 +28,12 @@ pub struct SafeState {
 impl SafeState {
     /// Reads the state of the Safe at the address `safe`. Fails if a request fails, or if no Safe is there.
     pub async fn read(client: &Client, safe: Address, block: Block) -> Result<Self, Error> {
+        let block = client.pin(block).await?;
         Ok(Self {
             owners: client.call(safe, &Safe::getOwnersCall, block).await?,
             threshold: client.call(safe, &Safe::getThresholdCall, block).await?.saturating_to(),
             nonce: client.call(safe, &Safe::nonceCall, block).await?.saturating_to(),
         })
-    }
-
-    /// Returns a threshold of the owners' signatures in the form that the Safe checks, or `None` if too few have signed.
-    pub(crate) fn pack(&self, signatures: &BTreeMap<Address, Signature>) -> Option<Bytes> {
-        let needed = usize::from(self.threshold);
-        // A Safe requires signatures in ascending order of the signers' addresses.
-        let of_owners = signatures.iter().filter(|(it, _)| self.owners.contains(it));
-        let signed: Vec<_> = of_owners.take(needed).map(|(_, it)| it.bytes()).collect();
-        (signed.len() == needed).then(|| signed.concat().into())
     }
 }
 
@@ -90,13 +82,17 @@ impl SafeTransaction {
     /// Returns the call that executes this transaction, which any account may send, or `None` if too few current owners
     /// have signed. The caller must have verified `signatures`.
     pub fn execution(&self, safe: &SafeState, signatures: &BTreeMap<Address, Signature>) -> Option<Call> {
+        let needed = usize::from(safe.threshold);
+        // A Safe requires signatures in ascending order of the signers' addresses.
+        let of_owners = signatures.iter().filter(|(it, _)| safe.owners.contains(it));
+        let signed: Vec<_> = of_owners.take(needed).map(|(_, it)| it.bytes()).collect();
         let function = Safe::execTransactionCall {
             to: self.message.to,
             data: self.message.data.clone(),
             operation: self.message.operation,
-            signatures: safe.pack(signatures)?,
+            signatures: signed.concat().into(),
             ..Safe::execTransactionCall::default()
         };
-        Some(Call::new(self.safe, &function))
+        (signed.len() == needed).then(|| Call::new(self.safe, &function))
     }
 }

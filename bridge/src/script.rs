@@ -97,7 +97,7 @@ pub(crate) fn batches(deployment: &Deployment, side: Side, charter: &Charter) ->
     let own = &deployment.sides[side];
     let peer = &deployment.sides[side.other()];
     let setup = Safe::setupCall {
-        owners: charter.validators.clone(),
+        owners: charter.owners.clone(),
         threshold: U256::from(charter.threshold),
         ..Safe::setupCall::default()
     };

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use alloy_primitives::{Address, U256};
-use althing_bridge_types::{Fee, Founding, Limits, Settings, Side, Token};
+use alloy_primitives::{Address, B256, U256};
+use althing_bridge_types::{Fee, Founding, Limits, Settings, Side, Token, is_majority};
 
 use crate::abi::Hook;
 use crate::safe::SafeState;
@@ -19,7 +19,7 @@ pub struct OnChain {
     /// The accounts that sign transfers, in the order in which a delivery must list their signatures.
     pub validators: Vec<Address>,
     pub threshold: u8,
-    /// The Safe that owns the contracts. Changes made by bridge agents keep its owners equal to the validators.
+    /// The Safe that owns the contracts.
     pub safe: SafeState,
     pub limits: Limits,
     /// The fee for a transfer from this chain.
@@ -28,23 +28,15 @@ pub struct OnChain {
     /// this only on the foreign chain, so that withdrawals from the group's chain stay unrestricted.
     pub restricted: bool,
     pub listed: BTreeSet<Address>,
-    /// Whether the pause that follows the manifests is set. See also [`Self::is_closed`].
     pub paused: bool,
-    /// Whether the agencies have paused the bridge by hand. They must then also end that pause by hand.
-    pub is_emergency: bool,
+    /// The id of the last pause or resumption, which the signatures for the next one must name.
+    pub state_id: B256,
     pub epoch: u64,
     /// The number of the block in which the epoch began. For epoch 0, that is the block that created the hook.
     pub epoch_began: u64,
     /// The Safe's owners and threshold at deployment. They had full control of the bridge until they were replaced.
     pub founding: Founding,
     pub token: Token,
-}
-
-impl OnChain {
-    /// Returns whether either kind of pause is in force, so that the contracts refuse transfers and deliveries.
-    pub const fn is_closed(&self) -> bool {
-        self.paused || self.is_emergency
-    }
 }
 
 /// The reason why declared bridge settings are invalid. Such settings are never deployed or signed.
@@ -56,33 +48,34 @@ pub struct InvalidSettings(String);
 ///
 /// # Errors
 ///
-/// Fails if there are more than 32 signers, the threshold is out of range or one agency reaches it alone, an account is
+/// Fails if there are more than 32 signers, the threshold is no majority or one agency reaches it alone, an account is
 /// reserved or listed twice, the limits contradict each other, or the fee is out of range.
 pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
     let refuse = |why: String| Err(InvalidSettings(why));
     let signers = &settings.signers;
     let threshold = usize::from(settings.threshold);
-    if signers.len() > SIGNERS_MAX || !(1..=signers.len()).contains(&threshold) {
+    if signers.len() > SIGNERS_MAX || !is_majority(threshold, signers.len()) {
         return refuse(format!(
-            "spec.threshold is {threshold} of {} signers; accepted are a threshold from 2 to the number of signers, and at most \
-             {SIGNERS_MAX} signers",
+            "spec.threshold is {threshold} of {} signers; accepted are a majority of at least 2, and at most {SIGNERS_MAX} signers",
             signers.len()
         ));
     }
+    let mut accounts = BTreeSet::new();
     for signer in signers {
         let agency = &signer.agency;
-        let account = signer.account;
         if signers.iter().filter(|it| it.agency == *agency).count() >= threshold {
             return refuse(format!(
                 "{agency} alone reaches spec.threshold {threshold}, and could take all tokens; raise the threshold"
             ));
         }
-        // A Safe marks the end of its list with address 1.
-        if account <= Address::with_last_byte(1) || signers.iter().filter(|it| it.account == account).count() > 1 {
-            return refuse(format!(
-                "spec.signers: {account} of {agency} is not an account of its own (it is listed twice, or is a reserved address); take \
-                 the account from the status of that agency's Bridge"
-            ));
+        for account in [signer.account, signer.owner] {
+            // A Safe marks the end of its list with address 1.
+            if account <= Address::with_last_byte(1) || !accounts.insert(account) {
+                return refuse(format!(
+                    "spec.signers: {account} of {agency} is listed twice, or is a reserved address; each agent and each owner needs \
+                     an account of its own"
+                ));
+            }
         }
     }
     let Limits {
@@ -110,12 +103,6 @@ pub(crate) fn fee_on(side: Side, withdrawal_fee: Fee) -> Fee {
         Side::Foreign => Fee::default(),
         Side::Home => withdrawal_fee,
     }
-}
-
-/// Returns the signers' accounts in ascending order, so that their order in a manifest does not matter.
-pub(crate) fn accounts(settings: &Settings) -> Vec<Address> {
-    let accounts: BTreeSet<_> = settings.signers.iter().map(|signer| signer.account).collect();
-    accounts.into_iter().collect()
 }
 
 impl From<Limits> for Hook::Limits {

@@ -1,6 +1,7 @@
 //! Test fixtures for all crates: local chains run by Foundry's `anvil`, a test token, and a bridge deployed between two
 //! such chains. `scripts/setup.sh npm bridge` installs what they need.
 
+use std::collections::BTreeMap;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -8,15 +9,15 @@ use std::process::{Child, Command, Stdio};
 use alloy_primitives::{Address, B256, Bytes, TxKind, U256, keccak256};
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_bridge_types::{Fee, Limits, Settings, Side, Sides, Signer, Token};
-use anyhow::Context;
+use anyhow::{Context, bail};
 use serde_json::{Value, json};
 
-use crate::abi::{Call, Erc20, Hook};
+use crate::abi::{Call, Erc20};
+use crate::change::{next_change, resumption};
 use crate::deploy::charter;
-use crate::proposal::Proposed;
 use crate::rpc::{Block, Client, Receipt};
-use crate::safe::SafeState;
-use crate::{Artifacts, Deployment, Key, Party, artifacts, deploy, script};
+use crate::safe::{SafeState, SafeTransaction};
+use crate::{Artifacts, Deployment, Key, Party, artifacts, deploy, read_settings, script};
 
 const ANVIL: &str = "../e2e/clients/js/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil";
 /// The amount that [`deploy_token`] mints for its deployer, in the smallest unit. The token is `TEST`, with 9 decimals.
@@ -87,6 +88,11 @@ pub fn key(seed: &str) -> anyhow::Result<Key> {
     Ok(Key::from_secret(&keccak256(seed).0)?)
 }
 
+/// Returns the seed for the [`key`] of the owner whose agency's agent has the account `agent`.
+pub fn owner_seed(agent: Address) -> String {
+    format!("owner of {agent}")
+}
+
 /// Sets the balance of `account` to 1,000 ether on an `anvil` chain.
 pub async fn fund(anvil: &Client, account: Address) -> anyhow::Result<()> {
     let params = json!([account, U256::from(10_u128.pow(21))]);
@@ -115,11 +121,13 @@ pub async fn deploy_token(client: &Client, key: &Key) -> anyhow::Result<Address>
     Ok(token)
 }
 
-/// Returns bridge settings with these signers, limits that admit the whole supply, and the lowest fee. The agencies are named `agency-a`, `agency-b` and so on.
+/// Returns bridge settings with these signers, limits that admit the whole supply, and the lowest fee.
+/// The agencies are named `agency-a`, `agency-b` and so on, and their owners' keys follow from [`owner_seed`].
 pub fn settings(signers: &[Key], threshold: u8) -> Settings {
     let signer = |(key, letter): (&Key, char)| Signer {
         agency: format!("agency-{letter}"),
         account: key.address(),
+        owner: self::key(&owner_seed(key.address())).map_or(Address::ZERO, |it| it.address()),
     };
     Settings {
         signers: signers.iter().zip('a'..).map(signer).collect(),
@@ -157,25 +165,58 @@ pub fn deployment_transactions(
     Ok((deployment, transactions))
 }
 
-/// Resumes the new contracts on both sides, as their agents would. `signers` sign that, and `sender` pays for it.
-pub async fn resume(
-    clients: &Sides<Client>,
-    deployment: &Deployment,
-    signers: &[Key],
-    sender: &Key,
-) -> anyhow::Result<()> {
-    for side in Side::BOTH {
-        let contracts = &deployment.sides[side];
-        let safe = SafeState::read(&clients[side], contracts.safe, Block::Latest).await?;
-        let call = Call::new(contracts.hook, &Hook::setPausedCall { paused: false });
-        let mut proposed = Proposed::new(side, contracts, safe.nonce, vec![call]);
-        for key in signers {
-            proposed.sign(deployment, key)?;
+/// The owners of a bridge that was deployed with [`settings`].
+#[derive(Clone, Copy, Debug)]
+pub struct Owners<'a> {
+    pub clients: &'a Sides<Client>,
+    pub deployment: &'a Deployment,
+    /// The keys of agents whose agencies' owners sign.
+    pub agents: &'a [Key],
+    /// The account that pays for the gas.
+    pub sender: &'a Key,
+}
+
+impl Owners<'_> {
+    /// Has the Safe on `side` make `calls`.
+    pub async fn execute(self, side: Side, calls: &[Call]) -> anyhow::Result<Receipt> {
+        let contracts = &self.deployment.sides[side];
+        let safe = SafeState::read(&self.clients[side], contracts.safe, Block::Latest).await?;
+        let transaction = SafeTransaction::new(contracts, safe.nonce, calls);
+        let mut signatures = BTreeMap::new();
+        for agent in self.agents {
+            let key = key(&owner_seed(agent.address()))?;
+            signatures.insert(key.address(), key.sign(transaction.hash)?);
         }
-        let execution = proposed.execution(deployment, &safe).context("too few signers")?;
-        clients[side].transact(sender, &execution).await?;
+        let execution = transaction.execution(&safe, &signatures).context("too few owners")?;
+        Ok(self.clients[side].transact(self.sender, &execution).await?)
     }
-    Ok(())
+
+    /// Executes changes until `side` has the `desired` settings, and returns their number.
+    pub async fn change(self, side: Side, desired: &Settings) -> anyhow::Result<usize> {
+        for count in 0..10 {
+            let on_chain = read_settings(&self.clients[side], self.deployment, side).await?;
+            let calls = next_change(self.deployment, side, &on_chain, desired).calls;
+            if calls.is_empty() {
+                return Ok(count);
+            }
+            self.execute(side, &calls).await?;
+        }
+        bail!("the changes do not end")
+    }
+
+    /// Resumes both sides in the next epoch.
+    pub async fn resume(self) -> anyhow::Result<()> {
+        let read = |side| read_settings(&self.clients[side], self.deployment, side);
+        let on_chain = Sides {
+            foreign: read(Side::Foreign).await?,
+            home: read(Side::Home).await?,
+        };
+        for side in Side::BOTH {
+            self.execute(side, &[resumption(self.deployment, side, &on_chain)])
+                .await?;
+        }
+        Ok(())
+    }
 }
 
 /// A bridge deployed between two `anvil` test chains, without agents.
@@ -196,7 +237,7 @@ impl TwoAnvils {
         home: 1 << 40,
     };
 
-    /// Starts both chains, funds the signers on each, and deploys the token and the bridge, which `keys` then resume.
+    /// Starts both chains, funds the signers on each, and deploys the token and the bridge, which the owners of `keys` then resume.
     /// `options` are passed to the foreign chain's `anvil`.
     pub async fn start(settings: &Settings, keys: &[Key], options: &[&str]) -> anyhow::Result<Self> {
         let anvils = Sides {
@@ -218,17 +259,28 @@ impl TwoAnvils {
             key: &user,
         });
         let deployment = deploy(parties, token, settings, &Artifacts::find()?, &|_| ()).await?;
-        resume(&clients, &deployment, keys, &user).await?;
         let spender = deployment.sides.foreign.router;
         let amount = U256::MAX;
         let approve = Call::new(token, &Erc20::approveCall { spender, amount });
         clients.foreign.transact(&user, &approve).await?;
-        Ok(Self {
+        let chains = Self {
             anvils,
             clients,
             deployment,
             user,
-        })
+        };
+        chains.owners(keys).resume().await?;
+        Ok(chains)
+    }
+
+    /// Returns the owners of the agencies whose agents have these keys. The user pays for their transactions.
+    pub const fn owners<'a>(&'a self, agents: &'a [Key]) -> Owners<'a> {
+        Owners {
+            clients: &self.clients,
+            deployment: &self.deployment,
+            agents,
+            sender: &self.user,
+        }
     }
 
     /// Begins a transfer of the user's tokens.

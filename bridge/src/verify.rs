@@ -6,7 +6,7 @@
 
 use alloy_primitives::{Address, B256, Bytes, keccak256};
 use alloy_sol_types::{SolCall, SolValue};
-use althing_bridge_types::{Founding, Side, Sides, Token};
+use althing_bridge_types::{Founding, Side, Sides, Token, is_majority};
 use serde_json::json;
 
 use crate::abi::{Charter, Erc20, Founder, Hook, Mailbox, Multisig, Ownable, Router, Safe, WrappedToken};
@@ -51,7 +51,7 @@ pub async fn verify(
     side: Side,
     block: Block,
 ) -> Result<OnChain, VerifyError> {
-    let reader = Reader::new(client, deployment, side, block);
+    let reader = Reader::new(client, deployment, side, client.pin(block).await?);
     let charter = reader.founding().await?;
     reader.decimals(&charter).await?;
     reader.code().await?;
@@ -66,8 +66,15 @@ pub async fn verify(
         distinct.len() == on_chain.validators.len(),
         "a validator is listed twice",
     )?;
-    let lowest = on_chain.threshold.min(on_chain.safe.threshold);
-    reader.require(lowest >= 2, "a single key reaches the threshold")?;
+    let SafeState { owners, threshold, .. } = &on_chain.safe;
+    reader.require(
+        is_majority(on_chain.threshold.into(), distinct.len()) && is_majority((*threshold).into(), owners.len()),
+        "a single key or a minority reaches the threshold",
+    )?;
+    reader.require(
+        owners.iter().all(|it| !distinct.contains(it)),
+        "the key of an agent is among the owners of the Safe",
+    )?;
     Ok(on_chain)
 }
 
@@ -77,7 +84,7 @@ pub async fn verify(
 ///
 /// Returns `Wrong` if they were not made as a bridge, and `Rpc` if the chain cannot be read.
 pub async fn read_settings(client: &Client, deployment: &Deployment, side: Side) -> Result<OnChain, VerifyError> {
-    let reader = Reader::new(client, deployment, side, Block::Latest);
+    let reader = Reader::new(client, deployment, side, client.pin(Block::Latest).await?);
     reader.settings(reader.founding().await?).await
 }
 
@@ -310,10 +317,9 @@ impl<'a> Reader<'a> {
     }
 
     /// Checks that the deployer has not named the wrapped token after another token. An issuer may rename its token later, so
-    /// this applies only while the bridge is paused and has had no deposit, as a new one is.
+    /// this applies only until the bridge is first resumed.
     async fn names(&self, on_chain: &OnChain) -> Result<(), VerifyError> {
-        if self.side == Side::Home || !on_chain.paused || self.get(self.own.hook, Hook::countsCall).await?.departed > 0
-        {
+        if self.side == Side::Home || on_chain.epoch > 0 {
             return Ok(());
         }
         let found = token_at(self.client, self.deployment.token, self.block).await?;
@@ -340,13 +346,13 @@ impl<'a> Reader<'a> {
             fee: self.get(hook, Hook::feeCall).await?.into(),
             restricted: list.restricted,
             listed: list.accounts.into_iter().collect(),
-            paused: self.get(hook, Hook::pausedByManifestCall).await?,
-            is_emergency: !self.get(hook, Hook::emergencyCall).await?.is_zero(),
+            paused: self.get(hook, Hook::pausedCall).await?,
+            state_id: self.get(hook, Hook::stateIdCall).await?,
             epoch: self.get(hook, Hook::epochCall).await?,
             epoch_began: self.get(hook, Hook::epochBeganCall).await?,
             founding: Founding {
                 threshold: charter.threshold,
-                accounts: charter.validators.into_iter().collect(),
+                accounts: charter.owners.into_iter().collect(),
             },
             token: Token {
                 address: charter.token,

@@ -331,7 +331,7 @@ fn partner_steps(applied: &NamespaceManifests, agency: &Agency, name: &AgencyNam
         .filter(|it| applied.agents_of(it).any(|agent| agent.agency() == name))
     {
         steps.push(format!(
-            "The key of your agent in Bridge {bridge}: pause the bridge, and have its signers changed."
+            "The key of your agent in Bridge {bridge}: follow docs/add-ons/bridge-emergency.md to replace it."
         ));
     }
     steps

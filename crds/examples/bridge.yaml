@@ -14,8 +14,10 @@ spec:
     minimum: "1000000000"
   signers:
   - agency: agency-a
+    owner: "0x9b2e4d6f8a0c1e3b5d7f9a1c3e5b7d9f0a2c4e61"
   - account: "0x5c1f0e7b3a9d4c62f8e0b7a1d3c5e9f2a4b6d8c0"
     agency: agency-b
+    owner: "0x3a7c9e1b5d2f4a6c8e0b1d3f5a7c9e2b4d6f8a02"
   threshold: 2
   token:
     address: "0x607f4c5bb672230e8672085532f7e901544a7375"

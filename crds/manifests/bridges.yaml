@@ -91,12 +91,12 @@ spec:
                   founding:
                     description: |-
                       The initial owners of the bridge's contracts that this agency trusts. Bridge agents (relayers) refuse contracts
-                      that were deployed with a lower threshold or with any other owner. It defaults to `signers` and `threshold`, so
-                      set it before you replace an initial signer or raise the threshold.
+                      that were deployed with a lower threshold or with any other owner. It defaults to the owners in `signers` and to
+                      `threshold`, so set it before you replace an initial owner or raise the threshold.
                     nullable: true
                     properties:
                       accounts:
-                        description: The signers' accounts with which the contracts were deployed.
+                        description: The owners' accounts with which the contracts were deployed.
                         items:
                           maxLength: 42
                           minLength: 42
@@ -240,23 +240,13 @@ spec:
                 type: integer
               paused:
                 description: |-
-                  Pauses the bridge, so that both chains refuse new transfers. It takes effect when `threshold` signers have set
-                  it.
+                  Makes the agents of this namespace sign a pause, after which both chains refuse transfers. It takes effect when
+                  `threshold` signers have set it. Removing it resumes nothing: only the owners can do that.
                 type: boolean
-              reconciled:
-                description: |-
-                  Confirms that you have compared the bridge's two chains after the group was restored, or was restarted following
-                  a permanent loss of quorum. The bridge agents (relayers) stop after such an event; to resume them, raise this
-                  field to the number given in the `Ready` condition. Defaults to 0.
-                format: int64
-                maximum: 1000000.0
-                minimum: 0.0
-                nullable: true
-                type: integer
               signers:
                 description: |-
-                  The agencies that sign transfers and jointly own the contracts. Each runs one bridge agent (relayer). A change
-                  takes effect when `threshold` of the current signers declare it in their manifests.
+                  The agencies that sign for the bridge. Each runs one agent, which signs transfers, and has one of the owners' keys.
+                  A change of this or another setting takes effect when the owners have signed `althing bridge propose change`.
                 items:
                   description: An agency that signs the bridge's transfers.
                   properties:
@@ -284,6 +274,15 @@ spec:
                       nullable: true
                       pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                       type: string
+                    owner:
+                      description: |-
+                        The agency's account among the owners of the contracts, who sign every change and resumption. A threshold of these
+                        keys can take all tokens, so keep the key offline or in an HSM. No agent runs until every signer has an owner.
+                      maxLength: 42
+                      minLength: 42
+                      nullable: true
+                      pattern: ^0x[0-9a-fA-F]{40}$
+                      type: string
                   required:
                   - agency
                   type: object
@@ -295,8 +294,8 @@ spec:
                 x-kubernetes-list-type: map
               threshold:
                 description: |-
-                  The number of signatures that a transfer or a configuration change needs. At least 2, so that no agency decides
-                  alone.
+                  The number of agents that must sign a transfer or a pause, and of owners that must sign a proposal. It must be at
+                  least 2, and more than half of the signers.
                 format: int32
                 maximum: 32.0
                 minimum: 2.0
@@ -351,6 +350,8 @@ spec:
             x-kubernetes-validations:
             - message: "spec.threshold: at most the number of spec.signers"
               rule: self.threshold <= size(self.signers)
+            - message: "spec.threshold: more than half of spec.signers"
+              rule: 2 * self.threshold > size(self.signers)
             - message: "spec.foreign.group: another group than spec.group"
               rule: "!has(self.foreign.group) || self.foreign.group != self.group"
             - message: "spec.group, spec.token and the foreign chain are immutable while spec.contracts is set: the contracts were deployed for them"
@@ -423,9 +424,7 @@ spec:
                 nullable: true
                 type: integer
               signers:
-                description: |-
-                  The bridge's signing agencies whose accounts are known. This includes agencies of this namespace that were
-                  removed from the spec but not yet from the contracts.
+                description: The bridge's signing agencies whose accounts are known.
                 items:
                   description: |-
                     An agency that signs a bridge's transfers and, if it is managed in this namespace, the state of its bridge agent

@@ -179,7 +179,8 @@ pub fn group() -> Group {
 
 /// Returns an example Bridge whose contracts are not deployed yet.
 pub fn bridge() -> Bridge {
-    let signer = |agency: &str, account: Option<&str>| BridgeSigner {
+    let signer = |agency: &str, account: Option<&str>, owner: &str| BridgeSigner {
+        owner: Some(owner.into()),
         agency: agency.into(),
         account: account.map(Into::into),
         endpoints_secret_name: None,
@@ -195,8 +196,12 @@ pub fn bridge() -> Bridge {
             address: "0x607f4c5bb672230e8672085532f7e901544a7375".into(),
         },
         signers: vec![
-            signer("agency-a", None),
-            signer("agency-b", Some("0x5c1f0e7b3a9d4c62f8e0b7a1d3c5e9f2a4b6d8c0")),
+            signer("agency-a", None, "0x9b2e4d6f8a0c1e3b5d7f9a1c3e5b7d9f0a2c4e61"),
+            signer(
+                "agency-b",
+                Some("0x5c1f0e7b3a9d4c62f8e0b7a1d3c5e9f2a4b6d8c0"),
+                "0x3a7c9e1b5d2f4a6c8e0b1d3f5a7c9e2b4d6f8a02",
+            ),
         ],
         threshold: 2,
         limits: BridgeLimits {
@@ -209,7 +214,6 @@ pub fn bridge() -> Bridge {
         allow_list: None,
         paused: false,
         contracts: None,
-        reconciled: None,
         allow_delete: false,
     };
     Bridge::new("rlc", spec)

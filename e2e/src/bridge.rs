@@ -1,7 +1,8 @@
-//! A group with a bridge to an anvil, set up as a user does: `althing up`, `althing bridge deploy`, and `althing up` again.
+//! A group with a bridge to an anvil, set up as a user does: `althing up`, `althing bridge deploy`, a resumption by the
+//! owners, and `althing up` again.
 
 use std::fmt::Write;
-use std::path::PathBuf;
+use std::path::Path;
 use std::time::Duration;
 
 use alloy_primitives::{Address, keccak256};
@@ -13,12 +14,17 @@ use althing_bridge_types::Sides;
 use anyhow::Context;
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use tokio::process::Command;
 
 use crate::{Consortium, Manifests, run};
 
 const COMMAND: Duration = Duration::from_secs(120);
 const API: &str = "---\napiVersion: althing.dev/v1alpha1";
-const FOREIGN_CHAIN_ID: u64 = 31_337;
+/// The chain id of the foreign chain.
+pub const FOREIGN_CHAIN_ID: u64 = 31_337;
+
+/// The seeds of the two owners' keys, which are also the names of their files.
+pub const OWNERS: [&str; 2] = ["owner-a.key", "owner-b.key"];
 
 /// The limits of a Bridge whose case does not depend on them, as a line of its spec.
 pub const WIDE_LIMITS: &str = "  limits: {minimum: \"1\", daily: \"1000000000000000\"}\n";
@@ -40,6 +46,15 @@ pub fn with_four_agencies(manifests: &str) -> String {
     text.replace("{agency: agency-a, weight: 1}", &seats)
 }
 
+/// Writes the key files `user.key` and [`OWNERS`] into `folder`, and returns the owners' accounts.
+pub fn write_keys(folder: &Path) -> anyhow::Result<[Address; 2]> {
+    std::fs::write(folder.join("user.key"), keccak256("user").to_string())?;
+    for seed in OWNERS {
+        std::fs::write(folder.join(seed), keccak256(seed).to_string())?;
+    }
+    Ok([key(OWNERS[0])?.address(), key(OWNERS[1])?.address()])
+}
+
 /// The Bridge `test` on `group-1`, which has a sealer of each of four agencies. `agency-a` and `agency-b` must both sign.
 #[derive(Debug)]
 pub struct Bridged {
@@ -49,9 +64,9 @@ pub struct Bridged {
     pub deployment: Deployment,
     /// It holds [`SUPPLY`] of the token, and ether. Its secret is the Keccak-256 of `user`.
     pub user: Key,
-    /// The user's key, as hex digits.
-    pub key_file: PathBuf,
-    _manifests: TempDir,
+    /// The folder in which commands run. It has the files of [`write_keys`].
+    pub folder: TempDir,
+    pub manifests: TempDir,
 }
 
 impl Bridged {
@@ -59,63 +74,92 @@ impl Bridged {
     /// Anvil's blocks are final at once.
     pub async fn start(fields: &str) -> anyhow::Result<Self> {
         let anvil = Anvil::start(FOREIGN_CHAIN_ID, &[])?;
+        let url = anvil.url.clone();
+        Self::start_behind(anvil, &[url], fields).await
+    }
+
+    /// Does what [`Self::start`] does, for a Bridge that reaches `anvil` through `urls`.
+    pub async fn start_behind(anvil: Anvil, urls: &[String], fields: &str) -> anyhow::Result<Self> {
         let user = key("user")?;
         let foreign = anvil.client()?;
         fund(&foreign, user.address()).await?;
         let token = deploy_token(&foreign, &user).await?;
 
-        let folder = tempfile::Builder::new().prefix("althing-bridge-").tempdir()?;
-        let file = folder.path().join("all.yaml");
-        let key_file = folder.path().join("user.key");
-        std::fs::write(&key_file, keccak256("user").to_string())?;
+        let manifests = tempfile::Builder::new().prefix("althing-bridge-").tempdir()?;
+        let file = manifests.path().join("all.yaml");
+        let folder = tempfile::tempdir()?;
+        let [first, second] = write_keys(folder.path())?;
         let mut text = with_four_agencies(&Manifests::uniform(4, 1).render());
-        let url = &anvil.url;
+        let url = urls.join("\\n");
         write!(
             text,
             "---\napiVersion: v1\nkind: Secret\nmetadata: {{name: anvil}}\nstringData: {{urls: \"{url}\"}}\n\
              {API}\nkind: Bridge\nmetadata: {{name: test}}\nspec:\n  group: group-1\n  token: {{address: \"{token}\"}}\n  \
              foreign: {{chainId: {FOREIGN_CHAIN_ID}, endpointsSecretName: anvil, finality: {{depth: 0}}}}\n  \
-             signers: [{{agency: agency-a}}, {{agency: agency-b}}]\n  threshold: 2\n{fields}"
+             signers: [{{agency: agency-a, owner: \"{first}\"}}, {{agency: agency-b, owner: \"{second}\"}}]\n  threshold: 2\n{fields}"
         )?;
         std::fs::write(&file, &text)?;
-        let consortium = Consortium::start_folder(folder.path()).await?;
+        let consortium = Consortium::start_folder(manifests.path()).await?;
 
         let mut deploy = consortium.althing()?;
-        let field = run(deploy.args(["bridge", "deploy", "--key"]).arg(&key_file), COMMAND).await?;
+        let field = run(
+            deploy
+                .args(["bridge", "deploy", "--key"])
+                .arg(folder.path().join("user.key")),
+            COMMAND,
+        )
+        .await?;
         std::fs::write(&file, text + &field)?;
         let status = run(consortium.althing()?.args(["bridge", "status", "-o", "json"]), COMMAND).await?;
         let status: Value = serde_json::from_str(&status)?;
         for signer in status["signers"].as_array().context("the signers")? {
             fund(&foreign, serde_json::from_value(signer["account"].clone())?).await?;
         }
-        consortium.up().await?;
 
         let rpc = consortium.member(0)?.rpc(1)?;
         let home = Client::of_urls(rpc.quantity("eth_chainId", json!([])).await?, rpc.url())?;
         let clients = Sides { foreign, home };
         let founders: Sides<Address> =
             serde_json::from_value(serde_yaml::from_str::<Value>(&field)?["contracts"].take())?;
-        Ok(Self {
+        let bridged = Self {
             deployment: Deployment::new(token, Sides::from_fn(|side| clients[side].chain_id()), founders),
             consortium,
             anvil,
             clients,
             user,
-            key_file,
-            _manifests: folder,
-        })
+            folder,
+            manifests,
+        };
+        bridged.pass("resume").await?;
+        bridged.consortium.up().await?;
+        Ok(bridged)
     }
 
-    /// Runs `althing bridge` with these words, in which `KEY` stands for the user's key.
-    pub async fn command(&self, words: &str) -> anyhow::Result<String> {
+    /// Prepares `althing bridge` with these words, in which `KEY` stands for the user's key file.
+    pub fn prepare(&self, words: &str) -> anyhow::Result<Command> {
         let mut command = self.consortium.althing()?;
-        let words = words.split(' ').map(|it| {
-            if it == "KEY" {
-                self.key_file.as_os_str()
-            } else {
-                it.as_ref()
-            }
-        });
-        run(command.arg("bridge").args(words), COMMAND).await
+        let words = words.split(' ').map(|it| if it == "KEY" { "user.key" } else { it });
+        command.arg("bridge").args(words).current_dir(self.folder.path());
+        Ok(command)
+    }
+
+    /// Runs the command that [`Self::prepare`] returns.
+    pub async fn command(&self, words: &str) -> anyhow::Result<String> {
+        run(&mut self.prepare(words)?, COMMAND).await
+    }
+
+    /// Writes the proposal of `althing bridge propose ACTION` into `file`.
+    pub async fn propose(&self, action: &str, file: &str) -> anyhow::Result<()> {
+        let proposal = self.command(&format!("propose {action}")).await?;
+        Ok(std::fs::write(self.folder.path().join(file), proposal)?)
+    }
+
+    /// Proposes `action`, has both owners sign it, and executes it.
+    pub async fn pass(&self, action: &str) -> anyhow::Result<()> {
+        self.propose(action, "proposal.json").await?;
+        for owner in OWNERS {
+            self.command(&format!("sign proposal.json --key {owner}")).await?;
+        }
+        self.command("execute proposal.json --key KEY").await.map(drop)
     }
 }

@@ -211,7 +211,7 @@ fn bridge(data: &[u8]) {
                 threshold: 1,
                 nonce: proposed.nonce,
             };
-            let _ = proposed.execution(&deployment, &safe);
+            let _ = proposed.transaction(&deployment).execution(&safe, &proposed.signatures());
         }
         assert_eq!(
             Proposal::parse(proposal.render().as_bytes(), &deployment).ok(),

@@ -82,13 +82,12 @@ abstract contract Entries is Model {
         address[] memory accounts = new address[](1);
         accounts[0] = address(attacker);
         forbid(side.hook, abi.encodeCall(IHook.configure, (IHook.Limits(1, 1, 1), IHook.Fee(0, 0), true, accounts, accounts)), safe);
-        forbid(side.hook, abi.encodeCall(IHook.setPaused, (true)), safe);
-        forbid(side.hook, abi.encodeCall(IHook.pauseForEmergency, (signatures(pauseDigest(side), HOSTILE))), address(0));
-        forbid(side.hook, abi.encodeCall(IHook.endEmergency, (bytes32(0))), safe);
-        forbid(side.hook, abi.encodeCall(IHook.beginEpoch, (type(uint64).max)), safe);
+        bytes32 id = IHook(side.hook).stateId();
+        forbid(side.hook, abi.encodeCall(IHook.pause, (id, "")), safe);
+        forbid(side.hook, abi.encodeCall(IHook.resume, (id, type(uint64).max)), safe);
         forbid(side.hook, abi.encodeCall(IHook.cancel, (0, address(0), 0)), safe);
         forbid(side.hook, abi.encodeCall(IHook.release, (address(attacker), 1)), safe);
-        forbid(side.hook, abi.encodeCall(IHook.refund, (0, address(attacker))), address(0));
+        forbid(side.hook, abi.encodeCall(IHook.refund, (0, address(users[0]), firstLimits.maximum, address(attacker))), address(0));
         forbid(side.router, abi.encodeWithSignature("setHook(address)", attacker), safe);
         forbid(side.router, abi.encodeWithSignature("setInterchainSecurityModule(address)", attacker), safe);
         forbid(side.router, abi.encodeWithSignature("enrollRemoteRouter(uint32,bytes32)", peer.domain, attacker), safe);
@@ -109,13 +108,6 @@ abstract contract Entries is Model {
         forbid(safe, abi.encodeWithSignature("enableModule(address)", attacker), safe);
         forbid(safe, abi.encodeWithSignature("setFallbackHandler(address)", attacker), safe);
         forbid(safe, abi.encodeWithSignature("setGuard(address)", 0), safe);
-    }
-
-    /// Returns what the signers sign for the first emergency pause of `side`.
-    function pauseDigest(Side storage side) private view returns (bytes32) {
-        bytes32 domainType = keccak256("EIP712Domain(uint256 chainId,address verifyingContract)");
-        bytes32 domain = keccak256(abi.encode(domainType, block.chainid, side.hook));
-        return keccak256(abi.encodePacked("\x19\x01", domain, keccak256(abi.encode(keccak256("EmergencyPause(uint64 nonce)"), 0))));
     }
 
     function listInitializers(Side storage side) private {
@@ -153,7 +145,7 @@ abstract contract Entries is Model {
         forbid(side.hook, abi.encodeWithSignature("postDispatch(bytes,bytes)", "", encode(it)), side.mailbox);
         // With valid signatures, a direct call would use up the nonce of a transfer without paying it.
         it = Transfer(1 - index, 1000, address(attacker), firstLimits.minimum, false, 0, 0);
-        data = bytes.concat(checkpoint(it, 0), signatures(digest(it, 0), HONEST));
+        data = bytes.concat(checkpoint(it, 1), signatures(digest(it, 1), HONEST));
         forbid(side.hook, abi.encodeWithSignature("verify(bytes,bytes)", data, encode(it)), side.mailbox);
         data = abi.encodeWithSignature("execTransactionFromModule(address,uint256,bytes,uint8)", attacker, 0, "", 0);
         forbid(side.safe, data, address(0));

@@ -42,7 +42,7 @@ abstract contract Honest is Model {
         uint256 side = roll(2);
         uint256 kind = roll(8);
         if (kind == 0) {
-            setPaused(side, true);
+            pause(side);
         } else if (kind < 3) {
             beginEpoch(side);
         } else if (kind == 3) {
@@ -120,7 +120,7 @@ abstract contract Honest is Model {
     function submit(Transfer storage it) private {
         if (deliver(it, users[0], HONEST)) {
             note(it.origin == FOREIGN ? "deposit delivered" : "withdrawal delivered");
-            if (epoch > 0) note("delivery in a later epoch");
+            if (epoch > 1) note("delivery in a later epoch");
         } else if (it.origin == HOME && it.payments == 0 && it.recipient == token.blocked()) {
             note("recipient on the block list");
         }
@@ -131,9 +131,7 @@ abstract contract Honest is Model {
         begin(origin, users[0]);
         Transfer storage it = pick(true);
         bytes memory metadata = bytes.concat(checkpoint(it, epoch), signatures(digest(it, epoch), HONEST));
-        epoch++;
-        decide(FOREIGN, abi.encodeCall(IHook.beginEpoch, (epoch)));
-        decide(HOME, abi.encodeCall(IHook.beginEpoch, (epoch)));
+        resume();
         expect(!process(1 - it.origin, attacker, metadata, encode(it)), "signatures of an earlier epoch were accepted");
     }
 
@@ -145,16 +143,19 @@ abstract contract Honest is Model {
 
     /// Takes back the Safes' own pauses and changes of settings, and nothing else.
     function reopen() private {
+        if (paused[FOREIGN] || paused[HOME]) resume();
         for (uint256 side = 0; side < 2; side++) {
-            if (paused[side]) setPaused(side, false);
             if (reconfigured[side]) configure(side, firstLimits, firstFees[side], false);
             reconfigured[side] = false;
         }
     }
 
-    function setPaused(uint256 side, bool value) private {
-        decide(side, abi.encodeCall(IHook.setPaused, (value)));
-        paused[side] = value;
+    /// Lets the Safe or the honest agents pause `side`.
+    function pause(uint256 side) private {
+        bytes32 id = hook(side).stateId();
+        if (paused[side] || roll(2) == 0) decide(side, abi.encodeCall(IHook.pause, (id, "")));
+        else hook(side).pause(id, signatures(pauseDigest(side, id), HONEST));
+        paused[side] = true;
     }
 
     function configure(uint256 side, IHook.Limits memory limits, IHook.Fee memory fee, bool restricted) private {

@@ -2,7 +2,7 @@
 pragma solidity 0.8.27;
 
 import {Entries} from "./Entries.sol";
-import {FOREIGN, HOME, IHook, IToken, Side, word} from "./Interfaces.sol";
+import {FOREIGN, HOME, IHook, ISafe, IToken, Side, vm, word} from "./Interfaces.sol";
 import {EARLY_CALLBACK, EVERYTHING, FEE} from "./OddToken.sol";
 
 /// The actions of the hostile user and of the two hostile signers, who work together.
@@ -59,15 +59,19 @@ abstract contract Hostile is Entries {
         token.adopt(habits, blocked);
     }
 
-    /// Has a Safe execute a transaction that only the minority has signed.
+    /// Has a Safe execute a transaction that only the minority of its owners has signed, and pauses with the minority of agents.
     function forgeDecision(uint256 seed) external action(seed) {
-        Side storage side = sides[roll(2)];
+        uint256 index = roll(2);
+        Side storage side = sides[index];
         bytes memory data = abi.encodeCall(IHook.release, (address(attacker), 1));
-        bytes32 hash = ISafe(side.safe).getTransactionHash(side.hook, 0, data, 0, 0, 0, 0, address(0), address(0), 0);
-        require(callAs(signer(1), side.safe, abi.encodeCall(ISafe.approveHash, (hash))), "an owner cannot approve a hash");
-        bytes memory signed = minoritySignatures(hash);
+        bytes32 hash = ISafe(side.safe).getTransactionHash(side.hook, 0, data, 0, 0, 0, 0, address(0), address(0), ISafe(side.safe).nonce());
+        require(callAs(vm.addr(uint256(ownerSecrets[1])), side.safe, abi.encodeCall(ISafe.approveHash, (hash))), "an owner cannot approve a hash");
+        bytes memory signed = minoritySignatures(hash, ownerSecrets);
         data = abi.encodeCall(ISafe.execTransaction, (side.hook, 0, data, 0, 0, 0, 0, address(0), address(0), signed));
-        expect(!callAs(signer(3), side.safe, data), "a Safe obeyed a minority");
+        expect(!callAs(vm.addr(uint256(ownerSecrets[3])), side.safe, data), "a Safe obeyed a minority");
+        bytes32 id = hook(index).stateId();
+        data = abi.encodeCall(IHook.pause, (id, minoritySignatures(pauseDigest(index, id), secrets)));
+        expect(!callAs(signer(3), side.hook, data), "a minority paused the bridge");
     }
 
     /// Makes one more hostile call while a call of the bridge is in progress. Only the attacker's callbacks call this.
@@ -134,7 +138,7 @@ abstract contract Hostile is Entries {
             // The message has the form that `release` uses.
             it.nonce = 0;
             suffix = abi.encode(roll(3));
-        } else if (kind < 6 && epoch > 0) {
+        } else if (kind < 6) {
             // The signatures are of the previous epoch.
             metadata = bytes.concat(checkpoint(it, epoch - roll(2)), signatures(digest(it, epoch - 1), HONEST));
         } else if (kind < 8 && it.payments > 0 && !it.isCancelled && it.deliveredIn == epoch) {
@@ -144,16 +148,16 @@ abstract contract Hostile is Entries {
         } else {
             // The transfer is invented, and would take the nonce of the next real one.
             it = Transfer(it.origin, departed[it.origin], address(attacker), someAmount(), false, 0, 0);
-            metadata = bytes.concat(checkpoint(it, epoch), minoritySignatures(digest(it, epoch)));
+            metadata = bytes.concat(checkpoint(it, epoch), minoritySignatures(digest(it, epoch), secrets));
         }
         expect(!process(destination, attacker, metadata, bytes.concat(encode(it), suffix)), "a forged message was delivered");
         note("forgery refused");
     }
 
     /// Returns the minority's two signatures, and mostly something in the place of a third.
-    function minoritySignatures(bytes32 hash) private returns (bytes memory) {
-        bytes memory both = signatures(hash, HOSTILE);
-        bytes memory last = signature(hash, secrets[3]);
+    function minoritySignatures(bytes32 hash, bytes32[] memory keys) private returns (bytes memory) {
+        bytes memory both = signatures(hash, HOSTILE, keys);
+        bytes memory last = signature(hash, keys[3]);
         (bytes32 r, uint256 s) = abi.decode(last, (bytes32, uint256));
         bytes[6] memory thirds = [
             bytes(""),
@@ -163,19 +167,8 @@ abstract contract Hostile is Entries {
             signature(hash, keccak256("outsider")),
             new bytes(65),
             // To a Safe, this claims that an honest owner has approved the hash.
-            abi.encodePacked(word(signer(4)), uint256(0), uint8(1))
+            abi.encodePacked(word(vm.addr(uint256(keys[4]))), uint256(0), uint8(1))
         ];
         return bytes.concat(both, thirds[roll(6)]);
     }
-}
-
-interface ISafe {
-    function approveHash(bytes32 hash) external;
-    function getTransactionHash(address, uint256, bytes calldata, uint8, uint256, uint256, uint256, address, address, uint256 nonce)
-        external
-        view
-        returns (bytes32);
-    function execTransaction(address, uint256, bytes calldata, uint8, uint256, uint256, uint256, address, address, bytes calldata)
-        external
-        returns (bool);
 }

@@ -38,14 +38,14 @@ interface IHook {
     }
 
     function configure(Limits calldata, Fee calldata, bool restricted, address[] calldata add, address[] calldata remove) external;
-    function setPaused(bool paused) external;
-    function pauseForEmergency(bytes calldata signatures) external;
-    function endEmergency(bytes32 id) external;
-    function beginEpoch(uint64 epoch) external;
+    function pause(bytes32 stateId, bytes calldata signatures) external;
+    function resume(bytes32 stateId, uint64 epoch) external;
     function cancel(uint32 nonce, address recipient, uint256 amount) external;
-    function refund(uint32 nonce, address recipient) external;
+    function refund(uint32 nonce, address recipient, uint256 amount, address payee) external;
     function release(address recipient, uint256 amount) external;
     function collectFees(address recipient) external;
+    function stateId() external view returns (bytes32);
+    function paused() external view returns (bool);
     function limits() external view returns (Limits memory);
     function fee() external view returns (Fee memory);
     function left() external view returns (uint256 toLeave, uint256 toArrive);
@@ -56,6 +56,18 @@ interface IHook {
 interface IMailbox {
     function nonce() external view returns (uint32);
     function process(bytes calldata metadata, bytes calldata message) external;
+}
+
+interface ISafe {
+    function nonce() external view returns (uint256);
+    function approveHash(bytes32 hash) external;
+    function getTransactionHash(address, uint256, bytes calldata, uint8, uint256, uint256, uint256, address, address, uint256 nonce)
+        external
+        view
+        returns (bytes32);
+    function execTransaction(address, uint256, bytes calldata, uint8, uint256, uint256, uint256, address, address, bytes calldata)
+        external
+        returns (bool);
 }
 
 interface IToken {

@@ -28,6 +28,8 @@ abstract contract Model {
     Side[2] internal sides;
     /// The signers' keys, in the order of their addresses.
     bytes32[] internal secrets;
+    /// The keys of the Safes' owners, in the order of their addresses.
+    bytes32[] internal ownerSecrets;
     OddToken internal token;
     Attacker internal attacker = new Attacker();
     /// Two honest users, and then the attacker.
@@ -36,7 +38,7 @@ abstract contract Model {
     Transfer[] internal transfers;
     uint32[2] internal departed;
     mapping(bytes32 id => bool) internal isDeparture;
-    uint64 internal epoch;
+    uint64 internal epoch = 1;
     bool[2] internal paused;
     /// Whether the Safe has replaced the settings of the deployment.
     bool[2] internal reconfigured;
@@ -59,6 +61,7 @@ abstract contract Model {
         vm.warp(time);
         string memory json = vm.readFile("deployment.json");
         secrets = vm.parseJsonBytes32Array(json, ".secrets");
+        ownerSecrets = vm.parseJsonBytes32Array(json, ".ownerSecrets");
         token = OddToken(vm.parseJsonAddress(json, ".token"));
         vm.etch(address(token), type(OddToken).runtimeCode);
         deploy(FOREIGN, json, ".foreign.");
@@ -126,7 +129,7 @@ abstract contract Model {
         for (uint256 i = 1; i < transactions.length; i++) {
             require(callAs(side.deployer, side.founder, transactions[i]), "a transaction of the deployment failed");
         }
-        require(asSafe(index, abi.encodeCall(IHook.setPaused, (false))), "the new contracts could not be resumed");
+        require(asSafe(index, abi.encodeCall(IHook.resume, (0, epoch))), "the new contracts could not be resumed");
         firstFees[index] = hook(index).fee();
     }
 
@@ -177,7 +180,7 @@ abstract contract Model {
 
     /// Lets the origin's Safe pay out a cancelled transfer. The amount goes to its recipient.
     function refund(Transfer storage it) internal returns (bool done) {
-        done = asSafe(it.origin, abi.encodeCall(IHook.refund, (it.nonce, it.recipient)));
+        done = asSafe(it.origin, abi.encodeCall(IHook.refund, (it.nonce, it.recipient, it.amount, it.recipient)));
         if (done) it.payments++;
     }
 
@@ -209,9 +212,20 @@ abstract contract Model {
         return keccak256(abi.encodePacked("\x19Ethereum Signed Message:\n32", signed));
     }
 
-    function signatures(bytes32 hash, uint256 signers) internal view returns (bytes memory all) {
-        for (uint256 i = 0; i < secrets.length; i++) {
-            if ((signers >> i) & 1 == 1) all = bytes.concat(all, signature(hash, secrets[i]));
+    /// Returns what the agents sign to pause `side` in the state `stateId`.
+    function pauseDigest(uint256 side, bytes32 stateId) internal view returns (bytes32) {
+        bytes32 domainType = keccak256("EIP712Domain(uint256 chainId,address verifyingContract)");
+        bytes32 domain = keccak256(abi.encode(domainType, block.chainid, sides[side].hook));
+        return keccak256(abi.encodePacked("\x19\x01", domain, keccak256(abi.encode(keccak256("Pause(bytes32 stateId)"), stateId))));
+    }
+
+    function signatures(bytes32 hash, uint256 signers) internal view returns (bytes memory) {
+        return signatures(hash, signers, secrets);
+    }
+
+    function signatures(bytes32 hash, uint256 signers, bytes32[] memory keys) internal pure returns (bytes memory all) {
+        for (uint256 i = 0; i < keys.length; i++) {
+            if ((signers >> i) & 1 == 1) all = bytes.concat(all, signature(hash, keys[i]));
         }
     }
 
@@ -236,6 +250,15 @@ abstract contract Model {
 
     function asSafe(uint256 side, bytes memory data) internal returns (bool) {
         return callAs(sides[side].safe, sides[side].hook, data);
+    }
+
+    /// Lets the Safes resume both sides in the next epoch.
+    function resume() internal {
+        epoch++;
+        for (uint256 side = 0; side < 2; side++) {
+            require(asSafe(side, abi.encodeCall(IHook.resume, (hook(side).stateId(), epoch))), "a Safe cannot resume");
+            paused[side] = false;
+        }
     }
 
     function callAs(address sender, address to, bytes memory data) internal returns (bool done) {

@@ -1,8 +1,8 @@
 //! Safety checks that decide whether the agent must stop signing and delivering transfers.
 //!
 //! The agent stops if the locked tokens do not cover the wrapped tokens and the pending transfers (a deficit), or if
-//! there is evidence that a chain has lost final blocks. After such a loss the agencies must reconcile the chains and
-//! begin a new epoch, which invalidates all earlier signatures of transfers (spec/bridge.md 3 and 5, ADR 0086).
+//! there is evidence that a chain has lost final blocks. After such a loss the owners must resume the bridge in
+//! a new epoch, which invalidates all earlier signatures of transfers (spec/bridge.md 3 and 5, ADR 0086).
 //! It also stops while one agency can fork a group of the bridge, or decides its votes.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,22 +30,17 @@ pub(super) struct Audit {
     unknown: BTreeMap<B256, u64>,
 }
 
-/// The result of the bridge's safety checks: the token totals, the problems found, and whether a new bridge epoch (the
-/// period in which transfer signatures stay valid) should begin.
+/// The result of the safety checks.
 #[derive(Debug)]
 pub(super) struct Verdict {
     pub sums: Sums,
     pub problems: Vec<Problem>,
-    /// The chain, if any, whose Safe multi-signature wallet should now advance the bridge to the epoch in this agency's
-    /// configuration. A new epoch invalidates all earlier signatures of transfers.
-    pub epoch_due: Option<Side>,
     /// The groups whose present sealers have not certified a block yet. Transfers wait until they have.
     pub unconfirmed: Vec<Side>,
 }
 
-/// Evidence that a chain has lost final blocks. Each entry is the bridge epoch (the period in which transfer signatures
-/// stay valid) in which it appeared and a description.
-type Signs = Vec<(u64, String)>;
+/// Descriptions of the evidence that a chain has lost final blocks in the present epoch.
+type Signs = Vec<String>;
 
 impl Audit {
     pub(super) fn check(
@@ -67,27 +62,20 @@ impl Audit {
         signs.extend(self.unknown_deliveries(view, now_ms, is_old));
         let (mut problems, is_own_unknown) = false_signatures(view, signature_pool, config, own, is_old, &mut signs);
 
-        let epochs = view.epochs();
-        let declared = config.reconciled;
-        let needed = signs.iter().map(|sign| sign.0.saturating_add(1)).max().unwrap_or(0);
-        let epoch_due = if declared > epochs.home.max(epochs.foreign) {
-            Some(Side::Home)
-        } else {
-            (declared == epochs.home && declared > epochs.foreign && declared >= needed).then_some(Side::Foreign)
+        let is_new = |side: &Side| {
+            let settings = &view.snapshots[*side].settings;
+            settings.epoch > 0 && settings.epoch_began > view.histories[*side].final_height()
         };
-        let is_final = |side: Side| {
-            epochs[side] == 0 || view.snapshots[side].settings.epoch_began <= view.histories[side].final_height()
-        };
-        let is_changing =
-            epochs.home != epochs.foreign || declared > epochs.home || !Side::BOTH.into_iter().all(is_final);
-        if !signs.is_empty() || is_changing {
-            problems.push(unreconciled(&signs, sums, declared, needed.max(epochs.home)));
+        if !signs.is_empty() {
+            problems.push(unreconciled(signs, sums, config));
+        } else if let Some(side) = Side::BOTH.into_iter().find(is_new) {
+            problems.push(waiting(format!(
+                "the last resumption of the bridge is not final on {side} yet"
+            )));
         } else if !self.unknown.is_empty() || is_own_unknown {
-            problems.push(Problem {
-                cause: Cause::CatchingUp,
-                message: "one chain shows a transfer that the other does not show yet".to_owned(),
-                remedy: "wait".to_owned(),
-            });
+            problems.push(waiting(
+                "one chain shows a transfer that the other does not show yet".to_owned(),
+            ));
         }
         // The amount of an unknown delivery is on one side of the sums only, so a lagging endpoint would look like a theft.
         let may_lag = !self.unknown.is_empty() && !self.unknown.values().copied().any(is_old);
@@ -101,18 +89,13 @@ impl Audit {
         };
         // The former sealers have certified that block, and one agency may have been able to fork them.
         let unconfirmed: Vec<_> = Side::BOTH.into_iter().filter(is_unconfirmed).collect();
-        problems.extend(unconfirmed.iter().map(|side| Problem {
-            cause: Cause::CatchingUp,
-            message: format!("the new sealers of {side} have not made a block yet"),
-            remedy: "wait".to_owned(),
-        }));
+        let is_awaited = |side| waiting(format!("the new sealers of {side} have not made a block yet"));
+        problems.extend(unconfirmed.iter().map(is_awaited));
         problems.extend(unsafe_groups.into_iter().flatten());
         problems.extend(other_token(view));
-        problems.extend(not_opened(view, config));
         Verdict {
             sums,
             problems,
-            epoch_due,
             unconfirmed,
         }
     }
@@ -122,33 +105,24 @@ impl Audit {
         let epochs = view.epochs();
         for side in Side::BOTH {
             self.lost[side].take_if(|(_, epoch)| *epoch < epochs.home.min(epochs.foreign));
-            if let Some((block, epoch)) = self.lost[side] {
-                signs.push((
-                    epoch,
-                    format!(
-                        "{side} has taken back its final block {}, so transfers may have been lost",
-                        block.number
-                    ),
+            if let Some((BlockId { number, .. }, _)) = self.lost[side] {
+                signs.push(format!(
+                    "{side} has taken back its final block {number}, so transfers may have been lost"
                 ));
             }
             let recovered = view.snapshots[side].group.as_ref().and_then(|it| it.recovered);
             if let Some(block) = recovered.filter(|block| view.is_in_epoch(side, *block)) {
-                signs.push((epochs[side], format!("{side} was recovered in block {block}")));
+                signs.push(format!("{side} was recovered in block {block}"));
             }
         }
-        // The group begins an epoch first, and nothing is signed in it until the foreign chain has followed.
-        let mut arrivals = view.histories.home.arrivals.values();
-        if epochs.foreign > epochs.home {
-            signs.push((
-                epochs.foreign,
-                "the group has lost the last reconciliation (the last increase of spec.reconciled)".to_owned(),
-            ));
-        } else if epochs.foreign < epochs.home
-            && arrivals.any(|it| !it.is_cancelled && view.is_in_epoch(Side::Home, it.block))
-        {
-            signs.push((
-                epochs.home,
-                "the foreign chain has lost the last reconciliation (the last increase of spec.reconciled)".to_owned(),
+        if epochs.foreign != epochs.home {
+            let side = if epochs.foreign < epochs.home {
+                Side::Foreign
+            } else {
+                Side::Home
+            };
+            signs.push(format!(
+                "{side} has not executed the last resumption of the bridge yet, or has lost it"
             ));
         }
         signs
@@ -175,7 +149,7 @@ impl Audit {
                     "{} has delivered transfers that {origin} does not have, {count} in all ({named})",
                     origin.other()
                 );
-                signs.push((view.epochs()[origin.other()], sign));
+                signs.push(sign);
             }
         }
         signs
@@ -224,7 +198,7 @@ fn false_signatures(
             .entry(signer)
             .or_insert_with(|| format!("a signature for {}", transfer()));
     }
-    signs.extend(sign.map(|sign| (view.epochs().home, sign)));
+    signs.extend(sign);
     offences.extend(
         signature_pool
             .muted
@@ -237,10 +211,9 @@ fn false_signatures(
         Problem {
             cause: Cause::FalseSignature,
             message: format!("{name} ({account}) has published {offence}"),
-            remedy:
-                "ask that agency to check its endpoints and its key; if it is dishonest, write the bridge's first signers into \
-                 spec.contracts.founding (docs/add-ons/bridge.md), and then remove it from spec.signers"
-                    .to_owned(),
+            remedy: "ask that agency to check its endpoints and its key; if the key is stolen, replace it \
+                (docs/add-ons/bridge-emergency.md)"
+                .to_owned(),
         }
     };
     (offences.into_iter().map(problem).collect(), is_own_unknown)
@@ -271,7 +244,7 @@ fn unsafe_group(view: View<'_>, config: &Config, side: Side) -> Option<Problem> 
         return Some(problem(
             message,
             "declare the Node of every sealer, and vote until each agency has less than a third of the sealers; the agents \
-             pause the bridge until then",
+             pause the bridge, and its owners must then resume it",
         ));
     }
     let seats = group.seats.iter();
@@ -290,7 +263,7 @@ fn unsafe_group(view: View<'_>, config: &Config, side: Side) -> Option<Problem> 
     Some(problem(
         format!("{} alone can decide a vote on {side}", name(party)),
         "declare the Agency of every seat, and change the weights or the threshold until no agency decides alone; the agents \
-         pause the bridge until then",
+         pause the bridge, and its owners must then resume it",
     ))
 }
 
@@ -304,52 +277,29 @@ fn other_token(view: View<'_>) -> Option<Problem> {
     })
 }
 
-/// Returns a problem while new contracts wait for the first transaction of their Safe, which resumes them.
-fn not_opened(view: View<'_>, config: &Config) -> Option<Problem> {
-    let settings = |side: Side| &view.snapshots[side].settings;
-    let is_new = |side: &Side| settings(*side).paused && settings(*side).safe.nonce == 0;
-    if config.settings.paused {
-        return None;
-    }
-    let side = Side::BOTH.into_iter().find(is_new)?;
-    Some(Problem {
+fn waiting(message: String) -> Problem {
+    Problem {
         cause: Cause::CatchingUp,
-        message: format!(
-            "the new contracts on {side} are paused until {} of their signers have confirmed the same settings",
-            settings(side).safe.threshold
-        ),
-        remedy: "wait for the other agencies' agents, which need coins for gas; if a signer refuses, deploy the bridge again"
-            .to_owned(),
-    })
+        message,
+        remedy: "wait".to_owned(),
+    }
 }
 
-fn unreconciled(signs: &Signs, sums: Sums, declared: u64, needed: u64) -> Problem {
-    let mut facts: Vec<String> = signs.iter().map(|sign| sign.1.clone()).collect();
-    if facts.is_empty() {
-        facts.push(format!(
-            "the change to epoch {} (spec.reconciled) is not yet final on both chains",
-            declared.max(needed)
-        ));
-    }
+fn unreconciled(mut facts: Signs, sums: Sums, config: &Config) -> Problem {
     if !sums.deficit().is_zero() {
         facts.push(format!(
             "the lock lacks {} of the token's smallest unit, so the wrapped tokens are not fully backed",
             sums.deficit()
         ));
     }
-    let remedy = if declared < needed {
-        format!(
-            "unless a node or endpoint only lags, reconcile both sides (docs/guides/quorum-recovery.md) and set spec.reconciled to {needed}"
-        )
-    } else {
-        format!(
-            "wait until enough agencies have set spec.reconciled to {declared}, and that change is final on both chains"
-        )
-    };
     Problem {
         cause: Cause::Unreconciled,
         message: facts.join("; "),
-        remedy,
+        remedy: format!(
+            "unless a node or endpoint only lags, reconcile both sides (docs/guides/quorum-recovery.md), and have the owners sign \
+             `althing bridge propose resume --bridge {}`",
+            config.bridge
+        ),
     }
 }
 
@@ -366,7 +316,7 @@ fn deficit(sums: Sums) -> Problem {
              {under_way} in pending transfers",
             sums.deficit()
         ),
-        remedy: "set spec.paused and find the cause: unless a chain has lost blocks, signers' keys may be stolen and must be replaced; then \
+        remedy: "pause the bridge (docs/add-ons/bridge-emergency.md) and find the cause: unless a chain has lost blocks, agents' keys may be stolen and must be replaced; then \
          transfer the missing amount to the contract that locks the tokens".to_owned(),
     }
 }

@@ -3,25 +3,21 @@
 use super::outbox::Purpose;
 
 const DAY_MS: u64 = 86_400_000;
-/// The highest gas limit for a delivery, which needs about a third of it. A recipient whose code the token calls, or an
-/// endpoint with a false estimate, could otherwise choose what the agent pays.
-const DELIVERY_GAS_MAX: u64 = 1_000_000;
-/// The highest gas limit for other transactions. The largest change of signers and allow-list needs about 6 million.
-const OTHER_GAS_MAX: u64 = 10_000_000;
-
-/// How many Safe transactions a day the agent pays for on one chain. While the manifests of honest agencies differ, a dishonest
-/// one can sign both versions in turn, and so have the others undo each other's changes without end.
-pub(super) const CHANGES_PER_DAY: u32 = 100;
+/// The highest gas limit for a delivery or a pause, which need at most a third of it. A recipient whose code the token calls,
+/// or endpoints with a false estimate, could otherwise choose what the agent pays.
+const GAS_MAX: u64 = 1_000_000;
+/// The highest gas limit for publishing signatures, of which one transaction has up to 200.
+const PUBLICATION_GAS_MAX: u64 = 3_000_000;
 
 /// Returns the highest gas limit that the agent accepts for a transaction with these `purposes`.
 pub(super) fn gas_max(purposes: &[Purpose]) -> u64 {
     match purposes {
-        [Purpose::Deliver(_)] => DELIVERY_GAS_MAX,
-        _ => OTHER_GAS_MAX,
+        [Purpose::Publish(_), ..] => PUBLICATION_GAS_MAX,
+        _ => GAS_MAX,
     }
 }
 
-/// Counts the transactions of one kind for which the agent pays on one chain. A day's number is available at first, and used ones come
+/// Counts the deliveries for which the agent pays on one chain. A day's number is available at first, and used ones come
 /// back evenly over 24 hours.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Budget {

@@ -1,14 +1,14 @@
 //! The agent's decision logic, which performs no I/O.
 //!
 //! Each step takes what has been read from both chains and runs the safety checks. It then decides which transfers and
-//! Safe transactions to sign, and which of them it is this agent's turn to submit. The result is a list of calls for
+//! pauses to sign, and which of them it is this agent's turn to submit. The result is a list of calls for
 //! each chain and a status report.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_primitives::{Address, B256};
-use althing_bridge_types::{Cause, Change, Config, Settings, Side, Sides, Status};
+use althing_bridge_types::{Cause, Config, Side, Sides, Status};
 
 use super::audit::Audit;
 use super::budget::{self, Budget};
@@ -18,7 +18,6 @@ use super::reading::{Arrival, Sent};
 use super::report::Report;
 use super::signature_pool::{self, SignaturePool};
 use crate::abi::{Call, Hook};
-use crate::change::{SettingsChange, next_change};
 use crate::deployment::Deployment;
 use crate::key::{Key, Signature, Unsigned};
 
@@ -46,7 +45,6 @@ pub(super) struct Core {
     pub outboxes: Sides<Outbox>,
     pub audit: Audit,
     budgets: Sides<Budget>,
-    change_budgets: Sides<Budget>,
     /// The higher of the bridge epochs in the two chains' contracts, as of the last call of `step`. The epoch is a
     /// counter that is raised to invalidate all earlier signatures of transfers.
     epoch: u64,
@@ -81,7 +79,6 @@ impl Core {
             signature_pool: SignaturePool::default(),
             audit: Audit::default(),
             budgets: Sides::default(),
-            change_budgets: Sides::default(),
             epoch: 0,
             settled: VecDeque::new(),
             final_ms: BTreeMap::new(),
@@ -100,7 +97,7 @@ impl Core {
     }
 
     /// Records that the chain `side` has lost a block that was read as final, and discards what was read. Transfers
-    /// stop until the block returns or the agencies have reconciled the two chains and begun a new bridge epoch.
+    /// stop until the block returns or the owners have resumed the bridge in a new epoch.
     pub(super) fn rewind(&mut self, side: Side) {
         if let Some(anchor) = self.histories[side].anchor.take() {
             self.audit.lost[side].get_or_insert((anchor, self.epoch));
@@ -141,22 +138,10 @@ impl Core {
             self.refuse(&job, &reason, now_ms);
             return None;
         }
-        let is_paid_change = costs_gas && matches!(job.purposes[..], [Purpose::Execute(_)]);
-        if is_paid_change && self.change_budgets[side].available(budget::CHANGES_PER_DAY, now_ms) == 0 {
-            self.refuse(
-                &job,
-                "the agent has paid for too many changes of the bridge's settings today",
-                now_ms,
-            );
-            return None;
-        }
         let is_delivery = matches!(job.purposes[..], [Purpose::Deliver(_)]);
         let transaction = self.outboxes[side].submit(job, gas, now_ms)?;
         if costs_gas && is_delivery {
             self.budgets[side].spend(config.paid_deliveries_per_day, now_ms);
-        }
-        if is_paid_change {
-            self.change_budgets[side].spend(budget::CHANGES_PER_DAY, now_ms);
         }
         Some(transaction)
     }
@@ -210,19 +195,10 @@ impl Core {
             jobs: Sides::default(),
         };
         let is_unsafe = verdict.problems.iter().any(|it| it.cause == Cause::UnsafeGroup);
-        let desired = Settings {
-            paused: config.settings.paused || is_unsafe,
-            ..config.settings.clone()
-        };
-        // A change would resume new contracts, which must stay paused if their deployer has cheated.
-        let is_wrong = verdict.problems.iter().any(|it| it.cause == Cause::WrongContracts);
-        let changes = Side::BOTH.map(|side| {
-            if is_wrong {
-                return None;
-            }
-            let epoch = (verdict.epoch_due == Some(side)).then_some(config.reconciled);
-            plan.change(side, &desired, epoch)
-        });
+        let wants_pause = config.settings.paused || is_unsafe;
+        if wants_pause {
+            Side::BOTH.into_iter().for_each(|side| plan.pause(side));
+        }
         let deliveries_left = Sides::from_fn(|side| self.deliveries_left(config, side, now_ms));
         if !verdict.problems.iter().any(|problem| problem.cause.stops()) {
             for origin in Side::BOTH {
@@ -256,7 +232,7 @@ impl Core {
             now_ms,
         };
         Some(Step {
-            status: report.status(verdict, changes.into_iter().flatten().collect()),
+            status: report.status(verdict, wants_pause),
             longest_wait_ms: self.final_ms.values().min().map_or(0, |it| now_ms.saturating_sub(*it)),
             jobs,
             again,
@@ -297,7 +273,7 @@ impl Plan<'_> {
     }
 
     /// Signs `digest` and queues the signature for publication, unless `signed` already contains this bridge agent's
-    /// signature. `entry` holds the kind, nonce and id of the transfer or Safe (multi-signature wallet) transaction.
+    /// signature. `entry` holds the kind, nonce and id of the transfer or pause.
     fn sign(&mut self, signed: &[(Address, Signature)], entry: (u8, u32, B256), digest: impl FnOnce() -> B256) {
         let (kind, nonce, subject) = entry;
         let key = &self.core.key;
@@ -320,7 +296,7 @@ impl Plan<'_> {
         }
     }
 
-    /// Returns whether a delivery or Safe (multi-signature wallet) transaction has the `needed` signatures and this
+    /// Returns whether a delivery or a pause has the `needed` signatures and this
     /// bridge agent should submit it now. Also returns false if its own attempt is pending or failed recently.
     ///
     /// The agents that have signed, and so are known to have been running, take turns of `turn_ms` each. The first
@@ -348,38 +324,21 @@ impl Plan<'_> {
         self.jobs[side].extend(call.map(|call| Job { purposes, call }));
     }
 
-    /// Signs the next Safe transaction for `side`, and executes it in turn. It begins the epoch `new_epoch` if that is given,
-    /// and otherwise applies the `desired` settings.
-    fn change(&mut self, side: Side, desired: &Settings, new_epoch: Option<u64>) -> Option<Change> {
+    /// Signs a pause of `side` unless it is paused, and executes the pause in turn.
+    fn pause(&mut self, side: Side) {
         let core = self.core;
         let settings = &self.view.snapshots[side].settings;
-        let safe = &settings.safe;
-        let contracts = &core.deployment.sides[side];
-        let SettingsChange {
-            transaction, summary, ..
-        } = if let Some(epoch) = new_epoch {
-            let call = Call::new(contracts.hook, &Hook::beginEpochCall { epoch });
-            SettingsChange::new(contracts, safe.nonce, vec![call], format!("begin epoch {epoch}"))
-        } else {
-            next_change(&core.deployment, side, settings, desired).ok()??
-        };
-        let hash = transaction.hash;
-        let needed = safe.threshold;
-        let signed = core.signature_pool.approvals(hash, &safe.owners);
-        if safe.owners.contains(&core.key.address()) {
-            self.sign(&signed, (signature_pool::CHANGE, safe.nonce as u32, hash), || hash);
-            let purpose = Purpose::Execute(hash);
-            if self.has_turn(purpose, &signed, needed, safe.nonce) && self.has_room(side) {
-                let call = transaction.execution(safe, &signed.iter().copied().collect());
-                self.push(side, purpose, call);
-            }
+        if settings.paused || !settings.validators.contains(&core.key.address()) {
+            return;
         }
-        Some(Change {
-            side,
-            summary,
-            signers: signed.iter().map(|it| it.0).collect(),
-            needed,
-        })
+        let digest = core.deployment.pause_digest(side, settings);
+        let signed = core.signature_pool.pauses(digest, &settings.validators);
+        self.sign(&signed, (signature_pool::PAUSE, 0, digest), || digest);
+        let purpose = Purpose::Pause(digest);
+        if self.has_turn(purpose, &signed, settings.threshold, settings.epoch) && self.has_room(side) {
+            let call = core.deployment.pause(side, settings, &signed.into_iter().collect());
+            self.push(side, purpose, call);
+        }
     }
 
     /// Signs the final transfers from `origin`, and delivers at most `deliveries_left` of them.
@@ -389,7 +348,8 @@ impl Plan<'_> {
         let side = origin.other();
         let deployment = &core.deployment;
         let settings = &view.snapshots[side].settings;
-        if !settings.validators.contains(&core.key.address()) {
+        // A resumption begins a new epoch, so a signature that is made during a pause would never count.
+        if settings.paused || !settings.validators.contains(&core.key.address()) {
             return;
         }
         // Each delivery is simulated alone, so several could pass that together exceed the daily limit, and be paid for in vain.
@@ -420,8 +380,7 @@ impl Plan<'_> {
             let signed = core.signature_pool.signatures(origin, sent, &settings.validators);
             let entry = (signature_pool::kind(origin), message.nonce, sent.id);
             self.sign(&signed, entry, || deployment.digest(origin, message, settings.epoch));
-            let is_due = !settings.is_closed()
-                && self.has_turn(purpose, &signed, settings.threshold, message.nonce.into())
+            let is_due = self.has_turn(purpose, &signed, settings.threshold, message.nonce.into())
                 && self.has_room(side)
                 && deliveries_left > 0
                 && (is_first || message.amount <= left);

@@ -1,7 +1,7 @@
 //! The bridge agent, which each signing agency runs (spec/bridge.md).
 //!
 //! The agent watches both chains, signs final transfers, publishes its signatures on the group, and takes turns with
-//! the other agents to deliver the transfers. It stores nothing on disk, and rebuilds its state from the chains when it
+//! the other agents to deliver the transfers. It may also sign a pause, and nothing else. It stores nothing on disk, and rebuilds its state from the chains when it
 //! starts. Only `edge` performs I/O.
 //!
 //! - `edge` runs the main loop, queries the endpoints and serves the status and metrics.

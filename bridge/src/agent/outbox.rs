@@ -26,13 +26,13 @@ const EMPTY_GAS: u64 = 100_000;
 /// The approximate gas needed to deliver a transfer, used to detect that the bridge agent's balance is too low.
 const USUAL_GAS: u64 = 300_000;
 
-/// The action that a transaction performs: publishing a signature, delivering a transfer or executing a Safe
-/// (multi-signature wallet) transaction. The hash identifies the transfer or the Safe transaction.
+/// The action that a transaction performs: publishing a signature, delivering a transfer or pausing the bridge. The hash is
+/// the id of the transfer or the digest of the pause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Purpose {
     Publish(B256),
     Deliver(B256),
-    Execute(B256),
+    Pause(B256),
 }
 
 /// The record of the failed attempts at one action.
@@ -60,7 +60,7 @@ struct Flight {
     begun_ms: u64,
     priced_ms: u64,
     sent_ms: u64,
-    /// The error from the last broadcast of this transaction, if no endpoint accepted it.
+    /// The error from the last broadcast of this transaction, if too few endpoints accepted it.
     refusal: Option<String>,
 }
 

@@ -4,14 +4,16 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use alloy_primitives::Address;
-use althing_bridge_types::{Cause, ChainStatus, Change, Config, Problem, Side, Sides, Stage, Status, Transfer};
+use althing_bridge_types::{Cause, ChainStatus, Config, Problem, Side, Sides, Stage, Status, Transfer};
 
 use super::audit::Verdict;
 use super::history::View;
 use super::outbox::{Failure, Outbox, Purpose};
 use super::reading::{Arrival, Sent};
 use super::signature_pool::SignaturePool;
+use crate::change::next_change;
 use crate::deployment::Deployment;
+use crate::settings::OnChain;
 
 /// The parts of the bridge agent's state from which its status is built.
 pub(super) struct Report<'a> {
@@ -29,9 +31,11 @@ pub(super) struct Report<'a> {
 }
 
 impl Report<'_> {
-    pub(super) fn status(&self, verdict: Verdict, changes: Vec<Change>) -> Status {
+    /// `wants_pause` says whether the agent signs a pause.
+    pub(super) fn status(&self, verdict: Verdict, wants_pause: bool) -> Status {
         let mut problems = verdict.problems;
         problems.extend(self.outsider());
+        problems.extend(self.difference(wants_pause));
         problems.extend(Side::BOTH.into_iter().filter_map(|side| self.sending(side)));
         problems.extend(self.refusals());
         problems.extend(Side::BOTH.into_iter().filter_map(|side| self.spent_budget(side)));
@@ -42,7 +46,7 @@ impl Report<'_> {
             token: Some(self.view.snapshots.home.settings.token.clone()),
             chains: Some(Sides::from_fn(|side| self.chain(side))),
             sums: Some(verdict.sums),
-            changes,
+            compared: Some(self.config.settings.fingerprint()),
             transfers: self.transfers(),
         }
     }
@@ -52,7 +56,51 @@ impl Report<'_> {
         (!Side::BOTH.into_iter().any(is_listed)).then(|| Problem {
             cause: Cause::NotASigner,
             message: format!("{} is no validator of the bridge", self.own),
-            remedy: "let enough of the present signers add this account to spec.signers".to_owned(),
+            remedy: "have every agency enter this account in spec.signers, and the owners sign the change \
+                (docs/add-ons/bridge.md)"
+                .to_owned(),
+        })
+    }
+
+    /// Returns a warning if the contracts differ from the manifest, with the command that proposes the change.
+    fn difference(&self, wants_pause: bool) -> Option<Problem> {
+        let settings = |side: Side| &self.view.snapshots[side].settings;
+        let change = |side| {
+            let effects = next_change(self.deployment, side, settings(side), &self.config.settings).effects;
+            (!effects.is_empty()).then(|| format!("on {side}, {}", effects.join(", ")))
+        };
+        let changes: Vec<_> = Side::BOTH.into_iter().filter_map(change).collect();
+        let (message, action) = match Side::BOTH.into_iter().find(|it| settings(*it).paused != wants_pause) {
+            Some(side) if wants_pause => {
+                let OnChain {
+                    validators, threshold, ..
+                } = settings(side);
+                let digest = self.deployment.pause_digest(side, settings(side));
+                let signed = self.signature_pool.pauses(digest, validators).len();
+                (
+                    format!(
+                        "the bridge is not paused on {side} yet: {signed} of {threshold} agents have signed the pause"
+                    ),
+                    "pause",
+                )
+            }
+            Some(side) => (
+                format!("the bridge is paused on {side}, although the manifest has no spec.paused"),
+                "resume",
+            ),
+            None if changes.is_empty() => return None,
+            None => (
+                format!("the manifest needs a change of the contracts: {}", changes.join("; ")),
+                "change",
+            ),
+        };
+        let bridge = &self.config.bridge;
+        Some(Problem {
+            cause: Cause::SettingsDiffer,
+            message,
+            remedy: format!(
+                "if the agencies agree, have the owners sign `althing bridge propose {action} --bridge {bridge}` (docs/add-ons/bridge.md)"
+            ),
         })
     }
 
@@ -108,10 +156,10 @@ impl Report<'_> {
                     "the publication of signatures".to_owned(),
                     "give the agent's account the group's permission to send transactions",
                 ),
-                Purpose::Execute(_) => (
+                Purpose::Pause(_) => (
                     Cause::TransactionsStuck,
-                    "the change of settings".to_owned(),
-                    "correct the Bridge",
+                    "the pause".to_owned(),
+                    "have the owners pause the bridge (docs/add-ons/bridge-emergency.md)",
                 ),
             };
             problems.entry(cause).or_insert_with(|| Problem {
@@ -145,7 +193,7 @@ impl Report<'_> {
             fee: settings.fee,
             left_today: snapshot.left,
             has_allow_list: settings.restricted,
-            paused: settings.is_closed(),
+            paused: settings.paused,
             epoch: settings.epoch,
             sent: history.end().sent.into(),
             under_way: self.view.under_way(side).count() as u64,

@@ -17,11 +17,15 @@ use crate::key::Signature;
 /// The maximum number of signatures kept per signer for messages that are not found on their origin chain. An honest
 /// signer has such signatures only while this bridge agent's endpoints lag.
 pub(super) const UNKNOWN_MAX: usize = 1024;
-/// The maximum number of signatures of Safe (multi-signature wallet) transactions kept per signer. A signer needs one
-/// per chain, and publishes new ones when its agency declares different bridge settings.
-const CHANGES_MAX: usize = 8;
-/// The value of `Hook::Entry::kind` that marks the signature of a Safe (multi-signature wallet) transaction.
-pub(super) const CHANGE: u8 = 2;
+/// The maximum number of signatures of pauses kept per signer. A signer needs one for each chain, and another if a
+/// reorganisation changes the id of a resumption.
+const PAUSES_MAX: usize = 8;
+/// An honest agent publishes one entry for each transfer, and repeats some after a restart. A signer is muted if it
+/// publishes more than this many for each transfer, plus [`SPARE_ENTRIES`].
+const ENTRIES_PER_TRANSFER: u64 = 4;
+pub(super) const SPARE_ENTRIES: u64 = 4096;
+/// The value of `Hook::Entry::kind` that marks the signature of a pause.
+pub(super) const PAUSE: u8 = 2;
 
 /// Returns the value of `Hook::Entry::kind` that marks the signature of a transfer from `origin`.
 pub(super) const fn kind(origin: Side) -> u8 {
@@ -29,6 +33,18 @@ pub(super) const fn kind(origin: Side) -> u8 {
         Side::Foreign => 0,
         Side::Home => 1,
     }
+}
+
+const INVALID: &str = "an invalid signature";
+
+/// Returns the origin of the transfer that `entry` signs, or `None` if it is of another kind.
+fn origin_of(entry: &Hook::Signed) -> Option<Side> {
+    Side::BOTH.into_iter().find(|side| kind(*side) == entry.kind)
+}
+
+fn is_valid_pause(entry: &Hook::Signed) -> bool {
+    let Hook::Signed { r, s, v, .. } = *entry;
+    entry.kind == PAUSE && Signature { r, s, v }.signer(entry.subject) == Some(entry.signer)
 }
 
 /// Identifies the transfer that a signature is for: origin chain, nonce and message id.
@@ -43,23 +59,24 @@ struct Held {
     unknown_ms: Option<u64>,
 }
 
-/// The signatures of transfers and Safe (multi-signature wallet) transactions that were published on the group's chain
-/// in the current bridge epoch (the period in which transfer signatures stay valid).
+/// The signatures of transfers and pauses that were published on the group in the present epoch.
 #[derive(Debug, Default)]
 pub(super) struct SignaturePool {
     epoch: u64,
-    /// The accounts whose signatures are kept: the validators and Safe owners of both chains, and this bridge agent.
+    /// The accounts whose signatures are kept: the validators of both chains, and this bridge agent.
     signers: BTreeSet<Address>,
     /// The number of the first block of the group that has not yet been searched for signatures.
     pub next: u64,
     /// The signatures of each transfer, in order of publication.
     transfers: BTreeMap<Subject, Vec<Held>>,
-    /// Each signer's latest signatures of Safe (multi-signature wallet) transactions, newest first: position in the
-    /// order of publication, transaction hash and signature.
-    changes: BTreeMap<Address, VecDeque<(u64, B256, Signature)>>,
+    /// Each signer's latest valid signatures of pauses, newest first: position in the order of publication, digest and signature.
+    pauses: BTreeMap<Address, VecDeque<(u64, B256, Signature)>>,
     position: u64,
+    /// The number of each signer's entries, without those for messages that their origin chain lacks.
+    published: BTreeMap<Address, u64>,
     unknown: BTreeMap<Address, usize>,
-    /// For each signer that has exceeded [`UNKNOWN_MAX`], a block at or before the first signature that was dropped.
+    /// For each signer that has exceeded [`UNKNOWN_MAX`], a block at or before the first signature that was dropped. Such a
+    /// signer is not read until its messages appear.
     dropped: BTreeMap<Address, u64>,
     /// The signers that have misbehaved and whose further signatures are not read, each with a description of the
     /// offence.
@@ -72,9 +89,7 @@ impl SignaturePool {
     /// published in blocks that were already read.
     pub(super) fn follow(&mut self, view: View<'_>, own: Address) {
         let settings = Side::BOTH.map(|side| &view.snapshots[side].settings);
-        let accounts = settings
-            .iter()
-            .flat_map(|it| it.validators.iter().chain(&it.safe.owners));
+        let accounts = settings.iter().flat_map(|it| &it.validators);
         let signers: BTreeSet<Address> = accounts.copied().chain([own]).collect();
         let home = &view.snapshots.home.settings;
         if (self.epoch, &self.signers) != (home.epoch, &signers) {
@@ -90,23 +105,34 @@ impl SignaturePool {
     /// Returns the accounts whose signatures should be read: all signers that have not misbehaved. The bridge agent's
     /// `own` account is never excluded, or it would republish its signatures for ever.
     pub(super) fn senders(&self, own: Address) -> Vec<Address> {
-        let heeded = |signer: &Address| *signer == own || !self.muted.contains_key(signer);
+        let heeded = |signer: &Address| {
+            *signer == own || !(self.muted.contains_key(signer) || self.dropped.contains_key(signer))
+        };
         self.signers.iter().copied().filter(heeded).collect()
     }
 
-    /// Adds a published signature to the pool, unless it is irrelevant or a duplicate. It is not verified yet, because
-    /// most signatures belong to transfers that were delivered long ago.
+    /// Adds a published signature to the pool, unless it is irrelevant or a duplicate, and mutes its signer if no honest agent
+    /// would have published it. The signature of a transfer is not verified yet, because most were delivered long ago.
     pub(super) fn add(&mut self, histories: &Sides<History>, entry: &Hook::Signed) {
         let Hook::Signed { signer, r, s, v, .. } = *entry;
-        if entry.epoch != self.epoch || !self.signers.contains(&signer) {
+        if !self.signers.contains(&signer) {
+            return;
+        }
+        if let Some(offence) = self.offence(histories, entry) {
+            self.muted.entry(signer).or_insert(offence);
+        }
+        // An entry of an earlier epoch may have been pending when this one began.
+        if entry.epoch != self.epoch {
             return;
         }
         let signature = Signature { r, s, v };
-        let Some(origin) = Side::BOTH.into_iter().find(|side| kind(*side) == entry.kind) else {
-            let last = self.changes.entry(signer).or_default();
-            self.position += 1;
-            last.push_front((self.position, entry.subject, signature));
-            last.truncate(CHANGES_MAX);
+        let Some(origin) = origin_of(entry) else {
+            let last = self.pauses.entry(signer).or_default();
+            if is_valid_pause(entry) && last.iter().all(|it| it.1 != entry.subject) {
+                self.position += 1;
+                last.push_front((self.position, entry.subject, signature));
+                last.truncate(PAUSES_MAX);
+            }
             return;
         };
         let history = &histories[origin];
@@ -130,6 +156,32 @@ impl SignaturePool {
             is_checked: false,
             unknown_ms: None,
         });
+    }
+
+    /// Counts an entry, and describes it if no honest agent would have published it.
+    fn offence(&mut self, histories: &Sides<History>, entry: &Hook::Signed) -> Option<&'static str> {
+        if entry.epoch > self.epoch {
+            return Some("an entry for an epoch that has not begun");
+        }
+        match origin_of(entry) {
+            None if entry.kind != PAUSE => return Some("an entry of an unknown kind"),
+            None if !is_valid_pause(entry) => return Some(INVALID),
+            // This agent may be the one that lags, so only `UNKNOWN_MAX` bounds these.
+            Some(origin) if entry.epoch == self.epoch && self.is_new_and_unknown(histories, origin, entry) => {
+                return None;
+            }
+            _ => {}
+        }
+        let transfers: u64 = Side::BOTH.iter().map(|it| u64::from(histories[*it].end().sent)).sum();
+        let published = self.published.entry(entry.signer).or_default();
+        *published += 1;
+        (*published > ENTRIES_PER_TRANSFER * transfers + SPARE_ENTRIES)
+            .then_some("far more entries than there are transfers")
+    }
+
+    fn is_new_and_unknown(&self, histories: &Sides<History>, origin: Side, entry: &Hook::Signed) -> bool {
+        let held = self.held((origin, entry.nonce, entry.subject));
+        !histories[origin].has(entry.nonce, entry.subject) && held.iter().all(|it| it.signer != entry.signer)
     }
 
     /// Drops the signatures of completed transfers, verifies those of undelivered transfers, and records which are for
@@ -156,7 +208,7 @@ impl SignaturePool {
                 let digest = deployment.digest(origin, &sent.message, self.epoch);
                 held.is_checked = held.signature.signer(digest) == Some(held.signer);
                 if !held.is_checked {
-                    self.muted.insert(held.signer, "an invalid signature");
+                    self.muted.insert(held.signer, INVALID);
                 }
                 held.is_checked
             });
@@ -168,6 +220,8 @@ impl SignaturePool {
             .extract_if(.., |signer, _| !self.unknown.contains_key(signer))
         {
             self.next = self.next.min(block);
+            // The entries that are read again must not count twice.
+            self.published.clear();
         }
     }
 
@@ -183,12 +237,10 @@ impl SignaturePool {
         valid.map(|it| (it.signer, it.signature)).collect()
     }
 
-    /// Returns the valid signatures that `accounts` have published for the Safe (multi-signature wallet) transaction
-    /// `hash`, in order of publication.
-    pub(super) fn approvals(&self, hash: B256, accounts: &[Address]) -> Vec<(Address, Signature)> {
+    /// Returns the signatures that `accounts` have published for the pause with this `digest`, in order of publication.
+    pub(super) fn pauses(&self, digest: B256, accounts: &[Address]) -> Vec<(Address, Signature)> {
         let valid = |signer: &Address| {
-            let mut last = self.changes.get(signer)?.iter();
-            let found = last.find(|it| it.1 == hash && it.2.signer(hash) == Some(*signer))?;
+            let found = self.pauses.get(signer)?.iter().find(|it| it.1 == digest)?;
             Some((found.0, (*signer, found.2)))
         };
         let ordered: BTreeMap<_, _> = accounts.iter().filter_map(valid).collect();

@@ -64,7 +64,6 @@ impl Agent {
             token: deployment.token,
             founding: Some(Founding::of(settings)),
             settings: settings.clone(),
-            reconciled: 0,
             paid_deliveries_per_day: 100_000,
             timing: Timing::default(),
         };

@@ -32,6 +32,11 @@ pub enum Error {
     /// The node has pruned the requested blocks. `oldest` is the first block that it has.
     #[error("{endpoint} has no blocks before {oldest}")]
     Pruned { endpoint: String, oldest: u64 },
+    #[error("no answer has a majority of the endpoints; if this lasts, replace the one that is wrong, or add a third")]
+    Disagreement,
+    /// The endpoint lacks a block, or has replaced it while it was read.
+    #[error("the blocks have changed while they were read")]
+    Moved,
     /// The result does not have the type expected for the method.
     #[error("the result of {method} is malformed")]
     Malformed { method: String },

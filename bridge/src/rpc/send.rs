@@ -4,16 +4,15 @@
 use std::time::Duration;
 
 use alloy_primitives::{Address, B256, Bytes, TxKind, U64, U128};
+use serde::Deserialize;
 use serde_json::json;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 
 use super::{Block, Client, Error, Receipt};
 use crate::abi::Call;
 use crate::key::{Fees, Key, Unsigned};
 
 const PATIENCE: Duration = Duration::from_secs(600);
-/// How long an endpoint may take to show the receipt of a transaction whose nonce it already shows as used.
-const RECEIPT_DELAY_MAX: Duration = Duration::from_secs(5);
 /// The highest gas limit that an Ethereum transaction may have (EIP-7825).
 const GAS_MAX: u64 = 1 << 24;
 
@@ -30,7 +29,7 @@ impl Client {
 
     /// Calls `eth_estimateGas` with `params` and adds a safety margin to the result.
     pub(crate) async fn ample_gas(&self, params: serde_json::Value) -> Result<u64, Error> {
-        let estimate: u64 = self.request::<U64>("eth_estimateGas", params).await?.to();
+        let estimate: u64 = self.ranked("eth_estimateGas", params, |it: U64| it.to()).await?;
         let ample = estimate.saturating_add(estimate / 8 + 60_000);
         Ok(ample.min(GAS_MAX.max(estimate)))
     }
@@ -38,9 +37,10 @@ impl Client {
     /// Returns gas prices for a new transaction. On a chain with EIP-1559 they still suffice after the base fee has
     /// doubled.
     pub async fn fees(&self) -> Result<Fees, Error> {
-        let price: u128 = self.request::<U128>("eth_gasPrice", json!([])).await?.to();
-        let (max, tip) = match self.request::<U128>("eth_maxPriorityFeePerGas", json!([])).await {
-            Ok(tip) => (price.saturating_mul(2), Some(tip.to())),
+        let ask = |method| self.ranked(method, json!([]), |it: U128| it.to::<u128>());
+        let price = ask("eth_gasPrice").await?;
+        let (max, tip) = match ask("eth_maxPriorityFeePerGas").await {
+            Ok(tip) => (price.saturating_mul(2), Some(tip)),
             Err(Error::Refused { .. }) => (price, None),
             Err(error) => return Err(error),
         };
@@ -48,15 +48,10 @@ impl Client {
     }
 
     /// Signs and sends a transaction with the account's next nonce, and returns its hash. Fails if its simulation
-    /// reverts or no endpoint accepts it.
+    /// reverts or too few endpoints accept it.
     pub async fn send(&self, key: &Key, to: TxKind, data: Bytes) -> Result<B256, Error> {
-        Ok(self.send_next(key, to, data).await?.0)
-    }
-
-    /// Does what [`Self::send`] does, and also returns the transaction's nonce.
-    async fn send_next(&self, key: &Key, to: TxKind, data: Bytes) -> Result<(B256, u64), Error> {
         let unsigned = Unsigned {
-            chain_id: self.chain_id,
+            chain_id: self.chain_id(),
             gas: self.gas(key.address(), to, &data).await?,
             fees: self.fees().await?,
             nonce: self.nonce(key.address(), Block::Pending).await?,
@@ -64,14 +59,22 @@ impl Client {
             data,
         };
         let (hash, raw) = key.sign_transaction(&unsigned)?;
-        let sent = (hash, unsigned.nonce);
-        let Err(error) = self.request::<B256>("eth_sendRawTransaction", json!([raw])).await else {
-            return Ok(sent);
+        self.send_signed(hash, &raw).await.map(|()| hash)
+    }
+
+    /// Sends the signed transaction `raw`, which has this `hash`. Fails unless enough endpoints accept it or have it already.
+    pub(crate) async fn send_signed(&self, hash: B256, raw: &Bytes) -> Result<(), Error> {
+        #[derive(PartialEq, Deserialize)]
+        struct Known {}
+
+        let Err(error) = self.broadcast("eth_sendRawTransaction", json!([raw])).await else {
+            return Ok(());
         };
-        // The transaction may have been accepted and only the response lost. A user who is told of a failure would then
-        // pay twice.
-        let known = self.request::<serde_json::Value>("eth_getTransactionByHash", json!([hash]));
-        known.await.ok().filter(|it| !it.is_null()).map(|_| sent).ok_or(error)
+        // An endpoint may have had the transaction from another, or only its response was lost. A user who is told of a
+        // failure would then pay twice.
+        let detached = self.detached();
+        let known = detached.request::<Option<Known>>("eth_getTransactionByHash", json!([hash]));
+        known.await.ok().flatten().map(drop).ok_or(error)
     }
 
     /// Returns the receipt of the transaction `hash`, or `None` if it is not yet in a block.
@@ -93,20 +96,6 @@ impl Client {
     pub async fn transact(&self, key: &Key, call: &Call) -> Result<Receipt, Error> {
         self.confirm(self.send(key, call.to.into(), call.data.clone()).await?)
             .await
-    }
-
-    /// Does what [`Self::transact`] does, for an account that another program uses too, such as that of a running agent.
-    /// Returns `None` if that program has replaced the transaction with one of its own.
-    pub async fn transact_shared(&self, key: &Key, call: &Call) -> Result<Option<Receipt>, Error> {
-        let (hash, nonce) = self.send_next(key, call.to.into(), call.data.clone()).await?;
-        let next_nonce = || self.nonce(key.address(), Block::Latest);
-        let used = wait(|| async { next_nonce().await.ok().filter(|next| *next > nonce) }).await;
-        used.ok_or_else(|| Error::Waiting(format!("transaction {hash}")))?;
-        let has_receipt = || async { self.receipt(hash).await.ok().flatten() };
-        match timeout(RECEIPT_DELAY_MAX, wait(has_receipt)).await {
-            Ok(_) => self.confirm(hash).await.map(Some),
-            Err(_) => Ok(None),
-        }
     }
 
     /// Waits until the transactions that an account has sent so far are in blocks.

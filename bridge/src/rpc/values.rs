@@ -40,7 +40,6 @@ pub struct Log {
     pub topics: Vec<B256>,
     pub data: Bytes,
     pub block_number: U64,
-    pub block_hash: B256,
     pub transaction_hash: B256,
 }
 

@@ -25,9 +25,9 @@ async fn a_reorganisation_beyond_finality_gets_no_second_signature() {
     let problem = rig.agents[0]
         .reports(Cause::Unreconciled, "this agent has signed")
         .await;
-    assert!(problem.unwrap().remedy.ends_with("spec.reconciled to 1"));
+    assert!(problem.unwrap().remedy.contains("propose resume --bridge test"));
     assert_eq!(rig.nonce(Side::Home, 0).await, 1);
-    rig.declare(|it| it.config.reconciled = 1);
+    rig.resume().await;
     assert_eq!(rig.completes(1, 0).await.problems, []);
     assert_eq!(rig.balance(Side::Home, ALICE).await, 7);
 }
@@ -67,16 +67,9 @@ async fn a_restore_stops_new_agents_and_voids_old_signatures() {
     rig.agents[0].reports(Cause::Unreconciled, "lacks 100").await.unwrap();
     assert_eq!(rig.after_reading(0).await.transfers[0].signers.len(), 0);
 
-    // One agency alone reconciles nothing, and two do not excuse the deficit.
-    rig.agents[0].config.reconciled = 1;
-    rig.agents[0].write().unwrap();
-    rig.agents[0]
-        .until(|it| it.changes.iter().any(|it| it.signers.len() == 1))
-        .await
-        .unwrap();
-    assert_eq!(rig.after_reading(1).await.chains.unwrap().home.epoch, 0);
-    rig.declare(|it| it.config.reconciled = 1);
-    let has_begun = |it: &Status| it.chains.iter().any(|it| it.foreign.epoch == 1);
+    // A new epoch does not excuse the deficit.
+    rig.resume().await;
+    let has_begun = |it: &Status| it.chains.iter().any(|it| it.foreign.epoch == 2);
     rig.agents[0].until(has_begun).await.unwrap();
     rig.agents[0].reports(Cause::Deficit, "lacks 100").await.unwrap();
     let refusal = rig.clients.foreign.transact(&rig.user, &kept).await.unwrap_err();
@@ -92,17 +85,17 @@ async fn a_restore_stops_new_agents_and_voids_old_signatures() {
 async fn a_restore_to_before_a_reconciliation_needs_another() {
     let mut rig = Rig::new().await;
     let backup = rig.anvil(Side::Home, "evm_snapshot", json!([])).await;
-    rig.declare(|it| it.config.reconciled = 1);
+    rig.resume().await;
     rig.warm_up().await;
     rig.anvil(Side::Home, "evm_revert", json!([backup])).await;
     rig.agents[1].start().unwrap();
     for agent in &rig.agents[..2] {
-        let problem = agent
-            .reports(Cause::Unreconciled, "has lost the last reconciliation")
-            .await;
-        assert!(problem.unwrap().remedy.ends_with("spec.reconciled to 2"));
+        agent
+            .reports(Cause::Unreconciled, "the group has not executed the last resumption")
+            .await
+            .unwrap();
     }
-    rig.declare(|it| it.config.reconciled = 2);
+    rig.resume().await;
     rig.completes(1, 0).await;
     assert_eq!(rig.balance(Side::Home, rig.user.address()).await, 1000);
 }

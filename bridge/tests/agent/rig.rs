@@ -141,6 +141,11 @@ impl Rig {
             .unwrap()
     }
 
+    /// Has the owners resume the bridge in the next epoch.
+    pub(crate) async fn resume(&self) {
+        self.owners(&self.keys).resume().await.unwrap();
+    }
+
     pub(crate) async fn fill_lock(&self, amount: u64) {
         let to = self.deployment.sides.foreign.router;
         let amount = U256::from(amount);

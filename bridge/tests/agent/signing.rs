@@ -1,13 +1,10 @@
-//! The transfers and changes that agents sign, and those that they do not.
+//! The transfers and pauses that agents sign, and those that they do not.
 
 use alloy_primitives::{B256, U256};
 use alloy_sol_types::SolCall;
 use althing_bridge::abi::{Erc20, Hook};
-use althing_bridge::change::next_change;
-use althing_bridge::rpc::Block;
-use althing_bridge::safe::{SafeState, SafeTransaction};
 use althing_bridge::testing::{self, TestToken};
-use althing_bridge::{Call, Key, Signature, verify};
+use althing_bridge::{Call, Key, Signature};
 use althing_bridge_types::{Cause, Finality, Side, Stage, Status, metrics};
 use serde_json::json;
 
@@ -46,6 +43,7 @@ async fn tokenbridge_equal_transfers_all_cross_and_one_agent_pays() {
 async fn tokenbridge_confirmations_do_not_stand_for_finality() {
     let mut rig = Rig::with(&["--slots-in-an-epoch", "4"], |_| ()).await;
     rig.declare(|it| it.config.chains.foreign.finality = Finality::Finalized);
+    rig.mine(12).await;
     rig.start();
     rig.deposit(ALICE, 100).await;
     rig.mine(5).await;
@@ -66,9 +64,9 @@ async fn tokenbridge_a_mint_without_a_deposit_stops_the_agents() {
     let forged = rig.deployment.message(Side::Foreign, 99, ALICE, U256::from(500));
     let mut thieves = rig.keys[..2].to_vec();
     thieves.sort_by_key(Key::address);
-    let digest = rig.deployment.digest(Side::Foreign, &forged, 0);
+    let digest = rig.deployment.digest(Side::Foreign, &forged, 1);
     let signatures: Vec<_> = thieves.iter().map(|it| it.sign(digest).unwrap()).collect();
-    let call = rig.deployment.process(Side::Foreign, &forged, 0, &signatures);
+    let call = rig.deployment.process(Side::Foreign, &forged, 1, &signatures);
     rig.clients.home.transact(&rig.user, &call).await.unwrap();
     rig.withdraw(10).await;
     let problem = rig.agents[0].reports(Cause::Unreconciled, "lacks 500").await.unwrap();
@@ -120,6 +118,7 @@ async fn harmony_a_dishonest_agency_is_named_and_spoils_nothing() {
         let Signature { r, s, v } = key.sign(digest).unwrap();
         let entries = vec![Hook::Entry {
             subject,
+            epoch: 1,
             r,
             s,
             v,
@@ -131,10 +130,11 @@ async fn harmony_a_dishonest_agency_is_named_and_spoils_nothing() {
     let real = message(100);
     let forged = message(9000);
     for key in [&rig.keys[2], &rig.user] {
-        publish(key, forged.id(), rig.deployment.digest(Side::Foreign, &forged, 0)).await;
+        publish(key, forged.id(), rig.deployment.digest(Side::Foreign, &forged, 1)).await;
     }
     let spoiler = Hook::Entry {
         subject: real.id(),
+        epoch: 1,
         v: 27,
         ..Hook::Entry::default()
     };
@@ -157,12 +157,8 @@ async fn harmony_a_dishonest_agency_is_named_and_spoils_nothing() {
 async fn tokenbridge_new_validators_sign_the_transfers_under_way() {
     let mut rig = Rig::new().await;
     rig.warm_up().await;
-    rig.declare(|it| it.config.settings.paused = true);
     rig.agents[1].kill();
     rig.withdraw(10).await;
-    let alone = |it: &Status| it.changes.iter().filter(|it| it.signers.len() == 1).count() == 2;
-    rig.agents[0].until(alone).await.unwrap();
-    assert!(!rig.after_reading(0).await.chains.unwrap().home.paused);
 
     // Agency D takes the place of B, and all three must sign. The old validators sign the withdrawal, but cannot pay for it.
     let next = testing::settings(&[0, 2, 3].map(|it| rig.keys[it].clone()), 3);
@@ -180,27 +176,47 @@ async fn tokenbridge_new_validators_sign_the_transfers_under_way() {
     }
     let is_signed = |it: &Status| it.transfers.iter().any(|it| it.stage == Stage::Deliverable);
     rig.agents[0].until(is_signed).await.unwrap();
-    let client = &rig.clients.foreign;
-    let deployment = &rig.deployment;
-    let old = verify(client, deployment, Side::Foreign, Block::Latest).await.unwrap();
-    let change = next_change(deployment, Side::Foreign, &old, &next)
-        .unwrap()
-        .unwrap()
-        .transaction;
-    let signatures = rig
-        .keys
-        .iter()
-        .map(|it| (it.address(), it.sign(change.hash).unwrap()))
-        .collect();
-    let execution = change.execution(&old.safe, &signatures).unwrap();
-    client.transact(&rig.user, &execution).await.unwrap();
-    testing::fund(client, rig.keys[3].address()).await.unwrap();
-    rig.agents[3].until(|it| it.changes.is_empty()).await.unwrap();
+    rig.agents[0]
+        .reports(Cause::SettingsDiffer, "set 3 agents")
+        .await
+        .unwrap();
+    for side in Side::BOTH {
+        rig.owners(&rig.keys).change(side, &next).await.unwrap();
+    }
+    testing::fund(&rig.clients.foreign, rig.keys[3].address())
+        .await
+        .unwrap();
+    rig.agents[3].until(|it| it.problems.is_empty()).await.unwrap();
     let status = rig.agents[3].completes(1, 1).await.unwrap();
     assert_eq!(status.chains.unwrap().home.threshold, 3);
     assert_eq!(rig.balance(Side::Foreign, ALICE).await, 10);
     rig.agents[1].start().unwrap();
     rig.agents[1].reports(Cause::NotASigner, "").await.unwrap();
+}
+
+#[tokio::test]
+async fn threshold_of_agents_pauses_and_only_the_owners_resume() {
+    let mut rig = Rig::new().await;
+    rig.warm_up().await;
+    rig.agents[0].config.settings.paused = true;
+    rig.agents[0].write().unwrap();
+    rig.agents[0]
+        .reports(Cause::SettingsDiffer, "1 of 2 agents")
+        .await
+        .unwrap();
+    rig.withdraw(10).await;
+    rig.completes(1, 1).await;
+
+    rig.declare(|it| it.config.settings.paused = true);
+    let is_paused = |it: &Status| it.chains.iter().any(|it| it.foreign.paused && it.home.paused);
+    rig.agents[1].until(is_paused).await.unwrap();
+    rig.declare(|it| it.config.settings.paused = false);
+    let problem = rig.agents[0].reports(Cause::SettingsDiffer, "is paused").await.unwrap();
+    assert!(problem.remedy.contains("propose resume"), "{problem:?}");
+    assert!(is_paused(&rig.after_reading(1).await));
+    rig.resume().await;
+    rig.withdraw(10).await;
+    assert_eq!(rig.completes(1, 2).await.problems, []);
 }
 
 #[tokio::test]
@@ -282,6 +298,8 @@ async fn cancelled_and_refunded_deposit_leaves_the_agents_healthy() {
     let refund = Hook::refundCall {
         nonce: 0,
         recipient: ALICE,
+        amount: U256::from(100),
+        payee: ALICE,
     };
     let hooks = rig.deployment.sides;
     for (side, call) in [
@@ -291,18 +309,7 @@ async fn cancelled_and_refunded_deposit_leaves_the_agents_healthy() {
         ),
         (Side::Foreign, Call::new(hooks.foreign.hook, &refund)),
     ] {
-        let client = &rig.clients[side];
-        let safe = SafeState::read(client, hooks[side].safe, Block::Latest).await.unwrap();
-        let transaction = SafeTransaction::new(&hooks[side], safe.nonce, &[call]);
-        let signatures = rig
-            .keys
-            .iter()
-            .map(|it| (it.address(), it.sign(transaction.hash).unwrap()))
-            .collect();
-        client
-            .transact(&rig.user, &transaction.execution(&safe, &signatures).unwrap())
-            .await
-            .unwrap();
+        rig.owners(&rig.keys).execute(side, &[call]).await.unwrap();
     }
     rig.start();
     rig.deposit(ALICE, 5).await;

@@ -1,15 +1,14 @@
-//! The Safes' transactions.
+//! The Safes' transactions, and pauses.
 
 use alloy_primitives::{Address, U256};
 use alloy_sol_types::SolCall;
 use althing_bridge::abi::Hook;
-use althing_bridge::change::next_change;
-use althing_bridge::proposal::Proposed;
+use althing_bridge::change::{next_change, resumption};
 use althing_bridge::rpc::Block;
+use althing_bridge::safe::SafeTransaction;
 use althing_bridge::testing::{TestToken, settings};
-use althing_bridge::{Call, Key, Message};
-use althing_bridge_types::Settings;
-use althing_bridge_types::Side::{Foreign, Home};
+use althing_bridge::{Call, Key, Message, OnChain};
+use althing_bridge_types::Side::{self, Foreign, Home};
 use serde_json::json;
 
 use crate::rig::{ALICE, BOB, Rig, keys, refused, signatures};
@@ -21,7 +20,7 @@ async fn tokenbridge_new_validators_strand_no_signed_transfer() {
     let next = keys([1, 2, 5, 6, 7, 8]);
     assert_eq!(rig.change(Home, &settings(&next, 4), &rig.keys).await, 1);
     let on_chain = rig.verify(Home).await.unwrap();
-    let digest = rig.deployment.digest(Foreign, &message, 0);
+    let digest = rig.deployment.digest(Foreign, &message, 1);
     let delivery = |keys: &[_]| {
         rig.deployment
             .delivery(Foreign, &message, &on_chain, &signatures(keys, digest))
@@ -42,128 +41,96 @@ async fn owners_and_validators_follow_any_change_in_one_step() {
         assert_eq!(rig.change(Home, &desired, &keys(0..32)).await, 1);
         let mut on_chain = rig.verify(Home).await.unwrap();
         desired.signers.reverse();
-        assert_eq!(next_change(&rig.deployment, Home, &on_chain, &desired), Ok(None));
+        assert_eq!(next_change(&rig.deployment, Home, &on_chain, &desired).calls, []);
         on_chain.safe.owners.sort_unstable();
         assert_eq!(
             (on_chain.safe.owners, on_chain.safe.threshold),
-            (on_chain.validators, threshold)
+            (Vec::from_iter(desired.owners()), threshold)
         );
     }
 }
 
+/// Returns the call that pauses the group's side with the signatures of exactly these keys, as if they were the validators.
+async fn pause(rig: &Rig, keys: &[Key]) -> Call {
+    let on_chain = rig.verify(Home).await.unwrap();
+    let signed = signatures(keys, rig.deployment.pause_digest(Home, &on_chain));
+    let mut validators: Vec<_> = keys.iter().map(Key::address).collect();
+    validators.sort_unstable();
+    let threshold = keys.len() as u8;
+    let claimed = OnChain {
+        validators,
+        threshold,
+        ..on_chain
+    };
+    rig.deployment.pause(Home, &claimed, &signed).unwrap()
+}
+
 #[tokio::test]
-async fn a_pause_needs_the_threshold_and_is_not_replayed() {
+async fn pause_needs_a_threshold_of_the_present_agents_and_is_executed_once() {
     let rig = Rig::start().await;
     let message = rig.begin(Foreign, rig.user.address(), 100).await;
-    let paused = Settings {
-        paused: true,
-        ..rig.settings.clone()
+    for too_few in [keys([]), keys([0, 1]), keys([0, 1, 9]), keys([0, 1, 1])] {
+        refused(rig.send(Home, &pause(&rig, &too_few).await).await, "do not suffice");
+    }
+    let call = pause(&rig, &rig.keys[..3]).await;
+    let elsewhere = Call {
+        to: rig.deployment.sides.foreign.hook,
+        ..call.clone()
     };
-    let mut on_chain = rig.verify(Home).await.unwrap();
-    let change = |desired| next_change(&rig.deployment, Home, &on_chain, desired).unwrap().unwrap();
-    let mut with_other_limits = paused.clone();
-    with_other_limits.limits.minimum += U256::ONE;
-    assert_eq!(
-        change(&with_other_limits),
-        change(&paused),
-        "differing manifests must not split the signatures"
-    );
-    let pause = change(&paused).transaction;
-    let with_stranger = signatures(&keys([0, 1, 9]), pause.hash);
-    assert_eq!(pause.execution(&on_chain.safe, &with_stranger), None);
-    on_chain.safe.owners.extend(with_stranger.keys());
-    refused(
-        rig.send(Home, &pause.execution(&on_chain.safe, &with_stranger).unwrap())
-            .await,
-        "GS026",
-    );
-
-    let call = pause
-        .execution(&on_chain.safe, &signatures(&rig.keys, pause.hash))
-        .unwrap();
+    refused(rig.send(Foreign, &elsewhere).await, "do not suffice");
     rig.send(Home, &call).await.unwrap();
     refused(rig.deliver(Foreign, &message).await, "paused");
     refused(rig.unchecked().check(Home, ALICE, U256::ONE).await, "paused");
-    rig.change(Home, &rig.settings, &rig.keys).await;
-    refused(rig.send(Home, &call).await, "GS026");
-    rig.deliver(Foreign, &message).await.unwrap();
+    refused(rig.send(Home, &pause(&rig, &rig.keys[..3]).await).await, "is paused");
+    rig.resume().await;
+    refused(rig.send(Home, &call).await, "after this was signed");
+
+    let of_former_agents = pause(&rig, &rig.keys[..3]).await;
+    rig.change(Home, &settings(&keys(2..7), 3), &rig.keys).await;
+    refused(rig.send(Home, &of_former_agents).await, "do not suffice");
 }
 
 #[tokio::test]
-async fn no_manifest_ends_an_emergency_pause() {
+async fn agents_cannot_act_for_the_safe() {
     let rig = Rig::start().await;
-    let message = rig.begin(Foreign, rig.user.address(), 100).await;
-    rig.send(Home, &emergency_pause(&rig, &rig.keys).await).await.unwrap();
-
-    let mut desired = rig.settings.clone();
-    desired.limits.minimum += U256::ONE;
-    for paused in [true, false] {
-        desired.paused = paused;
-        rig.change(Home, &desired, &rig.keys).await;
-        // The manifest's own pause must already be set when the emergency ends.
-        assert_eq!(rig.verify(Home).await.unwrap().paused, paused);
-        refused(rig.deliver(Foreign, &message).await, "paused");
-    }
-    assert_eq!(rig.verify(Home).await.unwrap().limits, desired.limits);
-
-    // Agents may have signed this before the emergency, in a block that was lost.
-    let resume = Call::new(rig.deployment.sides.home.hook, &Hook::setPausedCall { paused: false });
-    rig.by_hand(Home, resume).await.unwrap();
-    refused(rig.deliver(Foreign, &message).await, "paused");
-
-    rig.by_hand(Home, end_emergency(&rig).await).await.unwrap();
-    assert!(!rig.verify(Home).await.unwrap().is_emergency);
-    rig.deliver(Foreign, &message).await.unwrap();
-}
-
-/// Returns the call that executes an emergency pause of the group's side, signed by the first three of `keys` as if they were the owners.
-async fn emergency_pause(rig: &Rig, keys: &[Key]) -> Call {
-    let deployment = &rig.deployment;
-    let contracts = &deployment.sides.home;
-    let mut pause = Proposed::new(Home, contracts, 0, vec![Proposed::pause_call(contracts)]);
-    pause.nonce = pause.next_nonce(&rig.clients.home, deployment).await.unwrap();
-    for key in &keys[..3] {
-        pause.sign(deployment, key).unwrap();
-    }
+    let contracts = &rig.deployment.sides.home;
     let mut safe = rig.verify(Home).await.unwrap().safe;
-    safe.owners = keys.iter().map(Key::address).collect();
-    pause.execution(deployment, &safe).unwrap()
-}
-
-/// Returns the call with which the group's Safe ends the present emergency pause.
-async fn end_emergency(rig: &Rig) -> Call {
-    let hook = rig.deployment.sides.home.hook;
-    let id = rig.clients.home.call(hook, &Hook::emergencyCall, Block::Latest);
-    Call::new(hook, &Hook::endEmergencyCall { id: id.await.unwrap() })
-}
-
-#[tokio::test]
-async fn emergency_pause_outlasts_other_transactions_and_is_executed_once() {
-    let rig = Rig::start().await;
-    let with_stranger = emergency_pause(&rig, &keys([0, 1, 9])).await;
-    refused(rig.send(Home, &with_stranger).await, "GS026");
-
-    let pause = emergency_pause(&rig, &rig.keys).await;
-    let mut desired = rig.settings.clone();
-    desired.limits.minimum += U256::ONE;
-    assert_eq!(rig.change(Home, &desired, &rig.keys).await, 1);
-    rig.send(Home, &pause).await.unwrap();
-    assert!(rig.verify(Home).await.unwrap().is_emergency);
-    rig.by_hand(Home, end_emergency(&rig).await).await.unwrap();
-    refused(rig.send(Home, &pause).await, "GS026");
+    let release = Call::new(contracts.hook, &Hook::releaseCall::new((BOB, U256::ONE)));
+    let transaction = SafeTransaction::new(contracts, safe.nonce, &[release]);
+    let signed = signatures(&rig.keys, transaction.hash);
+    safe.owners = signed.keys().copied().collect();
+    refused(
+        rig.send(Home, &transaction.execution(&safe, &signed).unwrap()).await,
+        "GS026",
+    );
 }
 
 #[tokio::test]
-async fn end_of_a_lost_emergency_pause_does_not_end_the_next() {
+async fn resumption_ends_only_the_pause_that_it_was_signed_for() {
     let rig = Rig::start().await;
-    let pause = emergency_pause(&rig, &rig.keys).await;
+    let resumption = async || resumption(&rig.deployment, Home, &rig.bridge().await.settings);
+    let pause = pause(&rig, &rig.keys[..3]).await;
     let backup = rig.anvil(Home, "evm_snapshot", json!([])).await;
     rig.send(Home, &pause).await.unwrap();
-    let lost_end = end_emergency(&rig).await;
+    let of_lost_pause = resumption().await;
     rig.anvil(Home, "evm_revert", json!([backup])).await;
     rig.anvil(Home, "evm_increaseTime", json!([60])).await;
     rig.send(Home, &pause).await.unwrap();
-    refused(rig.by_hand(Home, lost_end).await, "GS013");
+    refused(rig.by_hand(Home, of_lost_pause).await, "GS013");
+
+    let outdated = resumption().await;
+    rig.by_hand(Home, owners_pause(&rig, Home).await).await.unwrap();
+    refused(rig.by_hand(Home, outdated).await, "GS013");
+    rig.by_hand(Home, resumption().await).await.unwrap();
+    assert!(!rig.verify(Home).await.unwrap().paused);
+}
+
+async fn owners_pause(rig: &Rig, side: Side) -> Call {
+    let id = rig.verify(side).await.unwrap().state_id;
+    Call::new(
+        rig.deployment.sides[side].hook,
+        &Hook::pauseCall::new((id, Default::default())),
+    )
 }
 
 #[tokio::test]
@@ -201,17 +168,18 @@ async fn a_long_allow_list_is_completed_and_removed_in_steps() {
 async fn a_new_epoch_voids_the_signatures_of_the_old_one() {
     let rig = Rig::start().await;
     let message = rig.begin(Foreign, ALICE, 100).await;
-    let begin = |epoch| Call::new(rig.deployment.sides.home.hook, &Hook::beginEpochCall { epoch });
-    rig.by_hand(Home, begin(1)).await.unwrap();
-    refused(rig.by_hand(Home, begin(0)).await, "GS013");
+    rig.resume().await;
+    let id = rig.verify(Home).await.unwrap().state_id;
+    let back = Call::new(rig.deployment.sides.home.hook, &Hook::resumeCall::new((id, 1)));
+    refused(rig.by_hand(Home, back).await, "GS013");
     refused(rig.deliver(Foreign, &message).await, "another epoch");
     let on_chain = rig.verify(Home).await.unwrap();
     let signed_in = |epoch| {
         let signed = signatures(&rig.keys, rig.deployment.digest(Foreign, &message, epoch));
         rig.deployment.delivery(Foreign, &message, &on_chain, &signed).unwrap()
     };
-    refused(rig.send(Home, &signed_in(0)).await, "!threshold");
-    rig.send(Home, &signed_in(1)).await.unwrap();
+    refused(rig.send(Home, &signed_in(1)).await, "!threshold");
+    rig.send(Home, &signed_in(2)).await.unwrap();
 }
 
 #[tokio::test]
@@ -230,12 +198,22 @@ async fn safe_returns_a_cancelled_deposit_while_the_bridge_is_paused() {
     cancel(Foreign, &stuck).await.unwrap();
     refused(rig.deliver(Foreign, &stuck).await, "have cancelled this transfer");
 
-    let set_paused = |paused| Call::new(hooks.foreign.hook, &Hook::setPausedCall { paused });
-    rig.by_hand(Foreign, set_paused(true)).await.unwrap();
-    let refund = |nonce| Call::new(hooks.foreign.hook, &Hook::refundCall { nonce, recipient: BOB });
-    rig.by_hand(Foreign, refund(stuck.nonce)).await.unwrap();
+    rig.by_hand(Foreign, owners_pause(&rig, Foreign).await).await.unwrap();
+    let refund = |nonce, recipient, amount: u64| {
+        let function = Hook::refundCall::new((nonce, recipient, U256::from(amount), BOB));
+        rig.by_hand(Foreign, Call::new(hooks.foreign.hook, &function))
+    };
+    // The owners were shown another transfer than the one with this nonce.
+    for (nonce, recipient, amount) in [
+        (delivered.nonce, ALICE, 100),
+        (stuck.nonce, BOB, 100),
+        (stuck.nonce, ALICE, 1),
+    ] {
+        refused(refund(nonce, recipient, amount).await, "GS013");
+    }
+    refund(stuck.nonce, ALICE, 100).await.unwrap();
     for nonce in [stuck.nonce, stuck.nonce + 1] {
-        refused(rig.by_hand(Foreign, refund(nonce)).await, "GS013");
+        refused(refund(nonce, ALICE, 100).await, "GS013");
     }
     let is_recorded = Hook::cancelledCall { id: stuck.id() };
     let is_recorded = rig
@@ -248,6 +226,6 @@ async fn safe_returns_a_cancelled_deposit_while_the_bridge_is_paused() {
         rig.by_hand(Foreign, release).await.unwrap();
     }
     assert_eq!(rig.balance(Foreign, BOB).await, 106);
-    rig.by_hand(Foreign, set_paused(false)).await.unwrap();
+    rig.resume().await;
     rig.transfer(Foreign, ALICE, 1).await.unwrap();
 }

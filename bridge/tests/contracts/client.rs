@@ -2,10 +2,9 @@
 
 use std::time::Duration;
 
-use alloy_primitives::{Address, Bytes, U64};
-use althing_bridge::rpc::{Block, Client, Error, Filter, Http};
-use althing_bridge::testing::{self, Anvil};
-use althing_bridge::{Call, Fees, Unsigned};
+use alloy_primitives::{Address, B256, Bytes, TxKind, U64};
+use althing_bridge::rpc::{Client, Error, Filter, Http};
+use althing_bridge::testing::Anvil;
 use serde_json::{Value, json};
 
 use crate::rig::refused;
@@ -22,11 +21,75 @@ async fn serve(answer: fn(&Value) -> String) -> String {
     url
 }
 
+fn result(value: &str) -> String {
+    json!({"result": value}).to_string()
+}
+
+fn revert(reason: &str) -> String {
+    json!({"error": {"code": 3, "message": reason}}).to_string()
+}
+
+/// Returns a client whose first endpoint answers with `liar`, and whose other two with `honest`.
+async fn with_liar(liar: fn(&Value) -> String, honest: fn(&Value) -> String) -> Client {
+    let urls = [serve(liar).await, serve(honest).await, serve(honest).await];
+    Client::of_urls(7, &urls.join("\n")).unwrap()
+}
+
+#[tokio::test]
+async fn minority_decides_no_result_number_or_revert() {
+    let lies: [fn(&Value) -> String; 4] = [
+        |_| result("0x0"),
+        |_| result("0xffff"),
+        |_| revert("pay me"),
+        |_| "{}".to_owned(),
+    ];
+    for lie in lies {
+        let client = with_liar(lie, |_| result("0x2a")).await;
+        assert_eq!(client.height().await, Ok(42));
+        assert_eq!(client.fees().await.unwrap().tip, Some(42));
+        assert_eq!(client.request::<U64>("any", json!([])).await, Ok(U64::from(42)));
+        assert!(matches!(&client.faults()[..], [it] if it.starts_with("endpoint 1 ")));
+
+        let client = with_liar(lie, |_| revert("paused")).await;
+        let estimate = client.gas(Address::ZERO, TxKind::Create, &Bytes::new()).await;
+        assert_eq!(estimate, Err(Error::Reverted("paused".to_owned())));
+    }
+    let two = [
+        serve(|_| revert("pay me")).await,
+        serve(|_| json!({"result": B256::ZERO}).to_string()).await,
+    ];
+    let client = Client::of_urls(7, &two.join("\n")).unwrap();
+    assert_eq!(client.request::<B256>("any", json!([])).await, Err(Error::Disagreement));
+    refused(Client::of_urls(7, &format!("{0}\n{0}", two[0])), "listed twice");
+}
+
+#[tokio::test]
+async fn resting_endpoint_is_asked_when_the_others_disagree() {
+    let fails_once = serve(|params| {
+        if params[0] == 1 {
+            "{}".to_owned()
+        } else {
+            result("0x2a")
+        }
+    })
+    .await;
+    let lies_later = serve(|params| result(if params[0] == 1 { "0x2a" } else { "0x0" })).await;
+    let urls = [fails_once, lies_later, serve(|_| result("0x2a")).await];
+    let client = Client::of_urls(7, &urls.join("\n")).unwrap();
+    for number in [1, 2] {
+        assert_eq!(client.request::<U64>("any", json!([number])).await, Ok(U64::from(42)));
+    }
+    assert_eq!(client.faults(), ["endpoint 2 contradicts the others"]);
+}
+
 #[tokio::test]
 async fn dead_endpoints_and_those_of_other_chains_are_passed_over() {
     let other = Anvil::start(8, &[]).unwrap();
-    let right = serve(|_| json!({"result": "0x2a"}).to_string()).await;
-    let urls = format!("http://127.0.0.1:1\n# a comment\n{}\n{right}\n", other.url);
+    let mut urls = format!("http://127.0.0.1:1\n# a comment\n{}\n", other.url);
+    for _ in 0..3 {
+        assert!(Client::of_urls(7, &urls).unwrap().height().await.is_err());
+        urls += &(serve(|_| result("0x2a")).await + "\n");
+    }
     assert_eq!(Client::of_urls(7, &urls).unwrap().height().await, Ok(42));
 }
 
@@ -50,7 +113,7 @@ async fn answers_are_bounded_in_length_and_time() {
     refused(odd.height().await, "without JSON-RPC");
     let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let http = Http::new("it", &format!("http://{}", silent.local_addr().unwrap()), None).unwrap();
-    let client = Client::new(7, vec![Box::new(http.with_timeout(Duration::from_millis(50)))]);
+    let client = Client::of_nodes(7, vec![Box::new(http.with_timeout(Duration::from_millis(50)))]);
     refused(client.height().await, "none within 50ms");
 }
 
@@ -78,41 +141,4 @@ async fn a_search_for_events_shrinks_to_the_servers_limit() {
         (from, pages) = (client.logs(&filter, from, 2000).await.unwrap().1 + 1, pages + 1);
     }
     assert!(from == 2001 && (20..=41).contains(&pages), "{from} {pages}");
-}
-
-#[tokio::test]
-async fn transaction_that_another_program_replaces_is_noticed() {
-    let anvil = Anvil::start(8, &["--no-mining"]).unwrap();
-    let client = anvil.client().unwrap();
-    let key = testing::key("shared").unwrap();
-    testing::fund(&client, key.address()).await.unwrap();
-    let replace = async {
-        while client.nonce(key.address(), Block::Pending).await.unwrap() == 0 {
-            tokio::task::yield_now().await;
-        }
-        let price = 100 * client.fees().await.unwrap().max;
-        let (_, raw) = key
-            .sign_transaction(&Unsigned {
-                chain_id: 8,
-                nonce: 0,
-                gas: 21_000,
-                fees: Fees {
-                    max: price,
-                    tip: Some(price),
-                },
-                to: Address::ZERO.into(),
-                data: Bytes::new(),
-            })
-            .unwrap();
-        for (method, params) in [("eth_sendRawTransaction", json!([raw])), ("evm_mine", json!([]))] {
-            client.request::<Value>(method, params).await.unwrap();
-        }
-    };
-    let call = Call {
-        to: key.address(),
-        data: Bytes::new(),
-    };
-    let both = async { tokio::join!(client.transact_shared(&key, &call), replace) };
-    let (receipt, ()) = tokio::time::timeout(Duration::from_secs(120), both).await.unwrap();
-    assert!(receipt.unwrap().is_none());
 }

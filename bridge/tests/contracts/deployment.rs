@@ -9,14 +9,14 @@ use alloy_sol_types::{SolCall, sol};
 use althing_bridge::abi::{Founder, Hook, Multisig, Ownable, Router, Safe};
 use althing_bridge::change::next_change;
 use althing_bridge::rpc::{Block, Client, Error, Http, Transport};
-use althing_bridge::testing::{self, TwoAnvils};
+use althing_bridge::testing::{self, Owners, TwoAnvils};
 use althing_bridge::{Artifacts, Call, Deployment, Party, deploy, verify};
 use althing_bridge_types::Side::{Foreign, Home};
 use althing_bridge_types::{Side, Sides};
 use futures::future::BoxFuture;
 use serde_json::{Value, json};
 
-use crate::rig::{ALICE, Rig, refused, signatures};
+use crate::rig::{ALICE, Rig, refused};
 
 sol! {
     function enableModule(address module);
@@ -89,21 +89,21 @@ async fn an_interrupted_deployment_goes_on_and_repeats_nothing() {
     let before = nonces(&rig).await;
     let line = |side: Side| {
         let cut = Cut(Http::new("anvil", &rig.anvils[side].url, None).unwrap(), 1.into());
-        Client::new(TwoAnvils::CHAIN_IDS[side], vec![Box::new(cut)])
+        Client::of_nodes(TwoAnvils::CHAIN_IDS[side], vec![Box::new(cut)])
     };
     for _ in 0..8 {
         refused(
-            again(&rig, &line(Foreign), &line(Home), 2).await,
+            again(&rig, &line(Foreign), &line(Home), 4).await,
             "the same command continues",
         );
         if nonces(&rig).await == before + 9 {
             break;
         }
     }
-    let finished = again(&rig, &line(Foreign), &line(Home), 2).await.unwrap();
+    let finished = again(&rig, &line(Foreign), &line(Home), 4).await.unwrap();
     assert_ne!(finished, rig.deployment);
     assert_eq!(
-        again(&rig, &rig.clients.foreign, &rig.clients.home, 2).await.unwrap(),
+        again(&rig, &rig.clients.foreign, &rig.clients.home, 4).await.unwrap(),
         finished
     );
     assert_eq!(nonces(&rig).await, before + 10);
@@ -116,13 +116,13 @@ async fn hyperlane_a_token_that_takes_a_fee_is_not_deployed() {
         rig.adopt(habit).await;
         let before = nonces(&rig).await;
         refused(
-            again(&rig, &rig.clients.foreign, &rig.clients.home, 2).await,
+            again(&rig, &rig.clients.foreign, &rig.clients.home, 4).await,
             "cannot be bridged",
         );
         assert_eq!(nonces(&rig).await, before);
     }
     rig.adopt(3).await;
-    again(&rig, &rig.clients.foreign, &rig.clients.home, 2).await.unwrap();
+    again(&rig, &rig.clients.foreign, &rig.clients.home, 4).await.unwrap();
 }
 
 #[tokio::test]
@@ -130,16 +130,14 @@ async fn bad_terms_are_refused_before_any_transaction() {
     let rig = Rig::start().await;
     let before = nonces(&rig).await;
     let Sides { foreign, home } = &rig.clients;
-    refused(again(&rig, foreign, home, 1).await, "alone reaches");
-    refused(
-        again(&rig, foreign, home, 6).await,
-        "accepted are a threshold from 2 to the number of signers",
-    );
-    refused(again(&rig, foreign, foreign, 2).await, "two chains with different ids");
-    refused(again(&rig, home, foreign, 2).await, "is no ERC-20 token");
+    for threshold in [1, 2, 6] {
+        refused(again(&rig, foreign, home, threshold).await, "accepted are a majority");
+    }
+    refused(again(&rig, foreign, foreign, 4).await, "two chains with different ids");
+    refused(again(&rig, home, foreign, 4).await, "is no ERC-20 token");
     let mistaken = Client::of_urls(1, &rig.anvils.foreign.url).unwrap();
     refused(
-        again(&rig, &mistaken, home, 2).await,
+        again(&rig, &mistaken, home, 4).await,
         "serves the chain 31337 instead of 1",
     );
     assert_eq!(nonces(&rig).await, before);
@@ -246,26 +244,32 @@ async fn new_contracts_open_only_with_the_declared_settings() {
     let may_deposit = || foreign.call(new.sides.foreign.hook, &check, Block::Latest);
     refused(may_deposit().await.map(drop), "paused");
     let found = verify(foreign, &new, Foreign, Block::Latest).await.unwrap();
-    let change = next_change(&new, Foreign, &found, &rig.settings).unwrap().unwrap();
-    assert_eq!(change.summary, "set 5 signers with threshold 3, resume");
-    let signed = signatures(&rig.keys, change.transaction.hash);
-    let execution = change.transaction.execution(&found.safe, &signed).unwrap();
-    rig.send(Foreign, &execution).await.unwrap();
+    let change = next_change(&new, Foreign, &found, &rig.settings);
+    assert_eq!(
+        change.effects,
+        ["set 5 owners with threshold 3", "set 5 agents with threshold 3"]
+    );
+    let owners = Owners {
+        deployment: &new,
+        ..rig.owners(&rig.keys)
+    };
+    owners.execute(Foreign, &change.calls).await.unwrap();
+    refused(may_deposit().await.map(drop), "paused");
+    owners.resume().await.unwrap();
     may_deposit().await.unwrap();
 
     let mut crowded = found;
     crowded.listed = (1..=65).map(Address::repeat_byte).collect();
     let mut declared = rig.settings.clone();
     declared.allow_list = Some(BTreeSet::new());
-    let change = next_change(&new, Foreign, &crowded, &declared).unwrap().unwrap();
-    assert!(!change.summary.contains("resume"), "{}", change.summary);
+    assert!(next_change(&new, Foreign, &crowded, &declared).leaves_undeclared);
 }
 
 #[tokio::test]
 async fn another_name_than_the_tokens_is_refused_only_for_a_new_bridge() {
     let rig = Rig::start().await;
     let Sides { foreign, home } = &rig.clients;
-    let new = again(&rig, foreign, home, 2).await.unwrap();
+    let new = again(&rig, foreign, home, 4).await.unwrap();
     // This code answers every call with the number 9, so the token keeps its decimals and loses its name.
     let code = "0x600960005260206000f3";
     rig.anvil(Foreign, "anvil_setCode", json!([rig.deployment.token, code]))
@@ -320,7 +324,17 @@ async fn every_rewiring_by_the_safe_fails_the_check() {
         router: other.into_word(),
     };
     let set = |validators, threshold| Multisig::setValidatorsAndThresholdCall { validators, threshold };
-    let cases: [(Address, Vec<u8>, &str); 13] = [
+    let cases: [(Address, Vec<u8>, &str); 15] = [
+        (
+            own.safe,
+            Safe::changeThresholdCall::new((U256::from(2),)).abi_encode(),
+            "a minority",
+        ),
+        (
+            own.safe,
+            Safe::addOwnerWithThresholdCall::new((rig.keys[0].address(), U256::from(4))).abi_encode(),
+            "the key of an agent",
+        ),
         (own.router, give.abi_encode(), "router's owner"),
         (own.mailbox, give.abi_encode(), "mailbox's owner"),
         (own.multisig, give.abi_encode(), "next owner"),

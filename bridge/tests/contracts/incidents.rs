@@ -57,7 +57,7 @@ async fn tokenbridge_two_withdrawals_in_one_transaction_are_paid() {
 #[tokio::test]
 async fn tokenbridge_a_message_is_void_on_a_second_bridge() {
     let rig = Rig::start().await;
-    let second = Rig::with(|it| it.threshold = 2).await;
+    let second = Rig::with(|it| it.threshold = 4).await;
     let message = rig.begin(Foreign, ALICE, 100).await;
     let Call { data, .. } = rig.signed(Foreign, &message, &rig.keys[..3]);
     let to = second.deployment.sides.home.mailbox;
@@ -114,20 +114,22 @@ fn ronin_one_company_may_not_hold_the_threshold() {
 fn multichain_one_key_may_not_stand_for_several_agencies() {
     refused(
         check_settings(&testing::settings(&keys([0, 0, 0]), 2)),
-        "not an account of its own",
+        "an account of its own",
     );
-    refused(check_settings(&testing::settings(&keys(0..3), 1)), "alone reaches");
+    let mut online = testing::settings(&keys(0..3), 2);
+    online.signers[0].owner = online.signers[1].account;
+    refused(check_settings(&online), "an account of its own");
 }
 
 #[tokio::test]
 async fn harmony_two_stolen_keys_of_five_mint_nothing() {
     let rig = Rig::start().await;
     let message = rig.invented(100);
-    let digest = rig.deployment.digest(Foreign, &message, 0);
+    let digest = rig.deployment.digest(Foreign, &message, 1);
     let first = rig.keys[0].sign(digest).unwrap();
     let second = rig.keys[1].sign(digest).unwrap();
     for signatures in [[first; 3], [first, second, second], [second, first, first]] {
-        let call = rig.deployment.process(Foreign, &message, 0, &signatures);
+        let call = rig.deployment.process(Foreign, &message, 1, &signatures);
         refused(rig.send(Home, &call).await, "!threshold");
     }
     refused(
@@ -179,11 +181,11 @@ async fn nomad_zeros_prove_nothing() {
         s: B256::ZERO,
         v: 27,
     };
-    let call = rig.deployment.process(Foreign, &rig.invented(100), 0, &[zero; 3]);
+    let call = rig.deployment.process(Foreign, &rig.invented(100), 1, &[zero; 3]);
     refused(rig.send(Home, &call).await, "invalid signature");
     let mut settings = rig.settings.clone();
     settings.signers[0].account = Address::ZERO;
-    refused(check_settings(&settings), "not an account of its own");
+    refused(check_settings(&settings), "an account of its own");
 }
 
 #[tokio::test]
@@ -220,10 +222,10 @@ async fn poly_a_message_cannot_replace_the_validators() {
 
 #[tokio::test]
 async fn ronin_2024_nothing_is_left_to_initialize() {
-    for threshold in [0, 6] {
+    for threshold in [0, 1, 2, 6] {
         refused(
             check_settings(&testing::settings(&keys(0..5), threshold)),
-            "accepted are a threshold from 2 to the number of signers",
+            "accepted are a majority",
         );
     }
     let rig = Rig::start().await;
@@ -259,14 +261,13 @@ async fn hyperlane_no_single_key_replaces_the_security_module() {
         }
         for call in [
             Call::new(home.hook, &Hook::configureCall::default()),
-            Call::new(home.hook, &Hook::beginEpochCall { epoch: 1 }),
-            Call::new(home.hook, &Hook::setPausedCall { paused: true }),
-            Call::new(home.hook, &Hook::endEmergencyCall::default()),
+            Call::new(home.hook, &Hook::resumeCall::default()),
+            Call::new(home.hook, &Hook::refundCall::default()),
             Call::new(home.hook, &Hook::cancelCall::default()),
             Call::new(home.hook, &Hook::releaseCall::new((BOB, U256::ONE))),
             Call::new(home.hook, &Hook::collectFeesCall { recipient: BOB }),
         ] {
-            refused(rig.clients.home.transact(key, &call).await, "only the agencies' Safe");
+            refused(rig.clients.home.transact(key, &call).await, "only the owners' Safe");
         }
     }
 }
@@ -306,11 +307,10 @@ async fn both_branches_of_a_fork_cannot_be_paid_for_one_nonce() {
     rig.deliver(Home, &first).await.unwrap();
     refused(rig.deliver(Home, &second).await, "another transfer with this nonce");
 
-    // After lost blocks, the origin uses the nonce again, and the agencies begin a new epoch.
-    let begin = Call::new(rig.deployment.sides.foreign.hook, &Hook::beginEpochCall { epoch: 1 });
-    rig.by_hand(Foreign, begin).await.unwrap();
+    // After lost blocks, the origin uses the nonce again, and the owners begin a new epoch.
+    rig.resume().await;
     let on_chain = rig.verify(Foreign).await.unwrap();
-    let signed = signatures(&rig.keys, rig.deployment.digest(Home, &second, 1));
+    let signed = signatures(&rig.keys, rig.deployment.digest(Home, &second, 2));
     let delivery = rig.deployment.delivery(Home, &second, &on_chain, &signed).unwrap();
     rig.send(Foreign, &delivery).await.unwrap();
 }
@@ -329,7 +329,7 @@ async fn a_waiting_transfer_is_delivered_by_hand() {
     };
     assert_eq!(state(0).await.stage, Stage::Confirming);
     // The first signs another epoch, which counts for nothing.
-    for (key, epoch) in rig.keys.iter().zip([1, 0, 0, 0]) {
+    for (key, epoch) in rig.keys.iter().zip([0, 1, 1, 1]) {
         assert_eq!(state(u64::MAX).await.stage, Stage::Signing);
         let Signature { r, s, v } = key.sign(rig.deployment.digest(Foreign, &message, epoch)).unwrap();
         let entries = vec![Hook::Entry {

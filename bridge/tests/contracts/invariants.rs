@@ -17,7 +17,10 @@ const FORGE: &str = "../e2e/clients/js/node_modules/@foundry-rs/forge-linux-amd6
 const SOLC: &str = "../e2e/clients/js/forge/solc.cjs";
 const DEFAULT_RUNS: u32 = 10;
 
-const INVARIANTS: [&str; 4] = [
+const INVARIANTS: [&str; 7] = [
+    "invariant_lossIsBounded",
+    "invariant_stolenKeysDoNothingElse",
+    "invariant_bridgeRecovers",
     "invariant_lockCoversSupply",
     "invariant_transferIsPaidAtMostOnce",
     "invariant_nobodyBlocksOthers",
@@ -25,7 +28,11 @@ const INVARIANTS: [&str; 4] = [
 ];
 
 /// What must happen in at least one run. Otherwise the invariants might hold only because the handler achieves nothing.
-const OUTCOMES: [&str; 18] = [
+const OUTCOMES: [&str; 22] = [
+    "theft",
+    "theft with the next nonce",
+    "pause by the attacker",
+    "stolen keys refused",
     "deposit delivered",
     "withdrawal delivered",
     "delivery by the attacker",
@@ -47,12 +54,14 @@ const OUTCOMES: [&str; 18] = [
 ];
 
 /// Returns the content of `deployment.json`: the addresses and transactions of a bridge with three of five signers, and the
-/// signers' secret keys in the order of their addresses.
+/// secret keys of the agents and of the owners in the order of their addresses.
 fn deployment() -> Value {
     let mut seeds: Vec<_> = (0..5).map(|number| format!("signer {number}")).collect();
     seeds.sort_by_key(|seed| testing::key(seed).unwrap().address());
     let keys: Vec<_> = seeds.iter().map(|seed| testing::key(seed).unwrap()).collect();
     let mut settings = testing::settings(&keys, 3);
+    let mut owners: Vec<_> = keys.iter().map(|it| testing::owner_seed(it.address())).collect();
+    owners.sort_by_key(|seed| testing::key(seed).unwrap().address());
     // A few transfers use up the daily limit.
     settings.limits = Limits {
         minimum: U256::from(100),
@@ -93,6 +102,7 @@ fn deployment() -> Value {
     json!({
         "token": deployment.token,
         "secrets": seeds.iter().map(keccak256).collect::<Vec<_>>(),
+        "ownerSecrets": owners.iter().map(keccak256).collect::<Vec<_>>(),
         "foreign": side(Side::Foreign),
         "home": side(Side::Home),
     })

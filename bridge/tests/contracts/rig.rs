@@ -5,9 +5,7 @@ use std::fmt::{Debug, Display};
 use std::ops::Deref;
 
 use alloy_primitives::{Address, B256, U256};
-use althing_bridge::change::next_change;
 use althing_bridge::rpc::{Block, Error, Receipt};
-use althing_bridge::safe::SafeTransaction;
 use althing_bridge::state::Bridge;
 use althing_bridge::testing::{self, TestToken, TwoAnvils};
 use althing_bridge::{Call, Key, Message, OnChain, Signature, VerifyError, verify};
@@ -106,11 +104,11 @@ impl Rig {
             .message(Side::Foreign, 99 + amount as u32, BOB, U256::from(amount))
     }
 
-    /// The delivery with the signatures of exactly these keys, in the epoch 0.
+    /// The delivery with the signatures of exactly these keys, in the first epoch.
     pub(crate) fn signed(&self, origin: Side, message: &Message, keys: &[Key]) -> Call {
-        let signed = signatures(keys, self.deployment.digest(origin, message, 0));
+        let signed = signatures(keys, self.deployment.digest(origin, message, 1));
         let signed: Vec<_> = signed.into_values().collect();
-        self.deployment.process(origin, message, 0, &signed)
+        self.deployment.process(origin, message, 1, &signed)
     }
 
     pub(crate) async fn deliver(&self, origin: Side, message: &Message) -> Result<Receipt, Error> {
@@ -120,23 +118,16 @@ impl Rig {
 
     /// Executes changes until the side has these settings, and counts them.
     pub(crate) async fn change(&self, side: Side, desired: &Settings, keys: &[Key]) -> usize {
-        for count in 0..10 {
-            let on_chain = self.verify(side).await.unwrap();
-            let Some(change) = next_change(&self.deployment, side, &on_chain, desired).unwrap() else {
-                return count;
-            };
-            let change = change.transaction;
-            let call = change.execution(&on_chain.safe, &signatures(keys, change.hash));
-            self.send(side, &call.unwrap()).await.unwrap();
-        }
-        panic!("the changes do not end");
+        self.owners(keys).change(side, desired).await.unwrap()
     }
 
-    /// Has the Safe make a call that no manifest asks for.
-    pub(crate) async fn by_hand(&self, side: Side, call: Call) -> Result<Receipt, Error> {
-        let on_chain = self.verify(side).await.unwrap();
-        let change = SafeTransaction::new(&self.deployment.sides[side], on_chain.safe.nonce, &[call]);
-        let call = change.execution(&on_chain.safe, &signatures(&self.keys, change.hash));
-        self.send(side, &call.unwrap()).await
+    /// Has the Safe make a call.
+    pub(crate) async fn by_hand(&self, side: Side, call: Call) -> anyhow::Result<Receipt> {
+        self.owners(&self.keys).execute(side, &[call]).await
+    }
+
+    /// Resumes both sides in the next epoch.
+    pub(crate) async fn resume(&self) {
+        self.owners(&self.keys).resume().await.unwrap();
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use alloy_primitives::{Address, U256};
+use alloy_primitives::{Address, B256, U256, keccak256};
 use althing_types::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -25,17 +25,11 @@ pub struct Config {
     pub chains: Sides<Chain>,
     /// The ERC-20 token on the foreign chain.
     pub token: Address,
-    /// The initial owners and threshold of the bridge's multi-signature wallets that this agency trusts. Defaults to
-    /// the signers and threshold in `settings`.
+    /// The first owners and threshold of the contracts that this agency trusts. Defaults to those in `settings`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founding: Option<Founding>,
-    /// The bridge settings that this agency wants. The contracts keep their current settings until enough agencies'
-    /// bridge agents have signed the change.
+    /// The settings that this agency declares. The agent reports contracts that differ from them.
     pub settings: Settings,
-    /// The bridge epoch that this agency declares (spec/bridge.md 5). It starts at 0, and is incremented each time the
-    /// agencies reconcile the chains after a loss of final blocks.
-    #[serde(default)]
-    pub reconciled: u64,
     /// The number of deliveries a day for which this agent pays on a chain that charges for gas.
     pub paid_deliveries_per_day: u32,
     #[serde(default)]
@@ -111,20 +105,45 @@ pub enum Finality {
     Depth(u64),
 }
 
-/// The bridge settings that are stored in the contracts. Changing them takes a threshold of signers.
+/// The bridge settings that are stored in the contracts. Changing them takes a threshold of owners.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Settings {
-    /// The complete list of signers, in any order. Omitting a current signer is a vote to remove it.
+    /// The complete list of signers, in any order.
     pub signers: Vec<Signer>,
+    /// The number of agents that must sign a transfer or a pause, and of owners that must sign a proposal.
     pub threshold: u8,
     pub limits: Limits,
     pub withdrawal_fee: Fee,
     /// The accounts on the group that may receive tokens over the bridge. Without a list, all may.
     #[serde(default)]
     pub allow_list: Option<BTreeSet<Address>>,
+    /// Whether this agency's agent signs a pause.
     #[serde(default)]
     pub paused: bool,
+}
+
+impl Settings {
+    /// Returns the accounts of the agents, in ascending order.
+    pub fn agents(&self) -> BTreeSet<Address> {
+        self.signers.iter().map(|it| it.account).collect()
+    }
+
+    /// Returns the accounts of the owners, in ascending order.
+    pub fn owners(&self) -> BTreeSet<Address> {
+        self.signers.iter().map(|it| it.owner).collect()
+    }
+
+    /// Returns a hash of the settings, by which a status names those that it was compared with.
+    pub fn fingerprint(&self) -> B256 {
+        // No key of a map is of a type that JSON lacks.
+        keccak256(serde_json::to_vec(self).unwrap_or_default())
+    }
+}
+
+/// Returns whether `threshold` of `count` accounts is a valid threshold: a majority that no single account reaches.
+pub const fn is_majority(threshold: usize, count: usize) -> bool {
+    threshold >= 2 && threshold <= count && 2 * threshold > count
 }
 
 /// The owners and threshold with which a bridge's multi-signature wallets were deployed. They must be trusted
@@ -141,7 +160,7 @@ impl Founding {
     pub fn of(settings: &Settings) -> Self {
         Self {
             threshold: settings.threshold,
-            accounts: settings.signers.iter().map(|it| it.account).collect(),
+            accounts: settings.owners(),
         }
     }
 
@@ -152,12 +171,15 @@ impl Founding {
     }
 }
 
-/// An agency that signs the bridge's transfers, and the account of its agent.
+/// An agency that signs for the bridge, and its two accounts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Signer {
     pub agency: String,
+    /// The account of its agent, which signs transfers and pauses.
     pub account: Address,
+    /// Its account among the owners of the contracts, which signs proposals. No agent has this key.
+    pub owner: Address,
 }
 
 /// Limits on transfer amounts, in the token's smallest unit.

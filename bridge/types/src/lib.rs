@@ -16,10 +16,10 @@ use alloy_primitives::Address;
 
 pub use config::{
     Chain, ClientTls, Config, ConfigError, Endpoints, Fee, Finality, Founding, KnownOwners, Limits, Settings, Signer,
-    Timing,
+    Timing, is_majority,
 };
 pub use problem::{Cause, Problem};
-pub use status::{ChainStatus, Change, Side, Sides, Stage, Status, Sums, Token, Transfer};
+pub use status::{ChainStatus, Side, Sides, Stage, Status, Sums, Token, Transfer};
 
 /// The name of the bridge agent's executable.
 pub const PROGRAM: &str = "althing-bridge";

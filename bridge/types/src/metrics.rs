@@ -22,5 +22,3 @@ pub const LOCKED: &str = "althing_bridge_locked_tokens";
 pub const SUPPLY: &str = "althing_bridge_supply_tokens";
 /// Gauge of the total amount of undelivered transfers, in whole tokens.
 pub const UNDER_WAY_TOKENS: &str = "althing_bridge_under_way_tokens";
-/// Gauge of the number of chains (0 to 2) whose contract settings differ from the manifest.
-pub const CHANGES: &str = "althing_bridge_changes_pending";

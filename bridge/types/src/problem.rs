@@ -17,7 +17,7 @@ pub struct Problem {
 pub enum Cause {
     /// The locked tokens do not cover the wrapped tokens and the undelivered transfers.
     Deficit,
-    /// A chain has lost final blocks, and the agencies have not yet reconciled the two chains.
+    /// A chain has lost final blocks, and the owners have not yet resumed the bridge in a new epoch.
     Unreconciled,
     /// One agency can fork a group of the bridge or decides its votes, and so could be paid twice for the same tokens.
     UnsafeGroup,
@@ -41,17 +41,19 @@ pub enum Cause {
     NoGas,
     /// A chain refuses the bridge agent's transactions, or does not include them.
     TransactionsStuck,
-    /// A signer published a signature that is invalid, or for a transfer that does not exist.
+    /// A signer has published entries that no honest agent makes, such as a signature for a transfer that does not exist.
     FalseSignature,
     /// A JSON-RPC endpoint fails, is slow or contradicts the majority, but enough others work.
     EndpointFaulty,
     /// The destination chain refuses a signed transfer for now.
     Undeliverable,
+    /// The contracts differ from the manifest.
+    SettingsDiffer,
 }
 
 impl Cause {
     /// All causes, from most to least severe.
-    pub const ALL: [Self; 16] = [
+    pub const ALL: [Self; 17] = [
         Self::Deficit,
         Self::Unreconciled,
         Self::UnsafeGroup,
@@ -68,6 +70,7 @@ impl Cause {
         Self::FalseSignature,
         Self::EndpointFaulty,
         Self::Undeliverable,
+        Self::SettingsDiffer,
     ];
 
     /// Returns the cause's name as used in JSON, metric labels and the reasons of Kubernetes conditions.
@@ -89,6 +92,7 @@ impl Cause {
             Self::FalseSignature => "FalseSignature",
             Self::EndpointFaulty => "EndpointFaulty",
             Self::Undeliverable => "Undeliverable",
+            Self::SettingsDiffer => "SettingsDiffer",
         }
     }
 

@@ -106,9 +106,8 @@ pub struct Status {
     pub token: Option<Token>,
     pub chains: Option<Sides<ChainStatus>>,
     pub sums: Option<Sums>,
-    /// The pending changes of the bridge's settings: one for each chain whose contracts differ from this agency's
-    /// manifest.
-    pub changes: Vec<Change>,
+    /// The [fingerprint](crate::Settings::fingerprint) of the declared settings with which the contracts were compared.
+    pub compared: Option<B256>,
     /// Up to [`Status::TRANSFERS_MAX`] transfers: the undelivered ones, oldest first, followed by recently delivered
     /// ones, newest first.
     pub transfers: Vec<Transfer>,
@@ -168,8 +167,7 @@ pub struct ChainStatus {
     /// Whether only listed accounts may receive bridge transfers sent from this chain.
     pub has_allow_list: bool,
     pub paused: bool,
-    /// The bridge's current epoch on this chain. It increases when the agencies reconcile the chains after a loss of
-    /// final blocks.
+    /// The bridge's current epoch on this chain. Each resumption begins a new one.
     pub epoch: u64,
     /// The total number of transfers sent from this chain.
     pub sent: u64,
@@ -194,26 +192,6 @@ impl Sums {
     /// if they suffice.
     pub fn deficit(&self) -> U256 {
         self.supply.saturating_add(self.under_way).saturating_sub(self.locked)
-    }
-}
-
-/// A pending change of the bridge's settings on one chain: the next Safe (multi-signature wallet) transaction that this
-/// agency's manifest calls for.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-pub struct Change {
-    pub side: Side,
-    /// A human-readable description of the change.
-    pub summary: String,
-    /// The owners of the Safe who have signed the change.
-    pub signers: Vec<Address>,
-    pub needed: u8,
-}
-
-impl Change {
-    /// Returns whether the change has enough signatures to be executed.
-    pub fn is_signed(&self) -> bool {
-        self.signers.len() >= usize::from(self.needed)
     }
 }
 
@@ -249,7 +227,7 @@ pub enum Stage {
     Signing,
     Deliverable,
     Delivered,
-    /// The agencies have made sure that the transfer is never delivered, so that they can return its amount.
+    /// The owners have made sure that the transfer is never delivered, so that they can return its amount.
     Cancelled,
 }
 

@@ -28,7 +28,7 @@ impl Closure {
         // Read the minted supply again, because a withdrawal that is paid between the first two reads looks like a
         // deficit.
         let is_short = locked < minted && locked < bridge.amounts(Side::Home).await?.held;
-        let paused = Side::BOTH.map(|side| bridge.settings[side].is_closed());
+        let paused = Side::BOTH.map(|side| bridge.settings[side].paused);
         Ok(Self::of(context.stop, is_short, paused))
     }
 

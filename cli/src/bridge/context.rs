@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use alloy_primitives::Address;
-use althing_bridge::Deployment;
-use althing_bridge::rpc::{Client, Error, Transport};
+use althing_bridge::rpc::{Block, Client, Error, Transport};
+use althing_bridge::safe::SafeState;
 use althing_bridge::state::Bridge;
-use althing_bridge_types::{Finality, Settings, Side, Sides, Signer};
+use althing_bridge::{Deployment, check_settings};
+use althing_bridge_types::{Finality, Settings, Side, Sides};
 use althing_crds::v1alpha1;
 use althing_planner::governance::tolerance::Shares;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::kinds::PlanError;
 use althing_planner::kinds::bridge::{Foreign, ValidatedBridge, group_hazard, validate};
-use althing_planner::name::{BridgeName, GroupName, NodeName};
+use althing_planner::name::{AgencyName, BridgeName, GroupName, NodeName};
 use althing_planner::plan::agent::URLS_FILE;
 use althing_types::genesis::Cryptography;
 use anyhow::{Context, anyhow, bail, ensure};
@@ -24,17 +25,17 @@ use crate::backend::{Access, Backend};
 use crate::describe_error;
 use crate::status::{BridgeVerdict, NamespaceStatus, StatusClient};
 
-/// The options that select a Bridge and the endpoint of its foreign chain.
+/// The options that select a Bridge and the endpoints of its foreign chain.
 #[derive(Debug, clap::Args)]
 pub(super) struct Choice {
     /// The name of the Bridge [default: the only one]
     #[arg(long, global = true, value_name = "NAME")]
     bridge: Option<String>,
-    /// An endpoint of the foreign chain [default: those in the Bridge's Secret]
+    /// Endpoints of the foreign chain, separated by commas, of which a majority must agree [default: those in the Bridge's Secret]
     #[arg(
         long,
         global = true,
-        value_name = "URL",
+        value_name = "URLS",
         env = "ALTHING_FOREIGN_URL",
         hide_env_values = true
     )]
@@ -50,7 +51,7 @@ pub(super) struct BridgeContext {
     pub declared: ValidatedBridge,
     /// The accounts with which the bridge agents (relayers) sign, by agency name. Agencies whose account is not known
     /// yet are omitted.
-    pub accounts: BTreeMap<String, Address>,
+    pub accounts: BTreeMap<AgencyName, Address>,
     pub clients: Sides<Client>,
     pub program: &'static str,
     /// The bridge's state as reported by this namespace's bridge agents (relayers), if that state prevents the delivery
@@ -114,11 +115,11 @@ impl BridgeContext {
 
         let recorded = observation.status(&ObjectRef::Bridge(name.clone()));
         let reported = recorded.into_iter().flat_map(|it| &it.details.signers);
-        let reported = reported.filter_map(|it| Some((it.agency.clone(), it.account.parse().ok()?)));
+        let reported = reported.filter_map(|it| Some((AgencyName::new(&*it.agency).ok()?, it.account.parse().ok()?)));
         let given = declared
             .signers
             .iter()
-            .filter_map(|(agency, account)| Some((agency.to_string(), (*account)?)));
+            .filter_map(|(agency, account)| Some((agency.clone(), (*account)?)));
         let accounts = reported.chain(given).collect();
 
         let status = NamespaceStatus::of(&observation);
@@ -131,14 +132,14 @@ impl BridgeContext {
         });
         let foreign = match (&declared.foreign, &choice.foreign_url) {
             (Foreign::Group(group, _), _) => group_client(backend, &status, group).await?,
-            (Foreign::Chain(id), Some(url)) => Client::of_urls(*id, url)?,
+            (Foreign::Chain(id), Some(urls)) => {
+                Client::of_urls(*id, &urls.replace(',', "\n")).context("use --foreign-url")?
+            }
             (Foreign::Chain(id), None) => {
                 let secret = object.spec.foreign.endpoints_secret_name.as_deref().unwrap_or_default();
                 let urls = backend.secret_text(secret, URLS_FILE).await;
-                Client::of_urls(
-                    *id,
-                    &urls.context("find the foreign chain, because --foreign-url is not given")?,
-                )?
+                let urls = urls.context("find the foreign chain, because --foreign-url is not given")?;
+                Client::of_urls(*id, &urls).with_context(|| format!("use the URLs in Secret {secret}"))?
             }
         };
         let home = group_client(backend, &status, &declared.group).await?;
@@ -155,26 +156,26 @@ impl BridgeContext {
     }
 
     /// Returns the settings in the Bridge's manifest, completed with the account of each agency that signs transfers.
-    /// Like the agents, it asks for a pause while a group is unsafe. Fails if a setting is invalid or an account is not known yet.
+    /// Fails if a setting is invalid or an account is not known yet.
     pub(super) fn settings(&self) -> anyhow::Result<Settings> {
         if let Some(mistake) = &self.mistake {
             bail!("{mistake}");
         }
-        let signer = |agency: String| {
-            let account = *self.accounts.get(&agency).with_context(|| {
-                format!(
-                    "the account of {agency}'s agent is not known; apply the Bridge, or see with `{} doctor` why it is refused",
-                    self.program
-                )
-            })?;
-            anyhow::Ok(Signer { agency, account })
-        };
-        let signers = self.declared.signers.keys().map(ToString::to_string).map(signer);
-        Ok(Settings {
-            signers: signers.collect::<Result<_, _>>()?,
-            paused: self.declared.settings.paused || self.hazard.is_some(),
-            ..self.declared.settings.clone()
-        })
+        let settings = self.declared.settings_with(&self.accounts).map_err(|lack| {
+            anyhow!(
+                "Bridge {}: {lack}. If the Bridge is not applied or is refused, `{} doctor` says so",
+                self.declared.name,
+                self.program
+            )
+        })?;
+        check_settings(&settings)?;
+        Ok(settings)
+    }
+
+    /// Reads the present state of the Safe on `side`.
+    pub(super) async fn safe(&self, deployment: &Deployment, side: Side) -> anyhow::Result<SafeState> {
+        let safe = SafeState::read(&self.clients[side], deployment.sides[side].safe, Block::Latest);
+        safe.await.with_context(|| format!("read the Safe on {side}"))
     }
 
     /// Returns the addresses that follow from the manifest, without a check. Fails if the bridge is not deployed.
@@ -223,10 +224,6 @@ async fn group_client(
         .hosts(genesis.group_id)
         .filter(|(_, it)| it.height.is_some())
         .collect();
-    if hosts.is_empty() {
-        let silent = SilentGroup(format!("Group {group} in {}", status.namespace));
-        return Ok(Client::new(genesis.evm_chain_id, vec![Box::new(silent)]));
-    }
     hosts.sort_by_key(|(_, member)| (member.is_outside(), member.halted, member.lag));
     let transports = hosts.into_iter().map(|(node, _)| -> Box<dyn Transport> {
         Box::new(Member {
@@ -236,22 +233,7 @@ async fn group_client(
             path: format!("/group/{}", genesis.group_id),
         })
     });
-    Ok(Client::new(genesis.evm_chain_id, transports.collect()))
-}
-
-/// The transport for a group of which no member answers. It holds the group's description.
-struct SilentGroup(String);
-
-impl Transport for SilentGroup {
-    fn name(&self) -> &str {
-        &self.0
-    }
-
-    fn post<'a>(&'a self, _: &'a Value) -> BoxFuture<'a, Result<Value, Error>> {
-        let endpoint = self.0.clone();
-        let why = "none of its members answers".to_owned();
-        Box::pin(async { Err(Error::Unreachable { endpoint, why }) })
-    }
+    Ok(Client::of_nodes(genesis.evm_chain_id, transports.collect()))
 }
 
 struct Member {

@@ -7,7 +7,9 @@
 pub mod amount;
 mod closure;
 mod context;
-mod proposal;
+mod propose;
+mod review;
+mod sign;
 mod status;
 mod transfer;
 
@@ -41,14 +43,7 @@ pub struct Options {
 #[derive(Debug, Subcommand)]
 enum Command {
     /// Create the contracts on both chains, and print the Bridge's field `contracts`; after a failure, run it again
-    Deploy {
-        /// The key of an account that pays on the foreign chain and holds some of the token: PEM, a keystore or hex digits
-        #[arg(long, value_name = "FILE")]
-        key: PathBuf,
-        /// The agency whose governance account deploys on the group [default: the account of --key]
-        #[arg(long = "as", value_name = "AGENCY")]
-        agency: Option<String>,
-    },
+    Deploy(Senders),
     /// Lock tokens on the foreign chain, and wait for the wrapped tokens on the group
     Deposit(TransferArgs),
     /// Burn wrapped tokens on the group, and wait for the tokens on the foreign chain
@@ -66,15 +61,37 @@ enum Command {
         #[arg(long, value_name = "FILE")]
         key: PathBuf,
     },
-    /// Print a proposed transaction of the agencies' Safe (multisig contract), for the agencies to sign by hand
+    /// Print a proposed transaction of the bridge's Safe (multisig contract), for its owners to sign
     Propose {
         #[command(subcommand)]
-        action: proposal::Action,
+        action: propose::Action,
     },
-    /// Show what a proposal does; with --as or --key, add a signature to its file
-    Sign(proposal::SignArgs),
+    /// Show what a proposal does; with --key or --signature, add an owner's signature to its file
+    Sign(sign::SignArgs),
     /// Execute a proposal that has enough signatures
-    Execute(proposal::ExecuteArgs),
+    Execute(sign::ExecuteArgs),
+}
+
+/// The options that select the accounts which send a command's transactions. They get no rights over the bridge.
+#[derive(Debug, Args)]
+struct Senders {
+    /// The key of an account that pays on the foreign chain: PEM, a keystore or hex digits
+    #[arg(long, value_name = "FILE")]
+    key: PathBuf,
+    /// The agency whose governance account sends on the group [default: the account of --key]
+    #[arg(long = "as", value_name = "AGENCY")]
+    agency: Option<String>,
+}
+
+impl Senders {
+    async fn keys(&self, backend: &dyn Backend) -> anyhow::Result<Sides<Key>> {
+        let foreign = read_key(&self.key)?;
+        let home = match &self.agency {
+            Some(agency) => ethereum_key(&backend.key(Identity::Governance(AgencyName::new(agency)?)).await?)?,
+            None => foreign.clone(),
+        };
+        Ok(Sides { foreign, home })
+    }
 }
 
 #[derive(Debug, Args)]
@@ -95,8 +112,8 @@ struct TransferArgs {
 /// Runs a `bridge` subcommand on the backend's namespace. Returns `true` on success; every failure is an error.
 pub async fn run(backend: Arc<dyn Backend>, options: &Options, format: Format) -> anyhow::Result<bool> {
     let context = Box::pin(BridgeContext::open(&backend, &options.choice)).await?;
-    match &options.command {
-        Command::Deploy { key, agency } => Box::pin(deploy(&*backend, &context, key, agency.as_deref(), format)).await,
+    let result = match &options.command {
+        Command::Deploy(senders) => Box::pin(deploy(&*backend, &context, senders, format)).await,
         Command::Deposit(args) => Box::pin(transfer::begin(&context, Side::Foreign, args, format)).await,
         Command::Withdraw(args) => Box::pin(transfer::begin(&context, Side::Home, args, format)).await,
         Command::Status { transaction: None } => Box::pin(status::show(&context, format)).await,
@@ -104,18 +121,22 @@ pub async fn run(backend: Arc<dyn Backend>, options: &Options, format: Format) -
             transaction: Some(hash),
         } => Box::pin(transfer::show(&context, *hash, format)).await,
         Command::Deliver { transaction, key } => Box::pin(transfer::deliver(&context, *transaction, key, format)).await,
-        Command::Propose { action } => Box::pin(proposal::propose(&context, action)).await,
-        Command::Sign(args) => Box::pin(proposal::sign(&*backend, &context, args, format)).await,
-        Command::Execute(args) => Box::pin(proposal::execute(&*backend, &context, args, format)).await,
-    }?;
-    Ok(true)
+        Command::Propose { action } => Box::pin(propose::propose(&context, action)).await,
+        Command::Sign(args) => Box::pin(sign::sign(&context, args, format)).await,
+        Command::Execute(args) => Box::pin(sign::execute(&*backend, &context, args, format)).await,
+    };
+    for side in Side::BOTH {
+        for fault in context.clients[side].faults() {
+            output::warning(format!("on {side}, {fault}"));
+        }
+    }
+    result.map(|()| true)
 }
 
 async fn deploy(
     backend: &dyn Backend,
     context: &BridgeContext,
-    key: &Path,
-    agency: Option<&str>,
+    senders: &Senders,
     format: Format,
 ) -> anyhow::Result<()> {
     let name = &context.declared.name;
@@ -129,23 +150,11 @@ async fn deploy(
     }
     let settings = context.settings()?;
     let artifacts = Artifacts::find()?;
-    let foreign = read_key(key)?;
-    let home = match agency {
-        Some(agency) => ethereum_key(&backend.key(Identity::Governance(AgencyName::new(agency)?)).await?)?,
-        None => foreign.clone(),
-    };
-    let keys = Sides { foreign, home };
+    let keys = senders.keys(backend).await?;
     let parties = Sides::from_fn(|side| Party {
         client: &context.clients[side],
         key: &keys[side],
     });
-    let threshold = usize::from(settings.threshold);
-    let count = settings.signers.len();
-    if threshold * 2 <= count {
-        output::warning(format!(
-            "the threshold lets {threshold} of the {count} agencies, which is no majority, take all tokens of the bridge"
-        ));
-    }
     let deployed = althing_bridge::deploy(
         parties,
         context.declared.token,
@@ -156,8 +165,9 @@ async fn deploy(
     let sides = deployed.await?.sides;
     output::line_to_stderr(&format!(
         "Add this field to the spec of Bridge {name}, at every agency. The agents' accounts need coins on the foreign chain, \
-         and must be permitted to send on the group: `{} bridge status` lists them. The bridge is paused until the agents run.",
-        context.program
+         and must be permitted to send on the group: `{program} bridge status` lists them. The bridge is paused until its owners have \
+         signed `{program} bridge propose resume`.",
+        program = context.program
     ));
     let foreign = sides.foreign.founder.to_string();
     let home = sides.home.founder.to_string();

@@ -1,9 +1,12 @@
 //! The `bridge status` command, which prints the current settings of the contracts on both chains and lists the
 //! signers.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use alloy_primitives::{Address, U256};
 use althing_bridge::rpc::Block;
 use althing_bridge_types::{Side, Sides};
+use althing_planner::name::AgencyName;
 use serde_json::json;
 
 use super::amount;
@@ -24,10 +27,7 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
     let refusal = closure.map(|it| it.reason(context.program));
     let mut coins = Vec::new();
     for (agency, account) in &context.accounts {
-        let balance = context
-            .clients
-            .foreign
-            .request("eth_getBalance", json!([account, Block::Latest]));
+        let balance = context.clients.foreign.balance(*account, Block::Latest);
         coins.push((agency, account, balance.await?));
     }
     let deployment = &bridge.deployment;
@@ -41,14 +41,13 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
                 "chainId": own.chain_id, "domain": own.domain, "token": deployment.token_on(side), "router": own.router,
                 "mailbox": own.mailbox, "hook": own.hook, "safe": own.safe, "held": sums.held, "sent": sums.sent,
                 "limits": set.limits, "fee": set.fee, "leftToday": sums.left,
-                "allowList": set.restricted.then_some(&set.listed), "paused": set.is_closed(),
-                "emergencyPause": set.is_emergency, "epoch": set.epoch,
+                "allowList": set.restricted.then_some(&set.listed), "paused": set.paused, "epoch": set.epoch, "owners": set.safe.owners,
                 "validators": set.validators, "threshold": set.threshold, "founding": set.founding, "changes": set.safe.nonce,
             })
         });
         let signers = coins
             .iter()
-            .map(|(agency, account, gas)| json!({"agency": agency, "account": account, "gasBalance": gas}));
+            .map(|(agency, account, gas)| json!({"agency": agency, "account": account, "owner": context.declared.owners.get(*agency), "gasBalance": gas}));
         let name = &context.declared.name;
         let signers = signers.collect::<Vec<_>>();
         return output::json(&json!({
@@ -63,12 +62,7 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
     };
     let state = closure.map_or("open", Closure::state);
     row("state", &|it| {
-        let state = match (settings[it].paused, settings[it].is_emergency) {
-            (_, true) => "paused by hand",
-            (true, false) => "paused",
-            (false, false) => state,
-        };
-        state.to_owned()
+        if settings[it].paused { "paused" } else { state }.to_owned()
     });
     row("chain id", &|it| deployment.sides[it].chain_id.to_string());
     row("token", &|it| deployment.token_on(it).to_string());
@@ -93,28 +87,59 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
     });
     row("changes so far", &|it| settings[it].safe.nonce.to_string());
 
-    let mut signers = Table::new(&["AGENCY", "ACCOUNT", "SIGNS", "FOUNDER", "FOREIGN COINS"]);
-    let mut add = |agency: &str, account: &Address, coins: Option<U256>| {
-        let signs = sides(|it| settings[it].validators.contains(account));
-        let founder = sides(|it| settings[it].founding.accounts.contains(account));
-        let coins = or_dash(coins.map(|it| amount::number(it, COIN_DECIMALS)));
-        signers.row(vec![agency.to_owned(), account.to_string(), signs, founder, coins]);
+    let mut signers = Table::new(&["AGENCY", "ROLE", "ACCOUNT", "IN FORCE", "NOTE"]);
+    let mut add = |agency: Option<&AgencyName>, role: &str, account: &Address, in_force: String, note: String| {
+        let agency = agency.map_or("(unknown)", AgencyName::as_str);
+        signers.row(vec![
+            agency.to_owned(),
+            role.to_owned(),
+            account.to_string(),
+            in_force,
+            note,
+        ]);
     };
-    for (agency, account, balance) in coins {
-        add(agency, account, Some(balance));
+    let in_contracts = Side::BOTH.iter().flat_map(|it| &settings[*it].validators);
+    for (agency, account) in with_unknown(&context.accounts, in_contracts) {
+        let balance = coins.iter().find(|it| it.1 == account);
+        let note = balance.map(|it| format!("{} foreign coins", amount::number(it.2, COIN_DECIMALS)));
+        add(
+            agency,
+            "agent",
+            account,
+            sides(|it| settings[it].validators.contains(account)),
+            or_dash(note),
+        );
     }
-    let on_chain = [&settings.foreign, &settings.home].into_iter();
-    let on_chain: std::collections::BTreeSet<_> = on_chain
-        .flat_map(|it| it.validators.iter().chain(&it.safe.owners).chain(&it.founding.accounts))
-        .collect();
-    for stranger in on_chain
-        .into_iter()
-        .filter(|it| !context.accounts.values().any(|known| known == *it))
-    {
-        add("(unknown)", stranger, None);
+    let in_contracts = Side::BOTH
+        .iter()
+        .flat_map(|it| settings[*it].safe.owners.iter().chain(&settings[*it].founding.accounts));
+    for (agency, account) in with_unknown(&context.declared.owners, in_contracts) {
+        let is_first = Side::BOTH
+            .iter()
+            .any(|it| settings[*it].founding.accounts.contains(account));
+        let note = or_dash(is_first.then_some("first owner"));
+        add(
+            agency,
+            "owner",
+            account,
+            sides(|it| settings[it].safe.owners.contains(account)),
+            note,
+        );
     }
     let refusal = refusal.map(|it| format!("\nTransfers are refused: {it}\n"));
     output::text(&format!("{table}\n{signers}{}", refusal.unwrap_or_default()))
+}
+
+/// Lists the `declared` accounts with their agencies, and then the other accounts that the contracts have.
+fn with_unknown<'a>(
+    declared: &'a BTreeMap<AgencyName, Address>,
+    in_contracts: impl Iterator<Item = &'a Address>,
+) -> impl Iterator<Item = (Option<&'a AgencyName>, &'a Address)> {
+    let unknown: BTreeSet<_> = in_contracts
+        .filter(|it| declared.values().all(|known| known != *it))
+        .collect();
+    let declared = declared.iter().map(|(agency, account)| (Some(agency), account));
+    declared.chain(unknown.into_iter().map(|account| (None, account)))
 }
 
 fn sides(holds: impl Fn(Side) -> bool) -> String {

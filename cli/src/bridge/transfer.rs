@@ -206,7 +206,7 @@ async fn find_transfers(
 
 fn stage(bridge: &Bridge<'_>, seen: &Seen, transfer: &Transfer) -> String {
     let needed = bridge.settings[transfer.origin.other()].threshold;
-    let is_paused = Side::BOTH.iter().any(|side| bridge.settings[*side].is_closed());
+    let is_paused = Side::BOTH.iter().any(|side| bridge.settings[*side].paused);
     stage_text(transfer, seen.blocks_due, needed, is_paused)
 }
 
@@ -217,7 +217,7 @@ fn stage_text(transfer: &Transfer, blocks_due: u64, needed: u8, is_paused: bool)
         Stage::Signing => format!("{} of {needed} signatures{pause}", transfer.signers.len()),
         Stage::Deliverable => format!("signed, and waiting for its delivery{pause}"),
         Stage::Delivered => "delivered".to_owned(),
-        Stage::Cancelled => "cancelled by the agencies".to_owned(),
+        Stage::Cancelled => "cancelled by the owners".to_owned(),
     }
 }
 

@@ -1,5 +1,4 @@
-//! Checks token bridges for problems reported by this namespace's agents, for agents that are not running, and for
-//! contracts that differ from the manifest.
+//! Checks token bridges for problems reported by this namespace's agents, and for agents that are not running.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +22,6 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
         let down = bridge.signers.iter().filter(|it| it.state == AgentHealth::Down);
         findings.extend(down.map(|signer| stopped(status.platform, bridge, signer)));
         findings.extend(suspension(status.platform, bridge));
-        findings.extend(differences(status.platform, bridge));
     }
     findings
 }
@@ -104,22 +102,6 @@ fn suspension(platform: Platform, bridge: &BridgeState) -> Option<Finding> {
     })
 }
 
-fn differences(platform: Platform, bridge: &BridgeState) -> impl Iterator<Item = Finding> {
-    let program = platform.program();
-    bridge.changes.iter().map(move |it| {
-        let signed = it.signers.len();
-        let needed = it.needed;
-        let why = format!("on {}, {signed} of {needed} have signed: {}", it.side, it.summary);
-        let advice = if it.is_signed() {
-            format!("the change is signed, and waits for an agent with coins for gas to execute it; {program} bridge status lists the \
-                agents' accounts and coins")
-        } else {
-            "have the other agencies declare the same in their Bridges, or take your change back".to_owned()
-        };
-        Finding::warning(Subject::Object(ObjectRef::Bridge(bridge.name.clone())), Symptom::BridgeDiffers, why, advice)
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -132,20 +114,6 @@ mod tests {
         for (index, findings) in [0, 1, 0].into_iter().enumerate() {
             status.bridges[0].signers[index].state = AgentHealth::Suspended;
             assert_eq!(examine(&status).len(), findings);
-        }
-    }
-
-    #[test]
-    fn signed_change_waits_for_coins_and_not_for_partners() {
-        for (signed, words) in [(1, "declare the same"), (2, "with coins")] {
-            let mut status = bridge_status([Some(&[]); 3]);
-            status.bridges[0].changes.push(althing_bridge_types::Change {
-                signers: vec![alloy_primitives::Address::ZERO; signed],
-                needed: 2,
-                ..Default::default()
-            });
-            let found = format!("{:?}", examine(&status));
-            assert!(found.contains(words), "{found}");
         }
     }
 

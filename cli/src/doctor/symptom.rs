@@ -157,8 +157,6 @@ pub enum Symptom {
     // Bridges
     #[error("its contracts are not deployed")]
     BridgeNotDeployed,
-    #[error("its contracts differ from the manifest")]
-    BridgeDiffers,
     #[error("the agent does not run")]
     AgentDown,
     #[error("{}", agent_headline(*cause))]
@@ -221,5 +219,6 @@ const fn agent_headline(cause: Cause) -> &'static str {
         Cause::FalseSignature => "a signer has published a false signature",
         Cause::EndpointFaulty => "an endpoint is faulty",
         Cause::Undeliverable => "a signed transfer cannot be delivered now",
+        Cause::SettingsDiffer => "the contracts differ from the manifest",
     }
 }

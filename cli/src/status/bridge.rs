@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use althing_bridge_types::{Cause, ChainStatus, Change, Problem, Sides, Status, Sums, Token, Transfer};
+use althing_bridge_types::{Cause, ChainStatus, Problem, Sides, Status, Sums, Token, Transfer};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use althing_planner::name::{AgencyName, AgentName, BridgeName, Namespace};
 use althing_types::Address;
@@ -22,7 +22,7 @@ const SENTENCE_CHARS_MAX: usize = 600;
 /// The state of a token bridge, combined from the reports of this namespace's bridge agents (relayers). Its texts are
 /// escaped and shortened, because they come from untrusted contracts and endpoints.
 ///
-/// `token`, `sums`, `chains`, `changes` and `transfers` all come from the agent with the least severe problems.
+/// `token`, `sums`, `chains` and `transfers` all come from the agent with the least severe problems.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeState {
@@ -47,7 +47,6 @@ pub struct BridgeState {
     pub token: Option<Token>,
     pub sums: Option<Sums>,
     pub chains: Option<Sides<ChainStatus>>,
-    pub changes: Vec<Change>,
     #[serde(skip)]
     pub transfers: Vec<Transfer>,
 }
@@ -247,13 +246,9 @@ fn bridge(observation: &Observation, name: &BridgeName) -> BridgeState {
         }),
         sums: seen.sums,
         chains: seen.chains,
-        changes: seen.changes,
         transfers: seen.transfers,
     };
     state.transfers.truncate(Status::TRANSFERS_MAX);
-    for change in &mut state.changes {
-        change.summary = sentence(&change.summary);
-    }
     if spec.is_none_or(|it| it.contracts.is_some()) {
         // Without the manifest the external signers are unknown, so the local agents are not required to reach the
         // threshold alone.

@@ -44,6 +44,7 @@ const DEPLOYED_IS_IMMUTABLE: &str = "!has(self.contracts) || !has(oldSelf.contra
 )]
 #[x_kube(
     validation = Rule::new("self.threshold <= size(self.signers)").message("spec.threshold: at most the number of spec.signers"),
+    validation = Rule::new("2 * self.threshold > size(self.signers)").message("spec.threshold: more than half of spec.signers"),
     validation = Rule::new("!has(self.foreign.group) || self.foreign.group != self.group")
         .message("spec.foreign.group: another group than spec.group"),
     validation = Rule::new(DEPLOYED_IS_IMMUTABLE)
@@ -59,13 +60,13 @@ pub struct BridgeSpec {
     pub foreign: ForeignChain,
     /// The original ERC-20 token on the foreign chain.
     pub token: BridgeToken,
-    /// The agencies that sign transfers and jointly own the contracts. Each runs one bridge agent (relayer). A change
-    /// takes effect when `threshold` of the current signers declare it in their manifests.
+    /// The agencies that sign for the bridge. Each runs one agent, which signs transfers, and has one of the owners' keys.
+    /// A change of this or another setting takes effect when the owners have signed `althing bridge propose change`.
     #[schemars(length(min = 2, max = 32))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
     pub signers: Vec<BridgeSigner>,
-    /// The number of signatures that a transfer or a configuration change needs. At least 2, so that no agency decides
-    /// alone.
+    /// The number of agents that must sign a transfer or a pause, and of owners that must sign a proposal. It must be at
+    /// least 2, and more than half of the signers.
     #[schemars(range(min = 2, max = 32))]
     pub threshold: i32,
     /// Limits on transferred amounts, each in the token's smallest unit as a quoted decimal number.
@@ -83,20 +84,14 @@ pub struct BridgeSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 1024), inner(length(equal = 42), regex(pattern = ADDRESS)))]
     pub allow_list: Option<Vec<String>>,
-    /// Pauses the bridge, so that both chains refuse new transfers. It takes effect when `threshold` signers have set
-    /// it.
+    /// Makes the agents of this namespace sign a pause, after which both chains refuse transfers. It takes effect when
+    /// `threshold` signers have set it. Removing it resumes nothing: only the owners can do that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
     /// The addresses of the deployed contracts, as printed by `althing bridge deploy`. No bridge agent (relayer) runs
     /// until they are set.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contracts: Option<BridgeContracts>,
-    /// Confirms that you have compared the bridge's two chains after the group was restored, or was restarted following
-    /// a permanent loss of quorum. The bridge agents (relayers) stop after such an event; to resume them, raise this
-    /// field to the number given in the `Ready` condition. Defaults to 0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0, max = 1_000_000))]
-    pub reconciled: Option<i64>,
     /// Allows the deletion of a deployed Bridge, and the removal of `contracts`. Either stops the agents of this
     /// namespace, after which nobody may be able to withdraw.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -190,6 +185,11 @@ pub struct BridgeSigner {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub account: Option<String>,
+    /// The agency's account among the owners of the contracts, who sign every change and resumption. A threshold of these
+    /// keys can take all tokens, so keep the key offline or in an HSM. No agent runs until every signer has an owner.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
+    pub owner: Option<String>,
     /// The name of a Secret that overrides `foreign.endpointsSecretName` for this agency, if it is managed in this
     /// namespace. Use it so that the bridge agents (relayers) do not all trust the same JSON-RPC provider.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -215,7 +215,7 @@ pub struct BridgeLimits {
     pub daily: String,
 }
 
-/// The price of a withdrawal. The agencies' Safe on the group collects it.
+/// The price of a withdrawal. The owners' Safe on the group collects it.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct BridgeFee {
@@ -241,8 +241,8 @@ pub struct BridgeContracts {
     #[schemars(length(equal = 42), regex(pattern = ADDRESS))]
     pub home: String,
     /// The initial owners of the bridge's contracts that this agency trusts. Bridge agents (relayers) refuse contracts
-    /// that were deployed with a lower threshold or with any other owner. It defaults to `signers` and `threshold`, so
-    /// set it before you replace an initial signer or raise the threshold.
+    /// that were deployed with a lower threshold or with any other owner. It defaults to the owners in `signers` and to
+    /// `threshold`, so set it before you replace an initial owner or raise the threshold.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub founding: Option<BridgeFounding>,
 }
@@ -254,7 +254,7 @@ pub struct BridgeFounding {
     /// The signature threshold with which the contracts were deployed.
     #[schemars(range(min = 2, max = 32))]
     pub threshold: i32,
-    /// The signers' accounts with which the contracts were deployed.
+    /// The owners' accounts with which the contracts were deployed.
     #[schemars(length(min = 2, max = 32), inner(length(equal = 42), regex(pattern = ADDRESS)))]
     pub accounts: Vec<String>,
 }
@@ -273,8 +273,7 @@ pub struct BridgeStatus {
     #[schemars(length(max = 16))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".to_string()]))]
     pub conditions: Vec<Condition>,
-    /// The bridge's signing agencies whose accounts are known. This includes agencies of this namespace that were
-    /// removed from the spec but not yet from the contracts.
+    /// The bridge's signing agencies whose accounts are known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]

@@ -9,6 +9,11 @@ fn rules_between_fields_refuse_with_their_names() {
     for (field, value, words) in [
         ("/spec/threshold", json!(3), "at most the number"),
         (
+            "/spec/signers",
+            json!([{"agency": "a"}, {"agency": "b"}, {"agency": "c"}, {"agency": "d"}]),
+            "more than half",
+        ),
+        (
             "/spec/foreign/group",
             json!("group-2"),
             "exactly one of endpointsSecretName",

@@ -17,7 +17,9 @@ new:
     group: group-1
     foreign: {chainId: 1, endpointsSecretName: foreign}
     token: {address: "0x1111111111111111111111111111111111111111"}
-    signers: [{agency: agency-a}, {agency: agency-b, account: &account "0x2222222222222222222222222222222222222222"}]
+    signers:
+      - {agency: agency-a, owner: "0x4444444444444444444444444444444444444444"}
+      - {agency: agency-b, account: &account "0x2222222222222222222222222222222222222222", owner: "0x5555555555555555555555555555555555555555"}
     threshold: 2
     limits: {minimum: "10", daily: "500"}
 
@@ -101,10 +103,10 @@ values:
     limits.minimum: {usual: "1"}
     paidDeliveriesPerDay: {usual: 50}
     paused: {usual: true}
-    reconciled: {usual: 1}
     "signers[].account": {wrong: *zero, others: *account}
     "signers[].agency": {wrong: nobody, others: agency-b}
     "signers[].endpointsSecretName": {usual: own}
+    "signers[].owner": {wrong: *zero, others: *account}
     threshold: {large: 3}
     token.address: {wrong: *zero}
     withdrawalFee.basisPoints: {usual: 25}

@@ -2,13 +2,13 @@
 
 use std::io::Write;
 
-use alloy_primitives::{Address, U256};
+use alloy_primitives::{Address, U256, hex};
 use althing_bridge::Call;
-use althing_bridge::abi::{Erc20, Hook};
+use althing_bridge::abi::Erc20;
 use althing_bridge::state::Bridge;
-use althing_bridge::testing::fund;
+use althing_bridge::testing::{fund, key};
 use althing_bridge_types::{PROGRAM, Side, Stage, Transfer};
-use althing_e2e::bridge::{Bridged, SUPPLY, WIDE_LIMITS};
+use althing_e2e::bridge::{Bridged, OWNERS, SUPPLY, WIDE_LIMITS};
 use althing_e2e::{PATIENCE, Page, binary, repository, run, until};
 use althing_governance::fisco_abi::{LIFE_CYCLE, LifeCycle};
 use althing_local_edge::LocalView;
@@ -166,15 +166,49 @@ async fn deployer_cannot_freeze_the_contracts_and_agents_notice_another_manager(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn no_change_by_hand_resumes_contracts_that_the_agents_refuse() {
+async fn owners_sign_only_what_their_manifest_declares() {
     let _room = room::enter().await;
     let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
-    let hook = bridged.deployment.sides.foreign.hook;
-    let pause = Call::new(hook, &Hook::setPausedCall { paused: true });
-    let file = bridged.consortium.scratch().join("proposal.json");
-    let propose = async |words: &str| std::fs::write(&file, bridged.command(words).await.unwrap()).unwrap();
-    let on_file = async |words: &str| bridged.command(&format!("{words} {}", file.display())).await;
+    let refusal = async |words: &str| bridged.command(words).await.unwrap_err().to_string();
+    let file = bridged.manifests.path().join("all.yaml");
+    let before = std::fs::read_to_string(&file).unwrap();
+    let after = before.replace("minimum: \"1\"", "minimum: \"7\"");
+    std::fs::write(&file, &after).unwrap();
+    bridged.consortium.up().await.unwrap();
+    doctor_says(&bridged, "`althing bridge propose change --bridge test`").await;
+    bridged.propose("change", "change.json").await.unwrap();
+    std::fs::write(&file, before).unwrap();
+    let said = refusal("sign change.json --key owner-a.key").await;
+    assert!(said.contains("not the change that your manifest declares"), "{said}");
+    std::fs::write(&file, after).unwrap();
+    assert!(refusal("sign change.json --key KEY").await.contains("is not an owner"));
+
+    // The second owner's key is on another machine, which sees only the digests.
+    bridged.command("sign change.json --key owner-a.key").await.unwrap();
+    assert!(
+        refusal("execute change.json --key KEY")
+            .await
+            .contains("1 of 2 signatures (agency-a)")
+    );
+    let said = bridged.command("sign change.json").await.unwrap();
+    let digests = said
+        .split("sign the digest ")
+        .skip(1)
+        .map(|it| it[..66].parse().unwrap());
+    let offline = key(OWNERS[1]).unwrap();
+    let options = digests.map(|it| format!(" --signature {}", hex::encode(offline.sign(it).unwrap().bytes())));
+    bridged
+        .command(&format!("sign change.json{}", options.collect::<String>()))
+        .await
+        .unwrap();
+    bridged
+        .command("execute change.json --key KEY --as agency-a")
+        .await
+        .unwrap();
+    assert!(refusal("propose change").await.contains("already have the settings"));
+
     // This code answers every call with the number 3, which is not the number of decimals that the bridge was deployed for.
+    bridged.propose("resume", "resume.json").await.unwrap();
     let code = json!([bridged.deployment.token, "0x600360005260206000f3"]);
     bridged
         .clients
@@ -182,15 +216,8 @@ async fn no_change_by_hand_resumes_contracts_that_the_agents_refuse() {
         .request::<Value>("anvil_setCode", code)
         .await
         .unwrap();
-    propose(&format!("propose call --chain foreign hook:{}", pause.data)).await;
-    for agency in ["agency-a", "agency-b"] {
-        on_file(&format!("sign --unrestricted --as {agency}")).await.unwrap();
-    }
-    on_file("execute --key KEY").await.unwrap();
-
-    propose("propose change").await;
-    let refusal = on_file("sign --as agency-a").await.unwrap_err().to_string();
-    assert!(refusal.contains("resumes a bridge that the agents refuse"), "{refusal}");
+    let said = refusal("sign resume.json --key owner-a.key").await;
+    assert!(said.contains("the token has 3 decimals"), "{said}");
 }
 
 async fn doctor_says(bridged: &Bridged, words: &str) {
@@ -209,7 +236,7 @@ async fn doctor_says(bridged: &Bridged, words: &str) {
     until(words, 2 * PATIENCE, says).await.unwrap();
 }
 
-/// No `althing up` runs after the votes, so it is the agents that pause and resume.
+/// No `althing up` runs after the votes, so it is the agents that pause.
 #[tokio::test(flavor = "multi_thread")]
 async fn bridge_is_paused_while_a_vote_lets_one_agency_fork_the_group() {
     let _room = room::enter().await;
@@ -220,37 +247,33 @@ async fn bridge_is_paused_while_a_vote_lets_one_agency_fork_the_group() {
             .await
             .unwrap()
     };
-    for (command, is_paused) in [("addObserver", true), ("addSealer", false)] {
+    for (command, is_unsafe) in [("addObserver", true), ("addSealer", false)] {
         let said = vote("agency-a", command).await;
-        assert_eq!(said.contains("Bridge test will pause"), is_paused, "{said}");
+        assert_eq!(said.contains("Bridge test will pause"), is_unsafe, "{said}");
         vote("agency-b", command).await;
         vote("agency-c", command).await;
-        let has_followed = || async {
-            let settings = Bridge::open(&bridged.clients, bridged.deployment)
+        if is_unsafe {
+            let is_paused = || async {
+                let bridge = Bridge::open(&bridged.clients, bridged.deployment).await.unwrap();
+                bridge.settings.foreign.paused && bridge.settings.home.paused
+            };
+            until("the agents to pause the bridge", PATIENCE, is_paused)
                 .await
-                .unwrap()
-                .settings;
-            [settings.foreign.paused, settings.home.paused] == [is_paused; 2]
-        };
-        until("the agents to follow the vote", PATIENCE, has_followed)
-            .await
-            .unwrap();
-        if is_paused {
+                .unwrap();
             doctor_says(&bridged, "alone can fork the group").await;
-            let refusal = bridged.command("propose change").await.unwrap_err().to_string();
-            assert!(
-                refusal.contains("already have the settings"),
-                "it must not resume: {refusal}"
-            );
+            let refusal = bridged.command("propose resume").await.unwrap_err().to_string();
+            assert!(refusal.contains("must stay paused"), "{refusal}");
         }
     }
+    doctor_says(&bridged, "`althing bridge propose resume --bridge test`").await;
+    bridged.pass("resume").await.unwrap();
     let is_open = || async { !bridged.command("status").await.unwrap().contains("refused") };
     until("the agents to report", PATIENCE, is_open).await.unwrap();
     assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
+async fn owners_follow_the_emergency_page() {
     let _room = room::enter().await;
     let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
     let agents = LocalView::new(&bridged.consortium.state()).agents(&Namespace::new("default").unwrap());
@@ -279,16 +302,15 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
     let page = Page::read("add-ons/bridge-emergency.md").unwrap();
     let follow = async |section: &str| {
         let commands = page.section(section).unwrap().blocks("sh").unwrap().concat();
-        let commands = commands.replace("HASH", &hash.to_string());
+        let commands = commands.replace("HASH", &hash.to_string()).replace("/rlc.", "/test.");
+        let commands = commands.replace("MANIFESTS", &bridged.manifests.path().display().to_string());
         let mut shell = Command::new("bash");
         let programs = binary("althing").unwrap().parent().unwrap().display().to_string();
         shell.env("ALTHING_STATE", bridged.consortium.state());
         shell.env("PATH", format!("{programs}:{}", std::env::var("PATH").unwrap()));
         run(
-            shell
-                .args(["-euc", &commands])
-                .current_dir(bridged.consortium.scratch()),
-            PATIENCE,
+            shell.args(["-euc", &commands]).current_dir(bridged.folder.path()),
+            4 * PATIENCE,
         )
         .await
         .unwrap()
@@ -299,12 +321,12 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
         "{said}"
     );
     let bridge = Bridge::open(&bridged.clients, deployment).await.unwrap();
-    assert!(bridge.settings.foreign.is_emergency && bridge.settings.home.is_emergency);
-    let replay = format!(
-        "execute {} --key KEY",
-        bridged.consortium.scratch().join("pause.json").display()
-    );
-    let refusal = bridged.command(&replay).await.unwrap_err().to_string();
+    assert!(bridge.settings.foreign.paused && bridge.settings.home.paused);
+    let refusal = bridged
+        .command("execute pause.json --key KEY")
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(refusal.contains("already been executed"), "{refusal}");
 
     let too_early = bridged.command(&format!("propose refund {hash} --to {ALICE}")).await;
@@ -312,51 +334,57 @@ async fn agencies_pause_the_bridge_and_release_a_deposit_without_agents() {
     let said = follow("## Return a locked deposit").await;
     let user = bridged.user.address();
     assert!(
-        said.contains(&format!("It was 1.5 TEST for {ALICE}, and is cancelled")),
+        said.contains(&format!(
+            "pay 1.5 TEST to {user}, as the refund of the deposit with nonce 0 for {ALICE}"
+        )),
         "{said}"
     );
     assert_eq!(bridge.balance(Side::Foreign, user).await.unwrap(), U256::from(SUPPLY));
-    let file = bridged.consortium.scratch().join("diverted.json");
-    let diverted = bridged.command(&format!("propose refund {hash} --to {ALICE}")).await;
-    std::fs::write(&file, diverted.unwrap()).unwrap();
-    let refusal = bridged.command(&format!("sign --as agency-a {}", file.display())).await;
+    bridged
+        .propose(&format!("refund {hash} --to {ALICE}"), "diverted.json")
+        .await
+        .unwrap();
+    let refusal = bridged.command("sign diverted.json --key owner-a.key").await;
     let refusal = refusal.unwrap_err().to_string();
     assert!(refusal.contains(&format!("refund address is {user}")), "{refusal}");
 
-    // The manifest does not ask for a pause, but the agents leave this one alone. They never mint the returned deposit.
-    bridged.consortium.up().await.unwrap();
-    assert!(bridged.command("status").await.unwrap().contains("paused by hand"));
+    // The new agents never mint the returned deposit.
+    follow("## Replace stolen keys").await;
+    let status: Value = serde_json::from_str(&bridged.command("status -o json").await.unwrap()).unwrap();
+    let account: Address = serde_json::from_value(status["signers"][0]["account"].clone()).unwrap();
+    assert!(!bridge.settings.foreign.validators.contains(&account));
+    fund(foreign, account).await.unwrap();
     follow("## Resume the bridge").await;
     let is_open = || async { !bridged.command("status").await.unwrap().contains("refused") };
     until("the bridge to open", PATIENCE, is_open).await.unwrap();
     assert_eq!(transfer(&bridged, "deposit 1 --key KEY").await.stage, Stage::Delivered);
     assert_eq!(bridge.balance(Side::Home, ALICE).await.unwrap(), U256::ZERO);
+    let resumed = Bridge::open(&bridged.clients, deployment).await.unwrap();
+    assert!(resumed.settings.foreign.validators.contains(&account));
 
     // An agency that executes only the group's half of a pause does not keep the others from signing the rest.
-    let [whole, half] = ["whole.json", "half.json"].map(|name| bridged.consortium.scratch().join(name));
-    std::fs::write(&whole, bridged.command("propose pause").await.unwrap()).unwrap();
-    std::fs::write(&half, bridged.command("propose pause --chain group").await.unwrap()).unwrap();
-    for words in ["sign --as agency-a", "sign --as agency-b", "execute --key KEY"] {
-        bridged.command(&format!("{words} {}", half.display())).await.unwrap();
-    }
-    let said = bridged
-        .command(&format!("sign --as agency-a {}", whole.display()))
-        .await;
-    let said = said.unwrap();
+    bridged.propose("pause", "whole.json").await.unwrap();
+    bridged.pass("pause --chain group").await.unwrap();
+    let refusal = bridged
+        .command("sign whole.json --key owner-a.key")
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(refusal.contains("not signed for the group"), "{refusal}");
     assert!(
-        said.contains("Signed for the foreign chain") && said.contains("Not signed for the group"),
-        "{said}"
+        bridged
+            .command("execute whole.json --key KEY")
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("1 of 2 signatures")
     );
 
     // The lock can still be paused when the group is down.
     for node in bridged.consortium.members().unwrap() {
         node.kill().await.unwrap();
     }
-    let file = bridged.consortium.scratch().join("foreign.json");
-    std::fs::write(&file, bridged.command("propose pause --chain foreign").await.unwrap()).unwrap();
-    for words in ["sign --as agency-a", "sign --as agency-b", "execute --key KEY"] {
-        bridged.command(&format!("{words} {}", file.display())).await.unwrap();
-    }
+    bridged.pass("pause --chain foreign").await.unwrap();
     let refusal = foreign
         .transact(&bridged.user, &deployment.transfer(Side::Foreign, ALICE, U256::ZERO))
         .await;

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use alloy_primitives::{Address, U256};
 use althing_bridge::abi::{Erc20, Hook};
 use althing_bridge::agent::testing::Agent;
-use althing_bridge::rpc::{Block, Client};
-use althing_bridge::testing::{self, Anvil};
+use althing_bridge::rpc::{Block, Client, Http, Transport};
+use althing_bridge::testing::{self, Anvil, Owners};
 use althing_bridge::{Artifacts, Call, Deployment, Key, Party, Signature, Unsigned, deploy};
 use althing_bridge_types::{Cause, Finality, Side, Sides, Timing};
 use althing_e2e::{Consortium, Manifests, PATIENCE, SeededRng, binary, run, until};
@@ -45,11 +45,11 @@ impl Scene {
         };
         let connect = async |side: Side| {
             let rpc = althing_e2e::Rpc::new(&urls[side][0]).unwrap();
-            Client::of_urls(
+            let node = |url: &String| -> Box<dyn Transport> { Box::new(Http::new("a node", url, None).unwrap()) };
+            Client::of_nodes(
                 rpc.quantity("eth_chainId", json!([])).await.unwrap(),
-                &urls[side].join("\n"),
+                urls[side].iter().map(node).collect(),
             )
-            .unwrap()
         };
         let clients = Sides {
             foreign: connect(Side::Foreign).await,
@@ -71,7 +71,13 @@ impl Scene {
         });
         let artifacts = Artifacts::find().unwrap();
         let deployment = deploy(parties, token, &settings, &artifacts, &|_| ()).await.unwrap();
-        testing::resume(&clients, &deployment, &keys, &user).await.unwrap();
+        let owners = Owners {
+            clients: &clients,
+            deployment: &deployment,
+            agents: &keys,
+            sender: &user,
+        };
+        owners.resume().await.unwrap();
         let spender = deployment.sides.foreign.router;
         let amount = U256::MAX;
         let approval = Call::new(token, &Erc20::approveCall { spender, amount });
@@ -129,12 +135,13 @@ impl Scene {
         let forged = self
             .deployment
             .message(Side::Foreign, nonce, key.address(), U256::from(1_000_000));
-        let signature = key.sign(self.deployment.digest(Side::Foreign, &forged, 0)).unwrap();
+        let signature = key.sign(self.deployment.digest(Side::Foreign, &forged, 1)).unwrap();
         let Signature { r, s, v } = signature;
         let subject = forged.id();
         let entries = vec![Hook::Entry {
             subject,
             nonce,
+            epoch: 1,
             r,
             s,
             v,
@@ -142,7 +149,7 @@ impl Scene {
         }];
         let publication = Call::new(hook, &Hook::publishCall { entries });
         self.clients.home.transact(key, &publication).await.unwrap();
-        let thrice = self.deployment.process(Side::Foreign, &forged, 0, &[signature; 3]);
+        let thrice = self.deployment.process(Side::Foreign, &forged, 1, &[signature; 3]);
         self.clients.home.transact(key, &thrice).await.unwrap_err();
     }
 }
@@ -299,18 +306,30 @@ async fn a_recovery_stops_the_bridge_until_it_is_reconciled() {
     // The steps of docs/guides/quorum-recovery.md.
     for is_paused in [true, false] {
         for agent in &mut scene.agents {
-            (agent.config.settings.paused, agent.config.reconciled) = (is_paused, u64::from(!is_paused));
+            agent.config.settings.paused = is_paused;
             agent.write().unwrap();
         }
-        let is_set = |it: &althing_bridge_types::Status| it.chains.iter().any(|it| it.foreign.paused == is_paused);
-        scene.agents[0].until(is_set).await.unwrap();
-        if is_paused {
-            let to = scene.deployment.sides.foreign.router;
-            let amount = U256::from(100);
-            let call = Call::new(scene.deployment.token, &Erc20::transferCall { to, amount });
-            scene.clients.foreign.transact(&scene.user, &call).await.unwrap();
+        for agent in &scene.agents {
+            let compared = Some(agent.config.settings.fingerprint());
+            let is_set = |it: &althing_bridge_types::Status| {
+                it.compared == compared && it.chains.iter().any(|it| it.foreign.paused && it.home.paused)
+            };
+            agent.until(is_set).await.unwrap();
         }
     }
+    let refill = Erc20::transferCall {
+        to: scene.deployment.sides.foreign.router,
+        amount: U256::from(100),
+    };
+    let refill = Call::new(scene.deployment.token, &refill);
+    scene.clients.foreign.transact(&scene.user, &refill).await.unwrap();
+    let owners = Owners {
+        clients: &scene.clients,
+        deployment: &scene.deployment,
+        agents: &scene.keys,
+        sender: &scene.user,
+    };
+    owners.resume().await.unwrap();
     scene.completes(1, 1).await;
     assert_eq!(scene.balance(Side::Foreign, ALICE).await, 130);
 }

@@ -9,6 +9,7 @@ mod applications;
 mod backups;
 mod bridge;
 mod bridge_agents;
+mod bridge_lies;
 mod bundle_gossip;
 mod bundles;
 mod ca_key;

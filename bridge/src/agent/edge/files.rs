@@ -10,14 +10,9 @@ use althing_signer_types::{Curve, KeyReference};
 use anyhow::{Context, ensure};
 use zeroize::Zeroizing;
 
-use super::endpoints::Endpoints;
 use crate::key::Key;
-use crate::rpc::{Http, listed_urls};
+use crate::rpc::{Client, Http, Transport};
 use crate::settings::check_settings;
-
-/// The maximum number of URLs in a chain's endpoint list. The limit is low because every request goes to every
-/// endpoint.
-const URLS_MAX: usize = 9;
 
 /// The bridge agent's loaded configuration, with its key and the endpoints of both chains.
 #[derive(Debug)]
@@ -26,7 +21,7 @@ pub(super) struct Files {
     pub fingerprint: B256,
     pub config: Config,
     pub key: Key,
-    pub endpoints: Sides<Endpoints>,
+    pub clients: Sides<Client>,
 }
 
 impl Files {
@@ -50,13 +45,12 @@ impl Files {
             match &config.chains[side].endpoints {
                 Source::File(path) => urls[side] = read(&folder.join(path))?,
                 Source::Nodes {
-                    urls: all,
                     tls: files,
                     tokens: paths,
+                    ..
                 } => {
                     // A node replaces its token at each start, and one that is down must not stop the agent.
                     tokens[side] = paths.iter().map(|it| read(&folder.join(it)).ok()).collect();
-                    urls[side] = all.join("\n").into();
                     tls[side] = files.as_ref().map(|files| ClientTls {
                         ca_file: folder.join(&files.ca_file),
                         certificate_file: folder.join(&files.certificate_file),
@@ -77,13 +71,13 @@ impl Files {
         }
         check_settings(&config.settings)?;
         let connect = |side: Side| {
-            let endpoints = connect(&config.chains[side], &urls[side], tls[side].as_ref(), &tokens[side]);
-            endpoints.with_context(|| format!("the endpoints of {side}"))
+            let client = connect(&config.chains[side], &urls[side], tls[side].as_ref(), &tokens[side]);
+            client.with_context(|| format!("the endpoints of {side}"))
         };
         Ok(Some(Self {
             fingerprint,
             key: open_key(&key_file, &key).with_context(|| format!("read {}", key_file.display()))?,
-            endpoints: Sides {
+            clients: Sides {
                 foreign: connect(Side::Foreign)?,
                 home: connect(Side::Home)?,
             },
@@ -109,28 +103,17 @@ fn connect(
     text: &str,
     tls: Option<&ClientTls>,
     tokens: &[Option<Zeroizing<String>>],
-) -> anyhow::Result<Endpoints> {
-    let urls: Vec<&str> = listed_urls(text).collect();
-    ensure!(!urls.is_empty(), "there is no URL");
-    let (word, needed) = match chain.endpoints {
-        Source::Nodes { .. } => ("node", 1),
-        Source::File(_) => {
-            ensure!(urls.len() <= URLS_MAX, "there are more than {URLS_MAX} URLs");
-            ("endpoint", urls.len() / 2 + 1)
-        }
+) -> anyhow::Result<Client> {
+    let Source::Nodes { urls, .. } = &chain.endpoints else {
+        return Client::of_urls(chain.chain_id, text);
     };
-    let mut transports = Vec::new();
+    let mut transports: Vec<Box<dyn Transport>> = Vec::new();
     for (index, url) in urls.iter().enumerate() {
-        let name = format!("{word} {}", index + 1);
-        ensure!(
-            !urls[..index].contains(url),
-            "{name} is listed twice, so its answers would count twice when the endpoints are compared"
-        );
-        let http = Http::new(&name, url, tls)?;
-        transports.push(match tokens.get(index) {
+        let http = Http::new(&format!("node {}", index + 1), url, tls)?;
+        transports.push(Box::new(match tokens.get(index) {
             Some(Some(token)) => http.with_token(token)?,
             _ => http,
-        });
+        }));
     }
-    Ok(Endpoints::new(chain.chain_id, transports, needed))
+    Ok(Client::of_nodes(chain.chain_id, transports))
 }

@@ -1,10 +1,9 @@
 //! The agent's main loop and all of its I/O.
 //!
 //! The loop reloads the configuration if it has changed (`files`), runs one round of reading, deciding and sending
-//! (`round`), and sleeps. A round fetches blocks with `reader` and compares the answers of several servers with
-//! `endpoints`. Meanwhile `serve` answers HTTP requests for the status and metrics.
+//! (`round`), and sleeps. A round fetches blocks with `reader`.
+//! Meanwhile `serve` answers HTTP requests for the status and metrics.
 
-mod endpoints;
 mod files;
 mod reader;
 mod round;

@@ -7,7 +7,6 @@ use althing_bridge_types::{Side, Transfer};
 use serde::Deserialize;
 use serde_json::json;
 
-use super::endpoints::Failure;
 use crate::abi::{Call, Hook, Mailbox, Safe};
 use crate::agent::reading::{Arrival, BlockId, GroupState, Position, Reading, Sent, Snapshot};
 use crate::deployment::Deployment;
@@ -54,19 +53,19 @@ pub(super) struct Request<'a> {
     pub final_height: u64,
 }
 
-async fn block(client: &Client, number: u64) -> Result<BlockId, Failure> {
-    #[derive(Deserialize)]
+async fn block(client: &Client, number: u64) -> Result<BlockId, Error> {
+    #[derive(PartialEq, Deserialize)]
     struct Header {
         hash: B256,
     }
     let params = json!([Block::Number(number), false]);
     let header: Option<Header> = client.request("eth_getBlockByNumber", params).await?;
-    let hash = header.ok_or(Failure::Moved)?.hash;
+    let hash = header.ok_or(Error::Moved)?.hash;
     Ok(BlockId { number, hash })
 }
 
 /// Returns whether the chain contains the block `known`, with the same hash, at or below the height `head`.
-pub(super) async fn has(client: &Client, known: BlockId, head: u64) -> Result<bool, Failure> {
+pub(super) async fn has(client: &Client, known: BlockId, head: u64) -> Result<bool, Error> {
     Ok(known.number <= head && block(client, known.number).await? == known)
 }
 
@@ -95,17 +94,17 @@ pub(super) async fn check(
 }
 
 impl Request<'_> {
-    pub(super) async fn read(&self, client: &Client) -> Result<Outcome, Failure> {
+    pub(super) async fn read(&self, client: &Client) -> Result<Outcome, Error> {
         let tip = block(client, self.head).await?;
         let outcome = Box::pin(self.read_at(client, tip)).await;
         // A reorganisation during the read would mix data from two branches, and could also be the cause of an error.
         if block(client, self.head).await? != tip {
-            return Err(Failure::Moved);
+            return Err(Error::Moved);
         }
         outcome
     }
 
-    async fn read_at(&self, client: &Client, tip: BlockId) -> Result<Outcome, Failure> {
+    async fn read_at(&self, client: &Client, tip: BlockId) -> Result<Outcome, Error> {
         let is_extended = match self.tip {
             Some(old) => has(client, old, self.head).await?,
             None => false,
@@ -154,20 +153,18 @@ impl Request<'_> {
         Ok(Outcome::Read(Box::new(reading), cached.is_none()))
     }
 
-    /// Returns the cached contract settings if they are still current: the chain was only extended and the nonce of the
-    /// Safe multi-signature wallet is the same. Only the Safe can change settings, and each change increments its
-    /// nonce.
+    /// Returns the cached contract settings if they are still current: the chain was only extended, the Safe has executed no
+    /// transaction, and the agents have not paused the bridge.
     async fn unchanged(&self, client: &Client, is_extended: bool) -> Option<&OnChain> {
         if !is_extended {
             return None;
         }
         let settings = self.settings?;
-        let safe = self.deployment.sides[self.side].safe;
-        let nonce = client
-            .call(safe, &Safe::nonceCall, Block::Number(self.head))
-            .await
-            .ok()?;
-        (nonce == U256::from(settings.safe.nonce)).then_some(settings)
+        let own = &self.deployment.sides[self.side];
+        let at = Block::Number(self.head);
+        let nonce = client.call(own.safe, &Safe::nonceCall, at).await.ok()?;
+        let state_id = client.call(own.hook, &Hook::stateIdCall, at).await.ok()?;
+        (nonce == U256::from(settings.safe.nonce) && state_id == settings.state_id).then_some(settings)
     }
 
     async fn snapshot(&self, client: &Client, settings: OnChain) -> Result<Snapshot, Error> {
@@ -177,7 +174,7 @@ impl Request<'_> {
             settings,
             held: held(client, self.deployment, self.side, at).await?,
             left: client.call(hook, &Hook::leftCall, at).await?.toArrive,
-            balance: client.request("eth_getBalance", json!([self.account, at])).await?,
+            balance: client.balance(self.account, at).await?,
             nonce: client.nonce(self.account, at).await?,
             group: group::governance(client, at).await?.map(GroupState::from),
         })
@@ -242,7 +239,7 @@ impl Request<'_> {
     }
 }
 
-/// Finds the hash of the transaction that sent `transfer`, for display. Returns `None` if the endpoint does not tell.
+/// Finds the hash of the transaction that sent `transfer`, for display. Returns `None` if the endpoints do not tell.
 pub(super) async fn transaction_of(client: &Client, deployment: &Deployment, transfer: &Transfer) -> Option<B256> {
     let filter = Filter {
         address: deployment.sides[transfer.origin].mailbox,
@@ -271,6 +268,8 @@ pub(super) async fn signatures(
     from: u64,
     to: u64,
 ) -> Result<Entries, Error> {
+    // A node that lags would seem to have no events in the newest blocks.
+    block(client, to).await?;
     let search = async |senders: &[Address], to: u64| {
         let senders = senders.iter().map(|it| it.into_word()).collect();
         let topics = vec![vec![Hook::Signed::SIGNATURE_HASH], senders];

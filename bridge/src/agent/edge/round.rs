@@ -13,7 +13,6 @@ use futures::future::join_all;
 use tokio::sync::watch::Sender;
 use tokio::time::{Instant, timeout};
 
-use super::endpoints::Failure;
 use super::files::Files;
 use super::reader::{self, Outcome, Request};
 use super::serve::{Published, publish};
@@ -34,7 +33,7 @@ const PATIENCES_PER_CHECK: u32 = 4;
 /// anything.
 #[derive(Debug)]
 enum Halt {
-    Failed(Failure),
+    Failed(Error),
     Wrong(String),
     /// The bridge was deployed with these initial multi-signature owners and threshold, which this agency's manifest
     /// does not trust.
@@ -46,9 +45,9 @@ enum Halt {
     Rewound,
 }
 
-impl From<Failure> for Halt {
-    fn from(failure: Failure) -> Self {
-        Self::Failed(failure)
+impl From<Error> for Halt {
+    fn from(error: Error) -> Self {
+        Self::Failed(error)
     }
 }
 
@@ -202,10 +201,10 @@ impl Agent {
     /// Looks up the transactions that sent `transfers`. The hashes are only displayed, so failures are ignored.
     async fn look_up(&mut self, transfers: &[Transfer]) {
         let find = async |transfer: &Transfer| {
-            let client = self.files.endpoints[transfer.origin].any()?;
+            let client = self.files.clients[transfer.origin].detached();
             let found = timeout(
                 LOOKUP_TIMEOUT,
-                reader::transaction_of(client, &self.core.deployment, transfer),
+                reader::transaction_of(&client, &self.core.deployment, transfer),
             );
             Some((transfer.id, found.await.ok()??))
         };
@@ -227,7 +226,7 @@ impl Agent {
         for side in Side::BOTH {
             status
                 .problems
-                .extend(self.files.endpoints[side].faults().map(|fault| Problem {
+                .extend(self.files.clients[side].faults().into_iter().map(|fault| Problem {
                     cause: Cause::EndpointFaulty,
                     message: format!("on {side}, {fault}"),
                     remedy: "repair or replace that endpoint before another one fails".to_owned(),
@@ -249,10 +248,10 @@ impl Agent {
     async fn read_chain(&mut self, side: Side) -> Result<(), Halt> {
         let patience = self.patience();
         let core = &mut self.core;
-        let endpoints = &mut self.files.endpoints[side];
+        let client = &self.files.clients[side];
         let progress = &mut self.progress[side];
         let is_within = |time: Option<Instant>, span: Duration| time.is_some_and(|it| it.elapsed() < span);
-        let head = endpoints.height().await?;
+        let head = client.height().await?;
         let history = &core.histories[side];
         if head < history.final_height() {
             if progress.behind.get_or_insert_with(Instant::now).elapsed() < patience {
@@ -271,14 +270,11 @@ impl Agent {
 
         let final_height = match self.files.config.chains[side].finality {
             Finality::Depth(depth) => head.saturating_sub(depth),
-            tag => endpoints
-                .ranked(async |it| it.final_height(tag).await, |it| *it)
-                .await?
-                .min(head),
+            tag => client.final_height(tag).await?.min(head),
         };
         let deployment = core.deployment;
         if !progress.is_trusted {
-            let checked = endpoints.agreed(async |it| Ok(reader::check(it, &deployment, side, head).await?));
+            let checked = client.agreed(async |it| reader::check(it, &deployment, side, head).await);
             let found = match checked.await? {
                 reader::Verification::Passed(settings) => settings,
                 reader::Verification::Failed(fault) => return Err(Halt::Wrong(fault)),
@@ -309,7 +305,7 @@ impl Agent {
                 head,
                 final_height,
             };
-            match endpoints.agreed(async |it| request.read(it).await).await? {
+            match client.agreed(async |it| request.read(it).await).await? {
                 Outcome::Read(reading, is_checked) => {
                     let is_whole = reading.snapshot.is_some();
                     core.histories[side].apply(*reading);
@@ -331,25 +327,25 @@ impl Agent {
         if let Some((lost, _)) = core.audit.lost[side]
             && core.histories[side].final_height() >= lost.number
             && let Some(anchor) = core.histories[side].anchor
-            && endpoints
+            && client
                 .agreed(async |it| Ok(reader::has(it, lost, head).await? && reader::has(it, anchor, head).await?))
                 .await?
         {
             core.audit.lost[side] = None;
         }
-        core.outboxes[side].market = endpoints.ranked(async |it| it.fees().await, |it| it.max).await?;
+        core.outboxes[side].market = client.fees().await?;
         Ok(())
     }
 
-    async fn read_signatures(&mut self) -> Result<(), Failure> {
+    async fn read_signatures(&mut self) -> Result<(), Error> {
         let core = &mut self.core;
         let hook = core.deployment.sides.home.hook;
         let head = core.histories.home.tip.map_or(0, |it| it.number);
         while core.signature_pool.next <= head {
             let senders = core.signature_pool.senders(core.key.address());
             let from = core.signature_pool.next;
-            let search = async |it: &_| Ok(reader::signatures(it, hook, &senders, from, head).await?);
-            let found = self.files.endpoints.home.agreed(search).await?;
+            let search = async |it: &_| reader::signatures(it, hook, &senders, from, head).await;
+            let found = self.files.clients.home.agreed(search).await?;
             for entry in &found.entries {
                 core.signature_pool.add(&core.histories, entry);
             }
@@ -368,14 +364,10 @@ impl Agent {
             Source::Nodes { .. } => Block::Pending,
             Source::File(_) => Block::Latest,
         };
-        let endpoints = &self.files.endpoints[side];
+        // A simulation that one endpoint refuses may only have reached it in another block.
+        let client = self.files.clients[side].detached();
         let account = self.core.key.address();
-        let simulate = async |job: &Job| {
-            endpoints
-                .estimate(async |it| reader::gas(it, account, &job.call, at).await)
-                .await
-        };
-        let estimates = join_all(jobs.iter().map(simulate)).await;
+        let estimates = join_all(jobs.iter().map(|job| reader::gas(&client, account, &job.call, at))).await;
         let mut transactions = Vec::new();
         let now_ms = self.now_ms();
         for (job, estimate) in jobs.into_iter().zip(estimates) {
@@ -407,10 +399,8 @@ impl Agent {
             Ok(signed) => signed,
             Err(error) => return self.core.outboxes[side].note_answer(transaction.nonce, Some(error.to_string())),
         };
-        let refusal = self.files.endpoints[side]
-            .broadcast(&raw)
-            .await
-            .map(|it| it.to_string());
+        let sent = self.files.clients[side].send_signed(hash, &raw).await;
+        let refusal = sent.err().map(|it| it.to_string());
         tracing::debug!(side = side.name(), nonce = transaction.nonce, %hash, refusal, "has sent");
         self.core.outboxes[side].note_answer(transaction.nonce, refusal);
     }
@@ -437,17 +427,12 @@ fn problem(side: Side, halt: &Halt) -> Problem {
                  this value into spec.contracts.founding, and otherwise deploy a new bridge",
             )
         }
-        Halt::Failed(Failure::Rpc(error @ Error::WrongChain { .. })) => (
+        Halt::Failed(error @ Error::WrongChain { .. }) => (
             Cause::WrongChain,
             format!("on {side}, {error}"),
             "correct the URL or spec.foreign.chainId",
         ),
-        Halt::Failed(Failure::Rpc(error)) => (
-            Cause::Unreachable,
-            format!("on {side}, {error}"),
-            "check the endpoints, and the network between them and the agent",
-        ),
-        Halt::Failed(Failure::Disagreement) => (
+        Halt::Failed(Error::Disagreement) => (
             Cause::EndpointsDisagree,
             format!("the endpoints of {side} give different blocks, events or state"),
             "find the endpoint that is wrong and replace it, or add a third endpoint",
@@ -462,10 +447,15 @@ fn problem(side: Side, halt: &Halt) -> Problem {
             format!("{side} reports block {head} as its newest, although block {anchor} was already final"),
             "wait",
         ),
-        Halt::Failed(Failure::Moved) | Halt::Rewound => (
+        Halt::Failed(Error::Moved) | Halt::Rewound => (
             Cause::CatchingUp,
             format!("the blocks of {side} change while they are read"),
             "wait",
+        ),
+        Halt::Failed(error) => (
+            Cause::Unreachable,
+            format!("on {side}, {error}"),
+            "check the endpoints, and the network between them and the agent",
         ),
     };
     let remedy = remedy.to_owned();

@@ -50,6 +50,7 @@ impl Published {
     pub(super) fn interrupt(&mut self, problem: Problem) {
         self.status.problems.retain(|it| it.cause <= Cause::Unreconciled);
         self.status.problems.push(problem);
+        self.status.compared = None;
     }
 
     fn metrics(&self) -> String {
@@ -77,11 +78,6 @@ impl Published {
                 metrics::READY,
                 "1 while the agent does all its work",
                 flag(status.obstacle().is_none()),
-            ),
-            (
-                metrics::CHANGES,
-                "Number of chains on which the bridge's settings differ from the manifest",
-                status.changes.len() as f64,
             ),
             (
                 metrics::WAITING_SECONDS,

@@ -7,9 +7,8 @@ use alloy_primitives::{Address, B256, Bytes, U256};
 use alloy_sol_types::SolCall;
 use althing_bridge_types::Side;
 
-use crate::abi::{Call, Hook, Mailbox, Safe};
+use crate::abi::{Hook, Mailbox};
 use crate::agent::reading::{Arrival, BlockId, GroupState, Sent};
-use crate::safe::SafeTransaction;
 use crate::{Deployment, Message, OnChain, Signature};
 
 /// A block, with the whole state after it.
@@ -81,8 +80,8 @@ impl Block {
             true
         } else if let Ok(call) = Mailbox::processCall::abi_decode(data) {
             self.deliver(deployment, side, &call)
-        } else if let Ok(call) = Safe::execTransactionCall::abi_decode(data) {
-            self.change(deployment, side, &call)
+        } else if let Ok(call) = Hook::pauseCall::abi_decode(data) {
+            self.pause(deployment, side, &call)
         } else {
             data.is_empty()
         }
@@ -109,31 +108,18 @@ impl Block {
         is_accepted
     }
 
-    /// Executes a transaction of the Safe. The simulated agencies only pause, resume and begin epochs, each with one call.
-    fn change(&mut self, deployment: &Deployment, side: Side, call: &Safe::execTransactionCall) -> bool {
-        let packed = Safe::multiSendCall::abi_decode(&call.data).unwrap().transactions;
-        let contracts = &deployment.sides[side];
-        // The operation, target, value and length take 85 bytes.
-        let inner = Call {
-            to: contracts.hook,
-            data: packed.slice(85..),
-        };
-        let hash = SafeTransaction::new(contracts, self.settings.safe.nonce, std::slice::from_ref(&inner)).hash;
-        if !self.is_signed(hash, &call.signatures) {
-            return false;
+    fn pause(&mut self, deployment: &Deployment, side: Side, call: &Hook::pauseCall) -> bool {
+        let digest = deployment.pause_digest(side, &self.settings);
+        let is_accepted = !self.settings.paused && self.is_signed(digest, &call.signatures);
+        if is_accepted {
+            self.set_paused(true);
         }
-        if let Ok(call) = Hook::setPausedCall::abi_decode(&inner.data) {
-            self.settings.paused = call.paused;
-        } else {
-            let epoch = Hook::beginEpochCall::abi_decode(&inner.data).unwrap().epoch;
-            if epoch <= self.settings.epoch {
-                return false;
-            }
-            self.settings.epoch = epoch;
-            self.settings.epoch_began = self.number;
-        }
-        self.settings.safe.nonce += 1;
-        true
+        is_accepted
+    }
+
+    pub(super) const fn set_paused(&mut self, paused: bool) {
+        self.settings.paused = paused;
+        self.settings.state_id = self.hash;
     }
 
     fn is_signed(&self, digest: B256, signatures: &[u8]) -> bool {

@@ -1,7 +1,7 @@
 //! Runs the agents' decision logic on a model of two chains, under random faults that follow from a seed.
 //!
 //! The faults are reorganisations, forks of the group by one agency, lost final blocks, endpoints that lag or lie, lost
-//! transactions, restarts, refunds, and a dishonest minority of signers that sees every signature. `world` checks the invariants
+//! transactions, restarts, refunds, and a dishonest minority of signers that sees every signature and signs every pause. `world` checks the invariants
 //! of spec/bridge.md throughout. At the end the faults stop, and every transfer must arrive.
 //!
 //! `ALTHING_BRIDGE_SEEDS=FIRST..END` selects the seeds. A failure prints the one to replay.
@@ -15,9 +15,10 @@ use std::ops::Range;
 use std::panic::{catch_unwind, resume_unwind};
 
 use alloy_primitives::{Address, B256, U256, keccak256};
-use althing_bridge_types::{Cause, Side, Status};
+use althing_bridge_types::{Cause, Side};
 
 use self::world::{DEPTH, Distortion, TURN_MS, World, is_forkable, toggle_sealer};
+use crate::Signature;
 use crate::abi::Hook;
 use crate::agent::signature_pool;
 
@@ -33,6 +34,8 @@ struct Run {
     loses_blocks: bool,
     /// Whether something has happened that an honest agent should report.
     has_cause_for_alarm: bool,
+    /// Whether one agency has been able to fork the group, which is the only cause for an honest agent to sign a pause.
+    has_forked: bool,
 }
 
 impl Run {
@@ -44,6 +47,7 @@ impl Run {
             forks: seed % 4 >= 2,
             loses_blocks: seed % 8 >= 5,
             has_cause_for_alarm: false,
+            has_forked: false,
         };
         let tolerated = count - usize::from(run.world.config.settings.threshold);
         for agent in 0..run.below(tolerated + 1) {
@@ -90,6 +94,10 @@ impl Run {
                 _ => self.act(),
             }
             self.world.check_backing();
+            assert!(
+                self.has_forked || !self.world.is_paused(),
+                "a minority has paused the bridge"
+            );
         }
         if is_forkable(self.world.head(Side::Home)) {
             self.world.mine(Side::Home, |block, _| toggle_sealer(block));
@@ -149,11 +157,29 @@ impl Run {
         }
     }
 
-    /// Makes the endpoints of a faulty agency invent a final deposit, or lets it publish a signature that is invalid.
+    /// Makes the endpoints of a faulty agency invent a final deposit, or lets it sign a pause or publish an invalid signature.
     fn lie(&mut self) {
         let agent = self.agent();
         if self.world.agents[agent].is_honest {
             return;
+        }
+        if self.once_in(3) {
+            let side = self.side();
+            let settings = &self.world.head(side).settings;
+            let subject = self.world.deployment.pause_digest(side, settings);
+            let key = &self.world.agents[agent].key;
+            let Signature { r, s, v } = key.sign(subject).unwrap();
+            let entry = Hook::Entry {
+                subject,
+                kind: signature_pool::PAUSE,
+                nonce: 0,
+                epoch: settings.epoch,
+                r,
+                s,
+                v,
+            };
+            let event = chain::signed(key.address(), &entry);
+            return self.world.mine(Side::Home, |block, _| block.entries.push(event));
         }
         if self.once_in(3) {
             let Some(sent) = self.world.head(Side::Foreign).sent.last().copied() else {
@@ -203,6 +229,7 @@ impl Run {
     /// it replays on both the vote that ends its power, and the nodes on the abandoned branch return.
     fn fork(&mut self) {
         self.has_cause_for_alarm = true;
+        self.has_forked = true;
         let is_open = is_forkable(self.world.head(Side::Home));
         if self.world.fork.is_none() {
             if !is_open {
@@ -246,7 +273,7 @@ impl Run {
         }
     }
 
-    /// Runs the honest agents without faults until every transfer has arrived. The agencies do what their agents ask for.
+    /// Runs the honest agents without faults until every transfer has arrived. The owners do what the agents ask for.
     fn settle(&mut self) {
         let world = &mut self.world;
         let honest: Vec<_> = (0..world.agents.len())
@@ -261,29 +288,25 @@ impl Run {
                 TURN_MS / 3
             };
             for agent in &honest {
-                let status = world.look(*agent);
-                world.config.reconciled = world.config.reconciled.max(asked_epoch(&status));
-                statuses.insert(agent, status.problems);
+                statuses.insert(agent, world.look(*agent).problems);
+            }
+            let is_unreconciled = statuses.values().flatten().any(|it| it.cause == Cause::Unreconciled);
+            if is_unreconciled || world.is_paused() {
+                world.resume();
+                continue;
             }
             world.check_backing();
             let deficit = world.deficit();
             if !deficit.is_zero() {
                 world.mine(Side::Foreign, |block, _| block.held += deficit);
             }
-            let is_open = |side| world.under_way(side).count() == 0 && !world.head(side).settings.paused;
-            if Side::BOTH.into_iter().all(is_open) && statuses.values().flatten().all(|it| it.cause.is_warning()) {
+            let is_done = |side| world.under_way(side).count() == 0;
+            if Side::BOTH.into_iter().all(is_done) && statuses.values().flatten().all(|it| it.cause.is_warning()) {
                 return;
             }
         }
         panic!("the bridge has stalled: {statuses:#?}");
     }
-}
-
-/// Returns the value of `spec.reconciled` that an agent's status asks the agencies for, or 0.
-fn asked_epoch(status: &Status) -> u64 {
-    let remedy = status.problem(Cause::Unreconciled).map(|it| it.remedy.as_str());
-    let number = remedy.and_then(|it| it.rsplit_once("set spec.reconciled to "));
-    number.and_then(|(_, number)| number.parse().ok()).unwrap_or(0)
 }
 
 fn seeds() -> Range<u64> {

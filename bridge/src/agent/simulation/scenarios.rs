@@ -4,12 +4,10 @@ use alloy_primitives::{Address, B256, U256};
 use althing_bridge_types::{Cause, Side};
 
 use super::chain::signed;
-use super::world::{DEPTH, TURN_MS, World, toggle_sealer};
-use super::{Distortion, asked_epoch};
+use super::world::{DEPTH, Distortion, TURN_MS, World, toggle_sealer};
 use crate::OnChain;
 use crate::abi::Hook;
-use crate::agent::budget::CHANGES_PER_DAY;
-use crate::agent::signature_pool::{self, UNKNOWN_MAX};
+use crate::agent::signature_pool::{self, SPARE_ENTRIES, UNKNOWN_MAX};
 
 /// Runs all agents for as long as a transfer takes, with time for each to have its turn.
 fn run(world: &mut World) {
@@ -48,7 +46,7 @@ fn nothing_is_signed_once_a_paid_transfer_is_taken_back() {
         run(&mut world);
         world.now_ms += world.config.timing.patience_ms;
         for agent in 0..3 {
-            assert_eq!(asked_epoch(&world.look(agent)), 1);
+            assert!(world.look(agent).problem(Cause::Unreconciled).is_some());
         }
         assert_eq!(world.signatures, before);
     }
@@ -72,13 +70,24 @@ fn bridge_is_paused_while_one_agency_can_fork_the_group() {
     assert_eq!((paused(&world), world.under_way(Side::Home).count()), ([true; 2], 1));
     world.mine(Side::Home, |block, _| toggle_sealer(block));
     run(&mut world);
+    assert_eq!(paused(&world), [true; 2], "only the owners resume");
+    assert!(
+        world
+            .look(0)
+            .problem(Cause::SettingsDiffer)
+            .unwrap()
+            .remedy
+            .contains("propose resume")
+    );
+    world.resume();
+    run(&mut world);
     assert_eq!((paused(&world), world.under_way(Side::Home).count()), ([false; 2], 0));
 }
 
 #[test]
 fn bridge_is_paused_while_one_agency_decides_votes() {
     let mut world = funded();
-    for (weight, is_paused) in [(2, false), (3, true), (1, false)] {
+    for (weight, is_paused) in [(2, false), (3, true)] {
         world.mine(Side::Home, |block, _| {
             block
                 .group
@@ -104,39 +113,80 @@ fn no_deposit_is_signed_if_the_two_sides_describe_the_token_differently() {
         let mut world = World::new(3);
         world.mine(Side::Home, |block, _| change(&mut block.settings));
         world.transfer(Side::Foreign, 5);
-        world.mine(Side::Foreign, |block, _| block.settings.paused = true);
         run(&mut world);
         assert!(world.look(0).problem(Cause::WrongContracts).is_some() && world.signatures.is_empty());
-        assert!(world.head(Side::Foreign).settings.paused, "the agents have resumed it");
     }
 }
 
 #[test]
-fn agents_are_not_ready_until_they_have_resumed_new_contracts() {
+fn agents_sign_no_change_of_the_settings() {
     let mut world = World::new(3);
-    for side in Side::BOTH {
-        world.mine(side, |block, _| block.settings.paused = true);
-    }
-    let status = world.look(0);
-    assert!(status.obstacle().unwrap().message.contains("until 2 of their signers"));
+    world.config.settings.limits.daily += U256::ONE;
     run(&mut world);
-    assert_eq!(world.look(0).problems, []);
-    assert_eq!(Side::BOTH.map(|side| world.head(side).settings.paused), [false; 2]);
+    let status = world.look(0);
+    assert!(status.obstacle().is_none());
+    assert!(
+        status
+            .problem(Cause::SettingsDiffer)
+            .unwrap()
+            .remedy
+            .contains("propose change")
+    );
+    assert!(Side::BOTH.iter().all(|side| world.head(*side).nonces.is_empty()));
 }
 
 #[test]
-fn agents_pay_for_a_bounded_number_of_changes_that_another_party_undoes() {
-    let mut world = World::new(2);
-    world.config.settings.paused = true;
-    let bound = 2 * u64::from(CHANGES_PER_DAY);
-    for _ in 0..3 * bound {
-        world.mine(Side::Foreign, |block, _| block.settings.paused = false);
-        for agent in [0, 1, 0, 1] {
-            world.now_ms += TURN_MS / 2;
-            world.look(agent);
+fn pause_needs_a_threshold_of_agents_and_the_others_do_not_undo_it() {
+    let mut world = World::new(5);
+    for count in [2, 3] {
+        for _ in 0..10 {
+            world.now_ms += TURN_MS / 3;
+            for agent in 0..5 {
+                world.config.settings.paused = agent < count;
+                world.look(agent);
+            }
         }
+        assert_eq!(Side::BOTH.map(|side| world.head(side).settings.paused), [count == 3; 2]);
     }
-    assert_eq!(world.head(Side::Foreign).settings.safe.nonce, bound);
+    // The signatures for that pause do not count for the next.
+    world.resume();
+    world.config.settings.paused = true;
+    for _ in 0..10 {
+        world.now_ms += TURN_MS / 3;
+        world.look(0);
+    }
+    assert!(!world.is_paused());
+}
+
+#[test]
+fn signer_of_entries_that_no_honest_agent_makes_is_muted_and_named() {
+    let entry = |kind, epoch| Hook::Entry {
+        kind,
+        epoch,
+        ..Hook::Entry::default()
+    };
+    for (entry, count, words) in [
+        (entry(3, 0), 1, "unknown kind"),
+        (entry(0, 1), 1, "epoch that has not begun"),
+        (entry(signature_pool::PAUSE, 0), 1, "invalid signature"),
+        (entry(0, 0), SPARE_ENTRIES + 2, "far more entries"),
+    ] {
+        let mut world = World::new(3);
+        let junk = world.agents[2].key.address();
+        world.agents[2].is_honest = false;
+        world.mine(Side::Home, |block, _| {
+            block.entries.extend((0..count).map(|_| signed(junk, &entry)))
+        });
+        let named = world.look(0).problem(Cause::FalseSignature).unwrap().message.clone();
+        assert!(named.starts_with("agency-c") && named.contains(words), "{named}");
+        assert!(
+            !world.agents[0]
+                .core
+                .signature_pool
+                .senders(Address::ZERO)
+                .contains(&junk)
+        );
+    }
 }
 
 #[test]
@@ -250,6 +300,7 @@ fn junk_of_a_validator_is_bounded_and_that_of_others_dropped() {
     world.mine(Side::Home, |block, _| block.entries.extend(entries));
     world.look(0);
     assert_eq!(world.agents[0].core.signature_pool.unknown().count(), UNKNOWN_MAX);
+    assert!(!world.agents[0].core.signature_pool.senders(stranger).contains(&junk));
     world.now_ms += world.config.timing.patience_ms;
     let problems = world.look(0).problems;
     assert!(matches!(&problems[..], [it] if it.cause == Cause::FalseSignature && it.message.starts_with("agency-c")));

@@ -12,7 +12,7 @@ use super::chain::{Block, Branch};
 use crate::abi::{Hook, Mailbox};
 use crate::agent::core::Core;
 use crate::agent::reading::{GroupState, Reading, Snapshot};
-use crate::agent::signature_pool::CHANGE;
+use crate::agent::signature_pool::PAUSE;
 use crate::safe::SafeState;
 use crate::testing::{key, settings};
 use crate::{Deployment, Fees, Key, Message, OnChain, Signature, Unsigned};
@@ -89,11 +89,11 @@ impl World {
             contracts: Address::repeat_byte(1 + side as u8),
             owners: (side == Side::Home).then(|| owners.clone()),
         };
-        let validators = crate::settings::accounts(&settings);
+        let validators = Vec::from_iter(settings.agents());
         let first_block = |side| Block {
             settings: OnChain {
                 safe: SafeState {
-                    owners: validators.clone(),
+                    owners: Vec::from_iter(settings.owners()),
                     threshold: settings.threshold,
                     nonce: 0,
                 },
@@ -120,7 +120,6 @@ impl World {
             token: Address::repeat_byte(9),
             founding: None,
             settings,
-            reconciled: 0,
             paid_deliveries_per_day: 1000,
             timing: Timing {
                 poll_ms: 1,
@@ -203,13 +202,29 @@ impl World {
         });
     }
 
-    /// Cancels a deposit that is under way, and refunds it, as the agencies do by hand.
+    /// Cancels a deposit that is under way, and refunds it, as the owners do.
     pub(super) fn refund(&mut self, deposit: Message) {
         self.mine(Side::Home, |block, _| block.record_arrival(deposit.id(), true));
         self.mine(Side::Foreign, |block, _| {
             block.record_arrival(deposit.id(), true);
             block.held -= deposit.amount;
         });
+    }
+
+    /// Resumes both sides in the next epoch, as the owners do.
+    pub(super) fn resume(&mut self) {
+        let epochs = Side::BOTH.map(|side| self.head(side).settings.epoch);
+        for side in Side::BOTH {
+            self.mine(side, |block, _| {
+                block.set_paused(false);
+                block.settings.epoch = epochs[0].max(epochs[1]) + 1;
+                block.settings.epoch_began = block.number;
+            });
+        }
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        Side::BOTH.iter().any(|side| self.head(*side).settings.paused)
     }
 
     pub(super) fn restart(&mut self, agent: usize) {
@@ -295,6 +310,12 @@ impl World {
         }
         core.signature_pool.next = next;
         let step = core.step(&self.config, self.now_ms)?;
+        let muted = &self.agents[agent].core.signature_pool.muted;
+        let is_wronged = |it: &Agent| it.is_honest && muted.contains_key(&it.key.address());
+        assert!(
+            self.has_lost_blocks || !self.agents.iter().any(is_wronged),
+            "an honest agent is muted: {muted:?}"
+        );
         for side in Side::BOTH {
             let mut transactions = step.again[side].clone();
             for job in &step.jobs[side] {
@@ -353,7 +374,7 @@ impl World {
         let entries = Hook::publishCall::abi_decode(data)
             .map(|call| call.entries)
             .unwrap_or_default();
-        for entry in entries.iter().filter(|it| it.kind != CHANGE) {
+        for entry in entries.iter().filter(|it| it.kind != PAUSE) {
             let Hook::Entry { subject, r, s, v, .. } = *entry;
             let origin = Side::BOTH[usize::from(entry.kind)];
             let newest_final = match origin {

@@ -259,14 +259,14 @@ fn of(reason: Reason) -> &'static str {
             "run kubectl althing bridge deploy, and put the addresses that it prints into spec.contracts"
         }
         Reason::AwaitingAccount => {
-            "ask that agency for status.signers of its Bridge, and put the account into spec.signers"
+            "ask that agency for the account that the message names, and put it into spec.signers"
         }
         Reason::NotPermitted => {
             "have the committee add the entry that is named to spec.agreed.permissions of the Group"
         }
         Reason::Deficit => "call the other agencies, and follow docs/reference/alerts.md#althingbridgedeficit",
         Reason::Unreconciled => {
-            "compare the transfers on both chains together with the other agencies, then raise spec.reconciled as the message says"
+            "compare the transfers on both chains together with the other agencies, then have the owners resume the bridge"
         }
         Reason::UnsafeGroup => {
             "change the sealers and committee seats by vote until no agency can fork the group or decide a vote alone \
@@ -277,11 +277,11 @@ fn of(reason: Reason) -> &'static str {
             "correct the Secret or spec.foreign.chainId; a changed Secret takes up to two minutes to reach the pod"
         }
         Reason::EndpointsFail => "bring the endpoints back, or replace them in the Secret",
-        Reason::NotASigner => "have enough of the present signers declare the same spec.signers",
+        Reason::NotASigner => "have every agency declare the same spec.signers, and the owners sign that change",
         Reason::NoGas => "send coins of the foreign chain to the account that is named",
         Reason::TransfersStuck => "follow the message; kubectl althing bridge status lists the transfers",
         Reason::FalseSignature => {
-            "ask the named agency why it published that signature; if its key is stolen, remove that signer from spec.signers"
+            "ask the named agency why it published that signature; if its key is stolen, follow docs/add-ons/bridge-emergency.md"
         }
         Reason::ImageCannotBePulled => "correct spec.image, or push the image",
         Reason::VolumeCannotBind => "check the claim's events, its storage class and the machine of its volume",

@@ -13,8 +13,7 @@ use crate::namespace;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Waits up to `timeout` for the bridge agents to start, and to apply the changes of bridge settings that need no
-/// signature from an agency run elsewhere. Returns whether any agents exist on this machine.
+/// Waits up to `timeout` for the bridge agents to start. Returns whether any agents exist on this machine.
 ///
 /// A slow or failing agent is not an error here, because the Bridge's conditions report it.
 pub(super) async fn wait(view: &LocalView, timeout: Duration, progress: &mut Progress) -> anyhow::Result<bool> {
@@ -51,18 +50,12 @@ fn awaited(bridge: &BridgeState) -> Option<String> {
     let late = (bridge.signers.iter())
         .filter(|it| it.state == AgentHealth::Starting || matches!(it.unreachable, Some(Unreachable::NoAnswer(_))));
     let late: Vec<_> = late.map(|it| it.agency.as_str()).collect();
-    if !late.is_empty() {
-        return Some(format!("bridge {} starts at {}", bridge.name, late.join(", ")));
-    }
-    // Wait only for changes that the local agents can sign alone, because other agencies may sign at any later time.
-    let working = bridge.count(AgentHealth::Works);
-    let change = bridge.changes.iter().find(|it| usize::from(it.needed) <= working)?;
-    Some(format!("bridge {} changes: {}", bridge.name, change.summary))
+    (!late.is_empty()).then(|| format!("bridge {} starts at {}", bridge.name, late.join(", ")))
 }
 
 #[cfg(test)]
 mod tests {
-    use althing_bridge_types::{Cause, Change};
+    use althing_bridge_types::Cause;
 
     use super::*;
     use crate::testing::status::bridge_status;
@@ -75,14 +68,8 @@ mod tests {
                 .remove(0)
         };
         assert!(awaited(&bridge(Some(&[Cause::CatchingUp]))).is_some());
-        for (third, is_awaited) in [(Some(&[][..]), true), (None, false)] {
-            let mut bridge = bridge(third);
-            assert_eq!(awaited(&bridge), None);
-            bridge.changes.push(Change {
-                needed: 2,
-                ..Change::default()
-            });
-            assert_eq!(awaited(&bridge).is_some(), is_awaited);
+        for third in [Some(&[Cause::SettingsDiffer][..]), None] {
+            assert_eq!(awaited(&bridge(third)), None);
         }
     }
 }

@@ -65,15 +65,6 @@ fn page(cx: &Context, bridge: &BridgeState) -> Page {
     let view = View::of(cx, bridge);
     let body = html! {
         (figures(cx, bridge))
-        @for change in &bridge.changes {
-            @let signed = change.signers.len();
-            @let needed = change.needed;
-            @let title = match change.side {
-                Side::Foreign => t!(cx, "A change on the foreign chain has {signed} of {needed} signatures", "外部链上的变更已有 {signed} / {needed} 个签名"),
-                Side::Home => t!(cx, "A change on the group has {signed} of {needed} signatures", "群组上的变更已有 {signed} / {needed} 个签名"),
-            };
-            div data-key=(change.side.name()) { (ui::callout(Tone::Info, title, html! { p { (ui::foreign(&change.summary)) } })) }
-        }
         @if let Some(view) = view {
             div.workbench { (form::card(view)) (transfers::card(view)) }
         } @else { (unread(cx, bridge)) }

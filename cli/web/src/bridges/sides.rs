@@ -65,7 +65,7 @@ pub(super) fn side(view: View<'_>, side: Side) -> Markup {
     rows.extend([
         (t!(cx, "Mailbox", "消息合约"), address(chain.mailbox)),
         (t!(cx, "Hook", "检查合约"), address(chain.hook)),
-        (t!(cx, "The agencies' Safe", "机构的多签合约"), address(chain.safe)),
+        (t!(cx, "The owners' Safe", "所有者的多签合约"), address(chain.safe)),
     ]);
     let title = match side {
         Side::Foreign => t!(cx, "Foreign chain", "外部链"),

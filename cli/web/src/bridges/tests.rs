@@ -44,7 +44,6 @@ fn with_verdict(address: &str, verdict: BridgeVerdict) -> Context {
         }),
         sums: Some(Sums::default()),
         chains: Some(Sides::from_fn(chain)),
-        changes: vec![],
         transfers: vec![],
     });
     Context::of(status, address)

@@ -60,7 +60,6 @@ pub(super) fn headline(symptom: &Symptom) -> String {
         Symptom::KeyMismatch => "密钥与证书不匹配",
         Symptom::ForeignKey => "密钥属于另一个节点",
         Symptom::BridgeNotDeployed => "合约尚未部署",
-        Symptom::BridgeDiffers => "合约与清单不一致",
         Symptom::AgentDown => "代理未运行",
         Symptom::Agent { cause } => match cause {
             Cause::Deficit => "锁定的代币不足以覆盖映射代币",
@@ -79,6 +78,7 @@ pub(super) fn headline(symptom: &Symptom) -> String {
             Cause::FalseSignature => "有签名方发布了虚假签名",
             Cause::EndpointFaulty => "有端点出现故障",
             Cause::Undeliverable => "已签名的转账暂时无法投递",
+            Cause::SettingsDiffer => "合约与清单不一致",
         },
         Symptom::KeyUnavailable => "正在等待数据密钥",
         Symptom::CannotSign => "硬件安全模块中的密钥无法签名",

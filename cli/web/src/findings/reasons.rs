@@ -147,7 +147,7 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         ),
         Unreconciled => (
             "两条链需要对账",
-            "请与其他机构比对两条链，然后按详细信息调高 `spec.reconciled`。",
+            "请与其他机构比对两条链，然后请所有者签署 `bridge propose resume`。",
         ),
         UnsafeGroup => (
             "单个机构即可控制跨链桥所在的群组",
@@ -161,13 +161,13 @@ pub(super) const fn in_chinese(reason: Reason) -> (&'static str, &'static str) {
         EndpointsFail => ("端点出现故障", "请恢复这些端点，或在 Secret 中更换它们。"),
         NotASigner => (
             "合约中没有列出此代理",
-            "请让足够多的现有签名方声明相同的 `spec.signers`。",
+            "请让各机构声明相同的 `spec.signers`，并请所有者签署 `bridge propose change`。",
         ),
         NoGas => ("代理无法支付 Gas 费用", "请向详细信息中的账户转入外部链的原生币。"),
         TransfersStuck => ("转账迟迟未能完成", "请按详细信息处理；`bridge status` 会列出这些转账。"),
         FalseSignature => (
             "有签名方发布了虚假签名",
-            "请询问该机构；如果其密钥已被盗，请将其移出 `spec.signers`。",
+            "请询问该机构；如果其密钥已被盗，请更换该密钥。",
         ),
         ImageCannotBePulled => ("无法拉取镜像", "请修正 `spec.image`，或推送该镜像。"),
         VolumeCannotBind => (

@@ -101,7 +101,9 @@ pub(super) fn in_chinese(symptom: &Symptom) -> &'static str {
         MovingIn | MovingOut => "请等待，并在迁移完成前保留节点的数据、数据库和 `spec.storage.connection`。",
         SealersShareStore { .. } => "这台服务器一旦故障，群组就会失去法定人数。请为各共识节点配备独立的服务器。",
         BridgeNotDeployed => "请运行 `bridge deploy`，并把输出的地址写入 `spec.contracts`。",
-        BridgeDiffers => "变更还缺少签名，或在等待代理执行。请让其他机构作出相同的声明，或撤回您的变更。",
+        Agent {
+            cause: althing_bridge_types::Cause::SettingsDiffer,
+        } => "如果各机构同意，请让所有者签署详细信息中的提案。",
         AgentDown => "请启动该代理。它运行后会从链上读取错过的全部内容。",
         Agent { cause } => reasons::in_chinese((*cause).into()).1,
         FileUnreadable | NoCertificate => "重新应用清单会再次写入证书。如果密钥也已丢失，请从备份中恢复。",

@@ -7,7 +7,7 @@ metadata:
   labels:
     althing.dev/secret-of: bridge.rlc
 stringData:
-  # One URL on each line. For a public chain give three, of different providers: an agent believes their majority.
+  # One URL on each line. For a public chain give three, of different providers: agents and commands believe their majority.
   urls: |
     http://127.0.0.1:8595
 ---
@@ -26,6 +26,7 @@ spec:
       depth: 2
   token:
     address: "0x5FbDB2315678afecb367f032d93F642f64180aa3"
+  # Each signer also needs an `owner`: the account of a key that stays offline.
   signers:
     - agency: agency-a
     - agency: agency-b

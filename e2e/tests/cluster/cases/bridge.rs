@@ -6,7 +6,7 @@ use althing_bridge::Key;
 use althing_bridge::abi::Erc20;
 use althing_bridge::rpc::Block;
 use althing_bridge::testing::{Anvil, SUPPLY, deploy_token, fund, key};
-use althing_e2e::bridge::with_four_agencies;
+use althing_e2e::bridge::{OWNERS, with_four_agencies, write_keys};
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::{Object, Operator};
 use althing_e2e::{binary, run};
@@ -35,10 +35,6 @@ impl<'a> ForeignChain<'a> {
         fund(&client, user.address()).await?;
         let token = deploy_token(&client, &user).await?;
         let folder = tempfile::tempdir()?;
-        std::fs::write(
-            folder.path().join("user.key"),
-            alloy_primitives::keccak256("user").to_string(),
-        )?;
         let secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "foreign"}, "stringData": {"urls": anvil.url}});
         case.apply(&secret.to_string()).await?;
         Ok(Self {
@@ -50,30 +46,44 @@ impl<'a> ForeignChain<'a> {
         })
     }
 
-    /// Runs `kubectl althing bridge` with the holder's key.
-    pub(super) async fn plugin(&self, words: &str) -> anyhow::Result<String> {
+    /// Runs `kubectl althing bridge` in the folder that has the key files.
+    async fn command(&self, words: &str) -> anyhow::Result<String> {
         let mut command = Command::new(binary("kubectl-althing")?);
         command.env("KUBECONFIG", self.case.target().kubeconfig());
         command
-            .arg("bridge")
-            .args(words.split(' '))
-            .args(["-n", self.case.namespace(), "--key"])
-            .arg(self.folder.path().join("user.key"));
-        run(&mut command, CONVERGENCE).await
+            .args(["bridge", "-n", self.case.namespace()])
+            .args(words.split(' '));
+        run(command.current_dir(self.folder.path()), CONVERGENCE).await
+    }
+
+    /// Runs `kubectl althing bridge` with the holder's key.
+    pub(super) async fn plugin(&self, words: &str) -> anyhow::Result<String> {
+        self.command(&format!("{words} --key user.key")).await
     }
 
     /// Returns the output of `kubectl althing bridge status -o json`.
     pub(super) async fn status(&self) -> anyhow::Result<serde_json::Value> {
-        let mut command = Command::new(binary("kubectl-althing")?);
-        command.env("KUBECONFIG", self.case.target().kubeconfig());
-        command.args(["bridge", "status", "-o", "json", "-n", self.case.namespace()]);
-        Ok(serde_json::from_str(&run(&mut command, CONVERGENCE).await?)?)
+        Ok(serde_json::from_str(&self.command("status -o json").await?)?)
     }
 
-    /// Declares the Bridge, for which both `signers` must sign, and deploys its contracts.
+    /// Proposes `action`, has both owners sign it, and executes it as `agency`.
+    async fn pass(&self, action: &str, agency: &str) -> anyhow::Result<()> {
+        let proposal = self.command(&format!("propose {action}")).await?;
+        std::fs::write(self.folder.path().join("proposal.json"), proposal)?;
+        for owner in OWNERS {
+            self.command(&format!("sign proposal.json --key {owner}")).await?;
+        }
+        self.plugin(&format!("execute proposal.json --as {agency}"))
+            .await
+            .map(drop)
+    }
+
+    /// Declares the Bridge, for which both `signers` must sign, and deploys and resumes its contracts.
     pub(super) async fn deploy(&self, signers: [&str; 2]) -> anyhow::Result<Object<'a>> {
+        let owners = write_keys(self.folder.path())?;
+        let declared = [0, 1].map(|it| json!({"agency": signers[it], "owner": owners[it]}));
         let spec = json!({
-            "group": "group-1", "token": {"address": self.token}, "signers": signers.map(|it| json!({"agency": it})), "threshold": 2,
+            "group": "group-1", "token": {"address": self.token}, "signers": declared, "threshold": 2,
             "limits": {"minimum": "1", "daily": "1000000000000"},
             "foreign": {"chainId": self.anvil.chain_id, "endpointsSecretName": "foreign", "finality": {"depth": 0}},
         });
@@ -92,6 +102,7 @@ impl<'a> ForeignChain<'a> {
         }
         let contracts = self.plugin(&format!("deploy --as {} -o json", signers[0])).await?;
         bridge.change(&serde_json::from_str(&contracts)?).await?;
+        self.pass("resume", signers[0]).await?;
         Ok(bridge)
     }
 
@@ -114,7 +125,6 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
         return Ok(());
     };
     let foreign = ForeignChain::start(&case, &cluster.network().gateway().to_string()).await?;
-    let plugin = async |words: &str| foreign.plugin(words).await;
     let _operator = Operator::start(&case).await?;
     case.apply(&with_four_agencies(&manifests(4))).await?;
     whole(&case, CONVERGENCE).await?;
@@ -134,29 +144,13 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
     ensure!(agents().await? == 0, "an agent has a Secret without the label");
     foreign.transfer().await?;
 
-    // The plugin signs with the agents' keys from their Secrets.
-    let file = foreign.folder.path().join("pause.json").display().to_string();
-    let bare = async |words: &[&str]| {
-        let mut command = Command::new(binary("kubectl-althing")?);
-        command.env("KUBECONFIG", case.target().kubeconfig());
-        run(
-            command.args(["bridge", "-n", case.namespace()]).args(words),
-            CONVERGENCE,
-        )
-        .await
-    };
-    std::fs::write(&file, bare(&["propose", "pause", "--chain", "foreign"]).await?)?;
-    bare(&["sign", &file, "--as", "agency-a"]).await?;
-    let refusal = plugin(&format!("execute {file}"))
-        .await
-        .err()
-        .context("one agency paused the bridge")?;
-    ensure!(
-        refusal.to_string().contains("1 of 2 signatures (agency-a)"),
-        "{refusal}"
-    );
-    bare(&["sign", &file, "--as", "agency-b"]).await?;
-    plugin(&format!("execute {file}")).await?;
+    foreign.pass("pause --chain foreign", "agency-a").await?;
+    case.eventually("the Bridge to report the pause", CONVERGENCE, || async {
+        let conditions = bridge.get().await?["status"]["conditions"].to_string();
+        ensure!(conditions.contains("bridge propose resume"), "{conditions}");
+        Ok(())
+    })
+    .await?;
 
     let refusal = bridge.delete().await.err().context("a deployed Bridge was deleted")?;
     ensure!(format!("{refusal:#}").contains("allowDelete"), "{refusal:#}");

@@ -3,8 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_bridge_types::{ChainStatus, Change, Config, Problem, Sides, Status};
-use althing_types::Address;
+use althing_bridge_types::{Cause, Config, Problem, Status};
+use althing_types::B256;
 use althing_types::text::{printable, shortened};
 use serde::Serialize;
 
@@ -22,9 +22,6 @@ pub const AGENTS_MAX: usize = 64;
 
 /// The number of characters to which each message from a bridge agent (relayer) is truncated.
 const TEXT_CHARS_MAX: usize = 480;
-/// The maximum number of validators per chain that is kept from a bridge agent's report. It exceeds what the contracts
-/// can hold.
-const VALIDATORS_MAX: usize = 64;
 
 /// The desired bridge agents (relayers). An agent that is not in the map is stopped. `None` means that the agent cannot
 /// be planned now and is left unchanged.
@@ -66,20 +63,10 @@ pub struct AgentReport {
     pub obstacle: Option<Problem>,
     /// The most serious problem that does not keep the agent (relayer) from working, if any.
     pub warning: Option<Problem>,
-    /// Descriptions of the changes to the bridge's contracts that wait for signatures or for execution.
-    pub changes: Vec<String>,
-    /// The current settings of the bridge's contracts on each chain, or `None` until the agent (relayer) has read both
-    /// chains.
-    pub in_force: Option<Sides<InForce>>,
-}
-
-/// The current settings of a bridge's contracts on one of its two chains, as a bridge agent (relayer) reports them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct InForce {
-    pub validators: BTreeSet<Address>,
-    pub threshold: u8,
-    pub paused: bool,
-    pub epoch: u64,
+    /// How the contracts differ from the declared settings, if they do.
+    pub difference: Option<Problem>,
+    /// The fingerprint of those settings, or `None` until the agent has read both chains.
+    pub compared: Option<B256>,
 }
 
 impl From<&Status> for AgentReport {
@@ -89,30 +76,12 @@ impl From<&Status> for AgentReport {
             message: plain(&it.message),
             remedy: plain(&it.remedy),
         };
-        let change = |it: &Change| {
-            let summary = plain(&it.summary);
-            let signed = it.signers.len();
-            let next = if it.is_signed() {
-                "waits for an agent with enough coins for gas to execute it"
-            } else {
-                "takes effect when enough signers declare the same change in their manifests"
-            };
-            format!(
-                "on {}, {summary}: {signed} of {} signatures, so it {next}",
-                it.side, it.needed
-            )
-        };
-        let in_force = |it: &ChainStatus| InForce {
-            validators: it.validators.iter().take(VALIDATORS_MAX).copied().collect(),
-            threshold: it.threshold,
-            paused: it.paused,
-            epoch: it.epoch,
-        };
+        let is_warning = |it: &&Problem| it.cause.is_warning() && it.cause != Cause::SettingsDiffer;
         Self {
             obstacle: status.obstacle().map(problem),
-            warning: status.problems.iter().find(|it| it.cause.is_warning()).map(problem),
-            changes: status.changes.iter().take(2).map(change).collect(),
-            in_force: (status.chains.as_ref()).map(|chains| Sides::from_fn(|side| in_force(&chains[side]))),
+            warning: status.problems.iter().find(is_warning).map(problem),
+            difference: status.problem(Cause::SettingsDiffer).map(problem),
+            compared: status.compared,
         }
     }
 }

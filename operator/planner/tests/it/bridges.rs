@@ -1,11 +1,11 @@
 //! Bridges: keys, agents and conditions.
 
-use althing_bridge_types::{Cause, Endpoints, Finality, Problem, Sides};
+use althing_bridge_types::{Cause, Endpoints, Finality, Problem};
 use althing_crds::v1alpha1::{AgencyTolerance, Bridge};
 use althing_planner::health::status::{Condition, ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgentName, BridgeName};
-use althing_planner::plan::agent::{AgentReport, InForce, ObservedAgent};
+use althing_planner::plan::agent::{AgentReport, ObservedAgent};
 use althing_planner::plan::{Identity, NamespacePlan};
 use althing_types::genesis::Cryptography;
 use serde_json::{Value, json};
@@ -17,7 +17,7 @@ fn sample() -> Manifests {
     changed(&crate::support::sample(), "trade", |it| {
         it.nodes.get_mut("node-1").unwrap().spec.agency = "agency-d".to_owned();
         it.nodes.get_mut("node-2").unwrap().spec.agency = "agency-c".to_owned();
-        let committee = json!({"seats": signers("abcd"), "threshold": 50});
+        let committee = json!({"seats": seats("abcd"), "threshold": 50});
         it.groups.get_mut("group-1").unwrap().spec.genesis.committee = serde_json::from_value(committee).unwrap();
     })
 }
@@ -31,6 +31,12 @@ fn agent(letter: char) -> AgentName {
 }
 
 fn signers(letters: &str) -> Value {
+    let owner = |letter: char| format!("0x{:040x}", u32::from(letter));
+    let signer = |it| json!({"agency": format!("agency-{it}"), "owner": owner(it)});
+    letters.chars().map(signer).collect()
+}
+
+fn seats(letters: &str) -> Value {
     letters
         .chars()
         .map(|it| json!({"agency": format!("agency-{it}")}))
@@ -65,8 +71,8 @@ fn ready(plan: &NamespacePlan) -> &Condition {
     status(plan).condition(ConditionType::Ready).unwrap()
 }
 
-/// All three agents work, and the contracts list these of them. None in the SM edition, which has no bridges.
-fn working(listed: usize) -> Option<MemoryEdge> {
+/// All three agents work, and the contracts agree with the manifest. None in the SM edition, which has no bridges.
+fn working() -> Option<MemoryEdge> {
     let mut edge = MemoryEdge::default();
     edge.converge(&sample(), "trade", now());
     let plan = apply(&mut edge, json!({}));
@@ -75,14 +81,9 @@ fn working(listed: usize) -> Option<MemoryEdge> {
         assert!(!edge.keys.contains_key(&Identity::Agent(agent('a'))));
         return None;
     }
-    let accounts = status(&plan).details.signers.iter().take(listed);
-    let in_force = InForce {
-        validators: accounts.map(|it| it.account.parse().unwrap()).collect(),
-        threshold: 2,
-        ..InForce::default()
-    };
+    let settings = &plan.desired.agents[&agent('a')].as_ref().unwrap().config.settings;
     let report = AgentReport {
-        in_force: Some(Sides::from_fn(|_| in_force.clone())),
+        compared: Some(settings.fingerprint()),
         ..AgentReport::default()
     };
     edge.observed.agents = ['a', 'b', 'c']
@@ -97,7 +98,9 @@ fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
     };
     let message = "it is so".to_owned();
     let remedy = "fix it".to_owned();
-    let place = if cause.is_warning() {
+    let place = if cause == Cause::SettingsDiffer {
+        &mut report.difference
+    } else if cause.is_warning() {
         &mut report.warning
     } else {
         &mut report.obstacle
@@ -107,7 +110,7 @@ fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
 
 #[test]
 fn accounts_are_known_before_the_deployment() {
-    let Some(mut edge) = working(3) else { return };
+    let Some(mut edge) = working() else { return };
     let given_up = changed(&with_bridge(json!({"contracts": null})), "trade", |it| {
         it.bridges.get_mut("rlc").unwrap().spec.allow_delete = true;
     });
@@ -144,7 +147,7 @@ fn bridge_is_refused_where_one_agency_controls_a_group() {
             "alone can fork the ledger",
         ),
         (
-            with_genesis("committee", json!({"seats": signers("a"), "threshold": 50})),
+            with_genesis("committee", json!({"seats": seats("a"), "threshold": 50})),
             "agency-a alone can decide a vote",
         ),
         (with_genesis("committee", Value::Null), "there is no committee"),
@@ -163,7 +166,7 @@ fn bridge_is_refused_where_one_agency_controls_a_group() {
 
 #[test]
 fn deployed_bridge_keeps_its_agents_and_is_reported_once_one_agency_decides_votes() {
-    let Some(mut edge) = working(3) else { return };
+    let Some(mut edge) = working() else { return };
     let config = |plan: &NamespacePlan| plan.desired.agents[&agent('a')].clone().unwrap().config;
     let before = config(&apply(&mut edge, json!({})));
     let owners = before.chains.home.owners.as_ref().unwrap();
@@ -193,7 +196,7 @@ fn deployed_bridge_keeps_its_agents_and_is_reported_once_one_agency_decides_vote
 
 #[test]
 fn agent_asks_only_the_nodes_of_its_agency() {
-    let Some(mut edge) = working(3) else { return };
+    let Some(mut edge) = working() else { return };
     let plan = apply(&mut edge, json!({}));
     assert!(status(&plan).is(ConditionType::Ready) && status(&plan).is(ConditionType::InSync));
     let plan = apply(&mut edge, json!({"foreign": {"group": "group-2"}}));
@@ -215,11 +218,24 @@ fn agent_asks_only_the_nodes_of_its_agency() {
 
 #[test]
 fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
-    let Some(mut edge) = working(3) else { return };
+    let Some(mut edge) = working() else { return };
     let before = apply(&mut edge, json!({}));
     let given = |account: &str| json!([{"agency": "agency-a", "account": account}, {"agency": "agency-b"}]);
+    let owned_by = |account: &str| {
+        let mut signers = signers("abc");
+        signers[0]["owner"] = json!(account);
+        json!({"signers": signers})
+    };
+    let config = &before.desired.agents[&agent('a')].as_ref().unwrap().config;
+    let seat = config.chains.home.owners.as_ref().unwrap().seats.keys().next().unwrap();
     for (fields, words) in [
         (json!({"threshold": 1}), "no agency may decide alone"),
+        (json!({"signers": signers("abcd")}), "a majority of the 4 signers"),
+        (
+            owned_by(&status(&before).details.signers[2].account),
+            "both the agent of agency-c and the owner of agency-a",
+        ),
+        (owned_by(&seat.to_string()), "both the governance account of"),
         (json!({"contracts": null}), "deployed contracts (foreign: 0x2222"),
         (json!({"signers": signers("aa")}), "each Agency once"),
         (json!({"signers": signers("ax")}), "Agency agency-x is not in"),
@@ -255,29 +271,43 @@ fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
 }
 
 #[test]
-fn lost_key_is_not_made_again_and_keeps_its_seat() {
-    let Some(mut edge) = working(3) else { return };
+fn deleted_key_is_replaced_unless_the_spec_gives_its_account() {
+    let Some(mut edge) = working() else { return };
+    let account = |plan: &NamespacePlan| status(plan).details.signers[0].account.clone();
     let before = apply(&mut edge, json!({}));
     edge.observed.identities.remove(&Identity::Agent(agent('a')));
-    let plan = apply(&mut edge, json!({}));
+    let mut pinned = signers("abc");
+    pinned[0]["account"] = json!(account(&before));
+    let plan = apply(&mut edge, json!({"signers": pinned}));
     assert_eq!(ready(&plan).reason, Reason::KeyMissing);
     assert_eq!(plan.desired.agents[&agent('b')], before.desired.agents[&agent('b')]);
+    assert_ne!(account(&apply(&mut edge, json!({}))), account(&before));
 }
 
 #[test]
-fn removed_signer_runs_until_the_contracts_drop_it() {
-    for (listed, runs) in [(3, true), (2, false)] {
-        let Some(mut edge) = working(listed) else { return };
-        let plan = apply(&mut edge, json!({"signers": signers("ab")}));
-        let leaving = plan.desired.agents.get(&agent('c')).map(|it| it.as_ref().unwrap());
-        assert_eq!(leaving.map(|it| it.config.settings.signers.len()), runs.then_some(2));
-        assert_eq!(status(&plan).is(ConditionType::InSync), !runs);
-    }
+fn no_agent_runs_until_every_signer_has_an_owner() {
+    let Some(mut edge) = working() else { return };
+    let plan = apply(&mut edge, json!({"signers": seats("abc")}));
+    assert_eq!(ready(&plan).reason, Reason::AwaitingAccount);
+    assert!(ready(&plan).message.contains("agency-a has no owner"));
+}
+
+#[test]
+fn contracts_are_in_sync_only_with_the_manifest_that_an_agent_has_compared() {
+    let Some(mut edge) = working() else { return };
+    let in_sync = |plan: &NamespacePlan| status(plan).condition(ConditionType::InSync).unwrap().clone();
+    let plan = apply(&mut edge, json!({"signers": signers("ab")}));
+    assert!(!plan.desired.agents.contains_key(&agent('c')));
+    assert_eq!(in_sync(&plan).status, ConditionStatus::Unknown);
+    report(&mut edge, 'a', Cause::SettingsDiffer);
+    let plan = apply(&mut edge, json!({}));
+    assert_eq!(in_sync(&plan).message, "it is so; fix it");
+    assert!(status(&plan).is(ConditionType::Ready) && !status(&plan).is(ConditionType::InSync));
 }
 
 #[test]
 fn gravest_report_of_an_agent_becomes_the_condition() {
-    let Some(mut edge) = working(3) else { return };
+    let Some(mut edge) = working() else { return };
     report(&mut edge, 'a', Cause::FalseSignature);
     let plan = apply(&mut edge, json!({}));
     assert!(status(&plan).is(ConditionType::Disturbed));
@@ -303,7 +333,7 @@ fn gravest_report_of_an_agent_becomes_the_condition() {
 #[test]
 fn suspension_below_the_threshold_is_not_ready() {
     for (letters, is_ready) in [("a", true), ("ab", false), ("abc", true)] {
-        let Some(mut edge) = working(3) else { return };
+        let Some(mut edge) = working() else { return };
         let all = changed(&with_bridge(json!({})), "trade", |it| {
             for letter in letters.chars() {
                 it.agencies

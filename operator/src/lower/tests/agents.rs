@@ -17,7 +17,8 @@ fn with_bridge() -> Fixture {
     let address = |digit: &str| format!("0x{}", digit.repeat(40));
     let spec = json!({
         "group": "group-1", "foreign": {"chainId": 1, "endpointsSecretName": "ethereum"}, "token": {"address": address("1")},
-        "signers": [{"agency": "agency-a"}, {"agency": "agency-b", "endpointsSecretName": "own"}], "threshold": 2,
+        "signers": [{"agency": "agency-a", "owner": address("4")}, {"agency": "agency-b", "owner": address("5"), "endpointsSecretName": "own"}],
+        "threshold": 2,
         "limits": {"minimum": "1", "daily": "1000"},
         "contracts": {"foreign": address("2"), "home": address("3")},
     });

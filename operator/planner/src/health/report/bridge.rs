@@ -1,6 +1,6 @@
 //! Builds the status of a Bridge from its planning result and the reports of its local agents.
 
-use althing_bridge_types::{Cause, Problem, Side};
+use althing_bridge_types::{Cause, Problem};
 use althing_crds::v1alpha1::BridgeSignerStatus;
 use althing_types::Address;
 use althing_types::permissions::{Grantee, Permission, Permissions};
@@ -13,7 +13,7 @@ use crate::health::status::{
 use crate::kinds::bridge::PlannedBridge;
 use crate::kinds::{Outcome, PlanError, inherited, progress};
 use crate::name::{AgencyName, AgentName, BridgeName};
-use crate::plan::agent::{AgentReport, InForce, ObservedAgent};
+use crate::plan::agent::{AgentReport, ObservedAgent};
 use crate::plan::{PodProblem, PodProblemKind, RpcSecurity};
 
 /// The maximum number of entries in a Bridge's `status.signers`, as set by the CRD's schema.
@@ -247,6 +247,7 @@ impl From<Cause> for Reason {
             Cause::NoGas => Self::NoGas,
             Cause::TransactionsStuck | Cause::Undeliverable => Self::TransfersStuck,
             Cause::FalseSignature => Self::FalseSignature,
+            Cause::SettingsDiffer => Self::ChainDiffers,
         }
     }
 }
@@ -277,44 +278,29 @@ fn stopped(problem: &PodProblem) -> PlanError {
 
 fn in_sync(planned: &PlannedBridge, reports: &[(&AgencyName, &AgentReport)]) -> ConditionUpdate {
     let update = |truth, reason, text: &str| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
-    let seen = reports
-        .iter()
-        .find_map(|(_, it)| Some((it.in_force.as_ref()?, &it.changes)));
-    let Some((in_force, changes)) = seen else {
-        return update(
+    // A kubelet takes up to two minutes to bring a changed file into a pod.
+    let declared = planned
+        .bridge
+        .settings_with(&planned.accounts)
+        .ok()
+        .map(|it| it.fingerprint());
+    let current = reports.iter().find(|(_, it)| it.compared == declared);
+    match current.map(|(_, it)| &it.difference) {
+        None => update(
             ConditionStatus::Unknown,
             Reason::NotObserved,
-            "no agent has read the contracts",
-        );
-    };
-    let bridge = &planned.bridge;
-    let declared = InForce {
-        validators: bridge
-            .signers
-            .keys()
-            .filter_map(|it| planned.accounts.get(it))
-            .copied()
-            .collect(),
-        threshold: bridge.settings.threshold,
-        paused: bridge.settings.paused,
-        epoch: bridge.reconciled,
-    };
-    if !changes.is_empty() {
-        update(ConditionStatus::False, Reason::ChainDiffers, &changes.join("; "))
-    } else if !declared.paused && Side::BOTH.iter().any(|side| in_force[*side].paused) {
-        let text = "the contracts are paused although the manifest has no spec.paused; agents do not lift a pause that was set by hand \
-            (docs/add-ons/bridge-emergency.md)";
-        update(ConditionStatus::False, Reason::ChainDiffers, text)
-    } else if Side::BOTH.iter().any(|side| in_force[*side] != declared) {
-        // A kubelet takes up to two minutes to bring a changed file into a pod.
-        let text = "the contracts differ from the manifest, and the agents have not proposed a change yet";
-        update(ConditionStatus::False, Reason::ChainDiffers, text)
-    } else {
-        update(
+            "no agent has compared the contracts with this manifest yet",
+        ),
+        Some(None) => update(
             ConditionStatus::True,
             Reason::InSync,
             "the contracts agree with the manifest",
-        )
+        ),
+        Some(Some(Problem { message, remedy, .. })) => update(
+            ConditionStatus::False,
+            Reason::ChainDiffers,
+            &format!("{message}; {remedy}"),
+        ),
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_bridge_types::{Chain, ClientTls, Config, Endpoints, Finality, Settings, Side, Sides, Signer, Timing};
+use althing_bridge_types::{Chain, ClientTls, Config, Endpoints, Finality, Sides, Timing};
 use althing_crds::v1alpha1::{AgencyTolerance, BridgeSignerStatus};
 use althing_types::Address;
 use althing_types::genesis::Cryptography;
@@ -15,8 +15,8 @@ use crate::kinds::group::PlannedGroup;
 use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, AgentName, BridgeName, GroupName, NodeName};
-use crate::plan::agent::{Agent, KEY_FILE, ObservedAgent, URLS_FILE, token_file};
-use crate::plan::{Endpoint, Identity, KeyOrder, RpcSecurity, UserSecret};
+use crate::plan::agent::{Agent, KEY_FILE, URLS_FILE, token_file};
+use crate::plan::{Endpoint, Identity, KeyOrder, KeyState, RpcSecurity, UserSecret};
 use crate::sdk;
 
 /// The maximum number of nodes per group that a bridge agent (relayer) uses as RPC endpoints.
@@ -26,8 +26,7 @@ const NODES_MAX: usize = 4;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlannedBridge {
     pub bridge: ValidatedBridge,
-    /// The known account of each signer. It includes local signers that were removed from the spec but may still be in
-    /// the contracts.
+    /// The known account of each signer.
     pub accounts: BTreeMap<AgencyName, Address>,
     pub own: BTreeMap<AgencyName, OwnSigner>,
     /// Why a group has become unsafe for the deployed bridge, if it has. The agents see that themselves, and pause it.
@@ -119,7 +118,15 @@ pub fn plan(
     };
     let mut accounts = BTreeMap::new();
     let mut keys = BTreeMap::new();
-    for (agency, given) in signers(ctx, &bridge, &recorded)? {
+    for (agency, given) in bridge.signers.clone() {
+        if !ctx.manifests.agencies.contains_key(&agency) {
+            return Err(PlanError::missing(
+                "spec.signers",
+                "Agency",
+                agency.as_str(),
+                ctx.manifests.agencies.keys(),
+            ));
+        }
         let mut account = given;
         if is_own(ctx, &agency) {
             let recorded = recorded.get(&agency).copied();
@@ -129,13 +136,13 @@ pub fn plan(
                 (given, recorded),
                 orders,
             )?;
-            // A signer whose key is lost stays in the list, because omitting it would be a vote to remove it.
+            // The other agents go on while this key is unavailable.
             account = key.clone().ok().or(recorded).or(given);
             keys.insert(agency.clone(), key);
         }
         accounts.extend(account.map(|account| (agency, account)));
     }
-    check_distinct(&accounts)?;
+    check_distinct(&accounts, &bridge.owners, &known.owners.known().seats)?;
     let planner = Planner {
         ctx,
         known,
@@ -179,11 +186,7 @@ impl PlannedBridge {
 }
 
 fn lack(bridge: &ValidatedBridge, accounts: &BTreeMap<AgencyName, Address>) -> Option<PlanError> {
-    if let Some(agency) = bridge.signers.keys().find(|it| !accounts.contains_key(*it)) {
-        let text = format!(
-            "spec.signers: the account of {agency} is not known yet; for an external Agency, copy the account from status.signers of that \
-             agency's own Bridge into the field account here"
-        );
+    if let Err(text) = bridge.settings_with(accounts) {
         return Some(PlanError::pending(Reason::AwaitingAccount, text));
     }
     bridge.contracts.is_none().then(|| {
@@ -225,47 +228,11 @@ fn recorded(ctx: &Context<'_>, bridge: &BridgeName) -> BTreeMap<AgencyName, Addr
         .collect()
 }
 
-/// Returns the bridge's signers, each with the account that the spec gives. Local signers that were removed from the
-/// spec are included while the contracts may still list them, because the others might not reach the threshold for the
-/// removal without their signatures.
-fn signers(
-    ctx: &Context<'_>,
-    bridge: &ValidatedBridge,
-    recorded: &BTreeMap<AgencyName, Address>,
-) -> Outcome<BTreeMap<AgencyName, Option<Address>>> {
-    if let Some(agency) = bridge
-        .signers
-        .keys()
-        .find(|it| !ctx.manifests.agencies.contains_key(*it))
-    {
-        return Err(PlanError::missing(
-            "spec.signers",
-            "Agency",
-            agency.as_str(),
-            ctx.manifests.agencies.keys(),
-        ));
-    }
-    let agents = ctx
-        .observed
-        .agents
-        .iter()
-        .filter(|(name, _)| *name.bridge() == bridge.name);
-    let seen = agents.filter_map(|(_, agent)| match agent {
-        ObservedAgent::Reports(report) => report.in_force.as_ref(),
-        _ => None,
-    });
-    let mut sides = seen.flat_map(|it| Side::BOTH.map(|side| &it[side])).peekable();
-    let is_unknown = sides.peek().is_none();
-    let listed: BTreeSet<&Address> = sides.flat_map(|it| &it.validators).collect();
-    let leaving = recorded.iter().filter(|(agency, account)| {
-        bridge.contracts.is_some() && is_own(ctx, agency) && (is_unknown || listed.contains(account))
-    });
-    let leaving = leaving.map(|(agency, _)| (agency.clone(), None));
-    Ok(leaving.chain(bridge.signers.clone()).collect())
-}
-
 /// Returns the account of a local bridge agent (relayer), and plans the generation of its key if it is new. `given` is
 /// the account in the spec, and `recorded` the one in the status.
+///
+/// A missing key is made again unless the spec gives its account. That is how a stolen one is replaced, and it is safe because
+/// the key owns nothing, and counts only once the owners have signed it in.
 ///
 /// The outer error means that the spec contradicts the key. The inner error means that the key is unavailable.
 fn own_account(
@@ -274,18 +241,14 @@ fn own_account(
     (given, recorded): (Option<Address>, Option<Address>),
     orders: &mut Vec<KeyOrder>,
 ) -> Outcome<Outcome<Address>> {
+    let field = format!("spec.signers, account of {}", agent.agency());
+    let identity = Identity::Agent(agent);
+    let stored = ctx.identity(&identity).map(|it| &it.key);
     let evidence = KeyEvidence {
         found: given.map(|account| format!("spec.signers gives its account {account:#x}")),
-        recorded,
+        recorded: recorded.filter(|_| matches!(stored, Some(KeyState::Present(key)) if key.account() == recorded)),
     };
-    let field = format!("spec.signers, account of {}", agent.agency());
-    let key = key::account(
-        ctx,
-        &Identity::Agent(agent),
-        Ok(Cryptography::Standard),
-        &evidence,
-        orders,
-    );
+    let key = key::account(ctx, &identity, Ok(Cryptography::Standard), &evidence, orders);
     match (given, &key) {
         (Some(given), Ok(key)) if given != *key => Err(PlanError::field(
             &field,
@@ -296,16 +259,24 @@ fn own_account(
     }
 }
 
-fn check_distinct(accounts: &BTreeMap<AgencyName, Address>) -> Outcome<()> {
-    let mut owners = BTreeMap::new();
-    for (agency, account) in accounts {
-        if let Some(other) = owners.insert(account, agency) {
-            let found = format!("{account:#x} for both {other} and {agency}");
-            return Err(PlanError::field(
-                "spec.signers",
-                found,
-                "a different account for each agency, so that no key counts twice",
-            ));
+/// Fails if a key has two roles. `seats` are the agencies' governance accounts, whose keys are online like those of the agents.
+fn check_distinct(
+    agents: &BTreeMap<AgencyName, Address>,
+    owners: &BTreeMap<AgencyName, Address>,
+    seats: &BTreeMap<Address, String>,
+) -> Outcome<()> {
+    let seats = seats
+        .iter()
+        .map(|(account, agency)| (account, format!("the governance account of {agency}")));
+    let mut roles: BTreeMap<_, _> = seats.collect();
+    for (role, accounts) in [("agent", agents), ("owner", owners)] {
+        for (agency, account) in accounts {
+            let role = format!("the {role} of {agency}");
+            if let Some(other) = roles.insert(account, role.clone()) {
+                let found = format!("{account:#x} as both {other} and {role}");
+                let accepted = "an account of its own for each agent and each owner, so that no key counts twice and no owner's key is online";
+                return Err(PlanError::field("spec.signers", found, accepted));
+            }
         }
     }
     Ok(())
@@ -340,11 +311,6 @@ impl Planner<'_> {
         if let Some(fault) = secret.as_deref().and_then(|name| faults.get(&key(name))) {
             return Err(PlanError::pending(Reason::WrongEndpoints, fault));
         }
-        let declared = self.accounts.iter().filter(|(it, _)| bridge.signers.contains_key(*it));
-        let signers = declared.map(|(agency, account)| Signer {
-            agency: agency.to_string(),
-            account: *account,
-        });
         let config = Config {
             bridge: bridge.name.to_string(),
             agency: agency.to_string(),
@@ -367,11 +333,7 @@ impl Planner<'_> {
             },
             token: bridge.token,
             founding: bridge.founding.clone(),
-            settings: Settings {
-                signers: signers.collect(),
-                ..bridge.settings.clone()
-            },
-            reconciled: bridge.reconciled,
+            settings: bridge.settings_with(self.accounts).unwrap_or_default(),
             paid_deliveries_per_day: bridge.paid_deliveries_per_day,
             timing: Timing::default(),
         };

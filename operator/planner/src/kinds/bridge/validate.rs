@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use alloy_primitives::U256;
-use althing_bridge_types::{Fee, Finality, Founding, Limits, Settings, Sides, is_mistyped};
+use althing_bridge_types::{Fee, Finality, Founding, Limits, Settings, Sides, Signer, is_majority, is_mistyped};
 use althing_crds::v1alpha1::{
     Bridge, BridgeFee, BridgeFinality, BridgeFounding, BridgeLimits, BridgeSpec, FinalityTag,
 };
@@ -25,16 +25,45 @@ pub struct ValidatedBridge {
     pub token: Address,
     /// The agencies that sign transfers, each with its account if the spec gives one.
     pub signers: BTreeMap<AgencyName, Option<Address>>,
+    /// The owners' accounts that the spec gives.
+    pub owners: BTreeMap<AgencyName, Address>,
     /// The desired settings of the bridge's contracts. Their `signers` list is still empty, because the accounts of
     /// local signers are known only during planning.
     pub settings: Settings,
     pub contracts: Option<Sides<Address>>,
     pub founding: Option<Founding>,
-    pub reconciled: u64,
     pub paid_deliveries_per_day: u32,
 }
 
 impl ValidatedBridge {
+    /// Returns the settings with their signers, whose agents have these `accounts`.
+    ///
+    /// # Errors
+    ///
+    /// Returns a sentence that names an account which is not known yet.
+    pub fn settings_with(&self, accounts: &BTreeMap<AgencyName, Address>) -> Result<Settings, String> {
+        let signer = |agency: &AgencyName| {
+            let owner = self.owners.get(agency).ok_or_else(|| {
+                format!("spec.signers: {agency} has no owner; enter the account of the key with which that agency signs proposals (docs/add-ons/bridge.md)")
+            })?;
+            let account = accounts.get(agency).ok_or_else(|| {
+                format!(
+                    "spec.signers: the account of {agency} is not known yet; for an external Agency, copy the account from status.signers \
+                     of that agency's own Bridge into the field account here"
+                )
+            })?;
+            Ok(Signer {
+                agency: agency.to_string(),
+                account: *account,
+                owner: *owner,
+            })
+        };
+        Ok(Settings {
+            signers: self.signers.keys().map(signer).collect::<Result<_, String>>()?,
+            ..self.settings.clone()
+        })
+    }
+
     /// Returns the groups that the bridge connects: the one with the wrapped token, and the foreign chain if that is a group.
     pub fn groups(&self) -> impl Iterator<Item = &GroupName> {
         let foreign = match &self.foreign {
@@ -60,12 +89,12 @@ pub enum Foreign {
 pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> {
     let spec = &object.spec;
     let foreign = foreign(spec)?;
-    let signers = signers(spec)?;
+    let (signers, owners) = signers(spec)?;
     let threshold = u8::try_from(spec.threshold).ok();
-    let threshold = threshold.filter(|it| (2..=signers.len()).contains(&usize::from(*it)));
+    let threshold = threshold.filter(|it| is_majority(usize::from(*it), signers.len()));
     let threshold = threshold.ok_or_else(|| {
         let accepted = format!(
-            "2 to {}, the number of signers; no agency may decide alone",
+            "a majority of the {} signers, and at least 2; no agency may decide alone",
             signers.len()
         );
         PlanError::field("spec.threshold", spec.threshold, &accepted)
@@ -85,6 +114,7 @@ pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> 
         foreign,
         token: address("spec.token.address", &spec.token.address)?,
         signers,
+        owners,
         settings: Settings {
             signers: vec![],
             threshold,
@@ -95,7 +125,6 @@ pub fn validate(name: &BridgeName, object: &Bridge) -> Outcome<ValidatedBridge> 
         },
         contracts: contracts.transpose()?,
         founding: first_owners.map(founding).transpose()?,
-        reconciled: spec.reconciled.unwrap_or_default().unsigned_abs(),
         paid_deliveries_per_day: spec
             .paid_deliveries_per_day
             .map_or(DEFAULT_PAID_DELIVERIES, i32::unsigned_abs),
@@ -158,7 +187,11 @@ fn finality(spec: Option<BridgeFinality>, foreign: &Foreign) -> Outcome<Finality
     }
 }
 
-fn signers(spec: &BridgeSpec) -> Outcome<BTreeMap<AgencyName, Option<Address>>> {
+/// The accounts of the agents, and those of the owners.
+type Accounts = (BTreeMap<AgencyName, Option<Address>>, BTreeMap<AgencyName, Address>);
+
+fn signers(spec: &BridgeSpec) -> Outcome<Accounts> {
+    let mut owners = BTreeMap::new();
     let mut signers = BTreeMap::new();
     for (index, signer) in spec.signers.iter().enumerate() {
         let field = |name: &str| format!("spec.signers[{index}].{name}");
@@ -170,10 +203,13 @@ fn signers(spec: &BridgeSpec) -> Outcome<BTreeMap<AgencyName, Option<Address>>> 
             let accepted = "no value if spec.foreign.group is set, because an agent then uses its agency's nodes";
             return Err(PlanError::field(&field("endpointsSecretName"), secret, accepted));
         }
+        if let Some(owner) = &signer.owner {
+            owners.insert(agency.clone(), address(&field("owner"), owner)?);
+        }
         let account = signer.account.as_ref().map(|it| address(&field("account"), it));
         signers.insert(agency, account.transpose()?);
     }
-    Ok(signers)
+    Ok((signers, owners))
 }
 
 /// Parses a bridge's transfer limits, and checks that `minimum` ≤ `maximum` ≤ `daily`. A transfer above the daily limit
