@@ -21,8 +21,8 @@ pub struct SettingsChange {
     pub leaves_undeclared: bool,
 }
 
-/// Returns the next change that moves the contracts on `side` towards the `desired` settings, which must have passed
-/// [`check_settings`](crate::check_settings). A large change of the allow-list takes several. No change pauses or resumes.
+/// Returns the next change that moves the contracts on `side` towards the `desired` settings.
+/// A large change of the allow-list takes several. No change pauses or resumes.
 pub fn next_change(deployment: &Deployment, side: Side, on_chain: &OnChain, desired: &Settings) -> SettingsChange {
     let contracts = &deployment.sides[side];
     let threshold = desired.threshold;

@@ -17,7 +17,7 @@ use crate::group;
 use crate::key::Key;
 use crate::rpc::{Block, Client};
 use crate::script;
-use crate::settings::{LIST_STEP, check_settings};
+use crate::settings::LIST_STEP;
 use crate::token::read_token;
 use crate::verify::{check_block_number, verify};
 
@@ -40,7 +40,7 @@ pub struct Party<'a> {
 ///
 /// # Errors
 ///
-/// Fails if the settings are invalid, both chains have the same Hyperlane domain, the token cannot be bridged, or a
+/// Fails if both chains have the same Hyperlane domain, the token cannot be bridged, or a
 /// request, a transaction or the final verification fails.
 pub async fn deploy(
     parties: Sides<Party<'_>>,
@@ -49,7 +49,6 @@ pub async fn deploy(
     artifacts: &Artifacts,
     progress: &(dyn Fn(&str) + Sync),
 ) -> anyhow::Result<Deployment> {
-    check_settings(settings)?;
     let chain_ids = Sides::from_fn(|side| parties[side].client.chain_id());
     ensure!(
         domain(chain_ids.foreign) != domain(chain_ids.home),

@@ -17,7 +17,7 @@
 //! - `deployment` and `message` derive the contract addresses, and the messages and digests of transfers.
 //! - `script` lists the deployment steps, and `deploy` runs them on both chains.
 //! - `verify` checks deployed contracts and reads their settings, and `token` reads a token's name and decimals.
-//! - `settings` validates declared settings, and `change` derives the calls that apply them.
+//! - `settings` represents the settings in force, and `change` derives the calls that apply the declared ones.
 //! - `safe` builds the transactions of a Safe, and `proposal` is the file in which the owners sign one.
 //! - `group` reads a group's governance state, and deals with the managers of its contracts.
 //! - `state` reads balances and the progress of transfers without an agent.
@@ -50,6 +50,6 @@ pub use deploy::{Party, deploy};
 pub use deployment::{Contracts, Deployment, domain};
 pub use key::{Fees, Key, KeyError, Signature, Unsigned};
 pub use message::Message;
-pub use settings::{InvalidSettings, OnChain, check_settings};
+pub use settings::OnChain;
 pub use token::read_token;
 pub use verify::{VerifyError, read_settings, verify};

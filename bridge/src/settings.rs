@@ -1,14 +1,13 @@
-//! Validates the bridge settings that an agency declares, and represents the settings in force on a chain.
+//! The bridge's settings that are in force on a chain.
 
 use std::collections::BTreeSet;
 
 use alloy_primitives::{Address, B256, U256};
-use althing_bridge_types::{Fee, Founding, Limits, Settings, Side, Token, is_majority};
+use althing_bridge_types::{Fee, Founding, Limits, Side, Token};
 
 use crate::abi::Hook;
 use crate::safe::SafeState;
 
-const SIGNERS_MAX: usize = 32;
 /// The maximum number of accounts that one transaction adds to the allow-list, and also that it removes. Each costs
 /// about 45,000 gas.
 pub(crate) const LIST_STEP: usize = 64;
@@ -37,64 +36,6 @@ pub struct OnChain {
     /// The Safe's owners and threshold at deployment. They had full control of the bridge until they were replaced.
     pub founding: Founding,
     pub token: Token,
-}
-
-/// The reason why declared bridge settings are invalid. Such settings are never deployed or signed.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{0}")]
-pub struct InvalidSettings(String);
-
-/// Validates the bridge settings that an agency declares.
-///
-/// # Errors
-///
-/// Fails if there are more than 32 signers, the threshold is no majority or one agency reaches it alone, an account is
-/// reserved or listed twice, the limits contradict each other, or the fee is out of range.
-pub fn check_settings(settings: &Settings) -> Result<(), InvalidSettings> {
-    let refuse = |why: String| Err(InvalidSettings(why));
-    let signers = &settings.signers;
-    let threshold = usize::from(settings.threshold);
-    if signers.len() > SIGNERS_MAX || !is_majority(threshold, signers.len()) {
-        return refuse(format!(
-            "spec.threshold is {threshold} of {} signers; accepted are a majority of at least 2, and at most {SIGNERS_MAX} signers",
-            signers.len()
-        ));
-    }
-    let mut accounts = BTreeSet::new();
-    for signer in signers {
-        let agency = &signer.agency;
-        if signers.iter().filter(|it| it.agency == *agency).count() >= threshold {
-            return refuse(format!(
-                "{agency} alone reaches spec.threshold {threshold}, and could take all tokens; raise the threshold"
-            ));
-        }
-        for account in [signer.account, signer.owner] {
-            // A Safe marks the end of its list with address 1.
-            if account <= Address::with_last_byte(1) || !accounts.insert(account) {
-                return refuse(format!(
-                    "spec.signers: {account} of {agency} is listed twice, or is a reserved address; each agent and each owner needs \
-                     an account of its own"
-                ));
-            }
-        }
-    }
-    let Limits {
-        minimum,
-        maximum,
-        daily,
-    } = settings.limits;
-    if ![U256::ONE, minimum, maximum, daily, U256::from(u128::MAX)].is_sorted() {
-        return refuse("spec.limits: accepted are 1 <= minimum <= maximum <= daily < 2^128".to_owned());
-    }
-    // Without a share of the amount, a holder could use up the daily limit for nothing by moving tokens back and forth.
-    let fee = settings.withdrawal_fee;
-    if !(1..=Fee::BASIS_POINTS_MAX).contains(&fee.basis_points) || fee.flat > U256::from(u128::MAX) {
-        return refuse(format!(
-            "spec.withdrawalFee: accepted are 1 to {} basisPoints, and a flat part below 2^128",
-            Fee::BASIS_POINTS_MAX
-        ));
-    }
-    Ok(())
 }
 
 /// Returns the fee for a transfer from `side`. Deposits are free, because their senders pay for gas and agents do not.

@@ -7,8 +7,8 @@ import {FOREIGN, HOME, IHook, ISafe, Side, vm} from "./Interfaces.sol";
 /// The actions of an attacker who has the keys of all agents, and of the owners who react.
 contract Thief is Entries {
     uint256 private constant DEPOSITS = 60;
-    /// The nonces that the attacker uses up lie this close to the next real one.
-    uint256 private constant NONCES = 4;
+    /// The attacker uses this many nonces of each side, beginning with that of the transfer under way.
+    uint256 private constant NONCES = 24;
 
     /// What the attacker's forged transfers have paid on each side.
     uint256[2] private stolen;
@@ -29,6 +29,10 @@ contract Thief is Entries {
             require(deliver(transfers[i], users[0], HONEST), "no delivery");
         }
         vm.warp(time += 1 days);
+        // These two stay under way during the theft.
+        for (uint256 origin = 0; origin < 2; origin++) {
+            require(send(origin, users[0], transferRemote(origin, address(users[1]), firstLimits.minimum)), "no transfer");
+        }
         begunAt = time;
         fullLock = token.balanceOf(sides[FOREIGN].router);
         fullSupply = wrapped().totalSupply();
@@ -41,7 +45,7 @@ contract Thief is Entries {
             uint256 origin = roll(2);
             (, uint256 room) = hook(1 - origin).left();
             uint256[5] memory amounts = [1, room, room + 1, someAmount(), fullLock];
-            uint32 nonce = departed[origin] + uint32(roll(2) == 0 ? roll(NONCES) : roll(1000));
+            uint32 nonce = departed[origin] - 1 + uint32(roll(NONCES));
             Transfer memory it = Transfer(origin, nonce, address(attacker), amounts[roll(5)], false, 0, 0);
             uint256 signedEpoch = roll(4) == 0 ? epoch + roll(3) - 1 : epoch;
             bytes memory metadata = bytes.concat(checkpoint(it, signedEpoch), signatures(digest(it, signedEpoch), HONEST, stolenKeys));
@@ -50,7 +54,7 @@ contract Thief is Entries {
             if (process(1 - origin, attacker, metadata, message)) {
                 stolen[1 - origin] += it.amount;
                 expect(stoppedAt[1 - origin] == 0, "a forged transfer was paid after the owners had paused the bridge");
-                note(nonce == departed[origin] ? "theft with the next nonce" : "theft");
+                note(nonce < departed[origin] ? "theft with the nonce of a real transfer" : "theft");
             } else if (isRecovered) {
                 note("stolen keys refused");
             }
@@ -116,7 +120,8 @@ contract Thief is Entries {
         token.mint(sides[FOREIGN].router, stolen[FOREIGN] + stolen[HOME]);
         vm.warp(time += 1 days);
         for (uint256 origin = 0; origin < 2; origin++) {
-            for (uint256 i = 0; i < NONCES; i++) {
+            require(deliver(transfers[DEPOSITS + origin], users[0], HONEST), "a transfer that was under way is blocked");
+            for (uint256 i = 1; i < NONCES; i++) {
                 require(send(origin, users[0], transferRemote(origin, address(users[1]), firstLimits.minimum)), "an honest transfer cannot leave");
                 require(deliver(transfers[transfers.length - 1], users[0], HONEST), "an honest transfer is blocked");
             }

@@ -8,7 +8,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{Address, B256, U256};
-use althing_bridge_types::{Cause, Config, Problem, Side, Sides, Sums};
+use althing_bridge_types::{Cause, Config, Founding, Problem, Side, Sides, Sums};
 
 use super::history::View;
 use super::reading::{Arrival, BlockId};
@@ -93,6 +93,11 @@ impl Audit {
         problems.extend(unconfirmed.iter().map(is_awaited));
         problems.extend(unsafe_groups.into_iter().flatten());
         problems.extend(other_token(view));
+        problems.extend(
+            Side::BOTH
+                .into_iter()
+                .find_map(|side| other_founders(view, config, side)),
+        );
         Verdict {
             sums,
             problems,
@@ -277,6 +282,25 @@ fn other_token(view: View<'_>) -> Option<Problem> {
     })
 }
 
+/// Returns a problem if the contracts on `side` began with owners that this agency does not trust.
+fn other_founders(view: View<'_>, config: &Config, side: Side) -> Option<Problem> {
+    let found @ Founding { threshold, accounts } = &view.snapshots[side].settings.founding;
+    (!found.is_accepted(config.founding.as_ref(), &config.settings)).then(|| {
+        let accounts: Vec<String> = accounts.iter().map(|it| format!("\"{it}\"")).collect();
+        Problem {
+            cause: Cause::WrongContracts,
+            message: format!(
+                "on {side}, the contracts' first owners had a lower threshold or other accounts than the manifest names: {{threshold: \
+                 {threshold}, accounts: [{}]}}",
+                accounts.join(", ")
+            ),
+            remedy: "those first owners could together have left a back door to all tokens; if your agency trusts that they have not, \
+                write this value into spec.contracts.founding, and otherwise deploy a new bridge"
+                .to_owned(),
+        }
+    })
+}
+
 fn waiting(message: String) -> Problem {
     Problem {
         cause: Cause::CatchingUp,
@@ -296,7 +320,8 @@ fn unreconciled(mut facts: Signs, sums: Sums, config: &Config) -> Problem {
         cause: Cause::Unreconciled,
         message: facts.join("; "),
         remedy: format!(
-            "unless a node or endpoint only lags, reconcile both sides (docs/guides/quorum-recovery.md), and have the owners sign \
+            "unless a node or endpoint only lags, pause the bridge. If no chain has lost blocks, replace the agents' keys \
+             (docs/add-ons/bridge-emergency.md). Then reconcile both sides (docs/guides/quorum-recovery.md), and have the owners sign \
              `althing bridge propose resume --bridge {}`",
             config.bridge
         ),

@@ -25,6 +25,8 @@ const URLS_MAX: usize = 9;
 const REST: Duration = Duration::from_secs(30);
 /// Once enough endpoints agree, the others get the time elapsed so far plus this duration.
 const GRACE: Duration = Duration::from_secs(2);
+/// How many blocks apart the heights of two endpoints may be, and still confirm each other.
+const LAG_MAX: u64 = 8;
 
 /// An Ethereum JSON-RPC client for one chain. Agents and commands both read through it, so both believe the same answers.
 pub struct Client {
@@ -55,13 +57,18 @@ enum Comparison<T> {
     Exact(fn(&T, &T) -> bool),
     /// All, because honest endpoints can differ. The caller ranks them.
     Any,
+    /// All, but they suffice only if enough of these heights are close or every endpoint has given one. Otherwise a liar
+    /// could select any old block whenever one honest endpoint is slow.
+    Heights(fn(&T) -> u64),
 }
 
 impl<T> Comparison<T> {
     fn agree(&self, one: &Result<T, Error>, other: &Result<T, Error>) -> bool {
         match (one, other, self) {
             (Ok(one), Ok(other), Self::Exact(is_same)) => is_same(one, other),
-            (Ok(_), Ok(_), Self::Any) | (Err(Error::Reverted(_)), Err(Error::Reverted(_)), _) => true,
+            (Ok(_), Ok(_), Self::Any | Self::Heights(_)) | (Err(Error::Reverted(_)), Err(Error::Reverted(_)), _) => {
+                true
+            }
             _ => false,
         }
     }
@@ -166,8 +173,8 @@ impl Client {
         Ok(answers.swap_remove(0).1)
     }
 
-    /// Asks for a number on which honest endpoints can differ, and returns the highest that enough of them reach. A minority
-    /// cannot push that above or below all honest answers. `number` takes it from a result.
+    /// Asks for a number on which honest endpoints can differ, and returns the highest that enough of them reach. While the
+    /// honest ones answer, a minority cannot push that above or below all of them. `number` takes it from a result.
     pub(super) async fn ranked<T: DeserializeOwned, N: Ord>(
         &self,
         method: &str,
@@ -189,7 +196,7 @@ impl Client {
     pub async fn height(&self) -> Result<u64, Error> {
         let params = json!([]);
         let request = |at: usize| self.endpoints[at].server.request::<U64>("eth_blockNumber", &params);
-        let answers = self.vote(request, Comparison::Any, true).await?;
+        let answers = self.vote(request, Comparison::Heights(|it| it.to()), true).await?;
         for (at, height) in &answers {
             self.endpoints[*at].health.lock().height = height.to();
         }
@@ -227,7 +234,8 @@ impl Client {
     ) -> Result<Vec<(usize, T)>, Error> {
         let winner = |responses: &[Response<T>]| {
             let votes = |one| responses.iter().filter(|it| comparison.agree(one, &it.1)).count();
-            responses.iter().position(|it| votes(&it.1) >= self.needed)
+            let winner = responses.iter().position(|it| votes(&it.1) >= self.needed);
+            winner.filter(|_| self.are_heights_close(responses, &comparison))
         };
         let (order, awake) = self.order();
         let batches: Vec<_> = if self.needed == 1 && !is_for_all {
@@ -261,6 +269,20 @@ impl Client {
             return self.conclude(responses, winner, &comparison);
         }
         Err(self.failure(responses))
+    }
+
+    fn are_heights_close<T>(&self, responses: &[Response<T>], comparison: &Comparison<T>) -> bool {
+        let Comparison::Heights(height) = comparison else {
+            return true;
+        };
+        let mut heights: Vec<_> = responses
+            .iter()
+            .filter_map(|it| it.1.as_ref().ok())
+            .map(height)
+            .collect();
+        heights.sort_unstable();
+        let is_close = |some: &[u64]| some[self.needed - 1] - some[0] <= LAG_MAX;
+        heights.len() == self.endpoints.len() || heights.windows(self.needed).any(is_close)
     }
 
     /// Records the faults of the endpoints whose response differs from that at the position `winner`, and returns the others'.

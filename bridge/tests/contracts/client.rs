@@ -9,8 +9,11 @@ use serde_json::{Value, json};
 
 use crate::rig::refused;
 
+/// Returns the response to a request with the given parameters.
+type Answer = fn(&Value) -> String;
+
 /// A server of chain 7, whose other answers come from `answer`. Its URL has an API key.
-async fn serve(answer: fn(&Value) -> String) -> String {
+async fn serve(answer: Answer) -> String {
     let handler = async move |body: String| match serde_json::from_str::<Value>(&body).unwrap() {
         request if request["method"] == "eth_chainId" => json!({"result": "0x7"}).to_string(),
         request => answer(&request["params"]),
@@ -30,14 +33,14 @@ fn revert(reason: &str) -> String {
 }
 
 /// Returns a client whose first endpoint answers with `liar`, and whose other two with `honest`.
-async fn with_liar(liar: fn(&Value) -> String, honest: fn(&Value) -> String) -> Client {
+async fn with_liar(liar: Answer, honest: Answer) -> Client {
     let urls = [serve(liar).await, serve(honest).await, serve(honest).await];
     Client::of_urls(7, &urls.join("\n")).unwrap()
 }
 
 #[tokio::test]
 async fn minority_decides_no_result_number_or_revert() {
-    let lies: [fn(&Value) -> String; 4] = [
+    let lies: [Answer; 4] = [
         |_| result("0x0"),
         |_| result("0xffff"),
         |_| revert("pay me"),
@@ -61,6 +64,22 @@ async fn minority_decides_no_result_number_or_revert() {
     let client = Client::of_urls(7, &two.join("\n")).unwrap();
     assert_eq!(client.request::<B256>("any", json!([])).await, Err(Error::Disagreement));
     refused(Client::of_urls(7, &format!("{0}\n{0}", two[0])), "listed twice");
+}
+
+#[tokio::test]
+async fn liar_selects_no_old_block_while_another_endpoint_is_down() {
+    let heights: [(Answer, _); 2] = [
+        (|_| result("0x7"), Err(Error::Disagreement)),
+        (|_| result("0x3e7"), Ok(999)),
+    ];
+    for (second, expected) in heights {
+        let urls = [
+            serve(|_| result("0x3e8")).await,
+            serve(second).await,
+            "http://127.0.0.1:1".to_owned(),
+        ];
+        assert_eq!(Client::of_urls(7, &urls.join("\n")).unwrap().height().await, expected);
+    }
 }
 
 #[tokio::test]

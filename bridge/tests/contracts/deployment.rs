@@ -130,9 +130,6 @@ async fn bad_terms_are_refused_before_any_transaction() {
     let rig = Rig::start().await;
     let before = nonces(&rig).await;
     let Sides { foreign, home } = &rig.clients;
-    for threshold in [1, 2, 6] {
-        refused(again(&rig, foreign, home, threshold).await, "accepted are a majority");
-    }
     refused(again(&rig, foreign, foreign, 4).await, "two chains with different ids");
     refused(again(&rig, home, foreign, 4).await, "is no ERC-20 token");
     let mistaken = Client::of_urls(1, &rig.anvils.foreign.url).unwrap();

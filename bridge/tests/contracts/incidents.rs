@@ -5,7 +5,7 @@ use alloy_sol_types::{SolCall, sol};
 use althing_bridge::abi::{Erc20, Hook, Mailbox, Multisig, Ownable, WrappedToken};
 use althing_bridge::rpc::Client;
 use althing_bridge::testing::{self, TestToken};
-use althing_bridge::{Call, Message, Signature, check_settings};
+use althing_bridge::{Call, Message, Signature};
 use althing_bridge_types::Side::{self, Foreign, Home};
 use althing_bridge_types::Stage;
 use serde_json::json;
@@ -99,28 +99,6 @@ async fn omni_ethpow_a_fork_with_another_chain_id_delivers_nothing() {
     }
 }
 
-#[test]
-fn ronin_one_company_may_not_hold_the_threshold() {
-    let mut settings = testing::settings(&keys(0..9), 5);
-    for signer in &mut settings.signers[..4] {
-        signer.agency = "studio".to_owned();
-    }
-    check_settings(&settings).unwrap();
-    settings.signers[4].agency = "studio".to_owned();
-    refused(check_settings(&settings), "studio alone reaches spec.threshold 5");
-}
-
-#[test]
-fn multichain_one_key_may_not_stand_for_several_agencies() {
-    refused(
-        check_settings(&testing::settings(&keys([0, 0, 0]), 2)),
-        "an account of its own",
-    );
-    let mut online = testing::settings(&keys(0..3), 2);
-    online.signers[0].owner = online.signers[1].account;
-    refused(check_settings(&online), "an account of its own");
-}
-
 #[tokio::test]
 async fn harmony_two_stolen_keys_of_five_mint_nothing() {
     let rig = Rig::start().await;
@@ -183,9 +161,6 @@ async fn nomad_zeros_prove_nothing() {
     };
     let call = rig.deployment.process(Foreign, &rig.invented(100), 1, &[zero; 3]);
     refused(rig.send(Home, &call).await, "invalid signature");
-    let mut settings = rig.settings.clone();
-    settings.signers[0].account = Address::ZERO;
-    refused(check_settings(&settings), "an account of its own");
 }
 
 #[tokio::test]
@@ -222,12 +197,6 @@ async fn poly_a_message_cannot_replace_the_validators() {
 
 #[tokio::test]
 async fn ronin_2024_nothing_is_left_to_initialize() {
-    for threshold in [0, 1, 2, 6] {
-        refused(
-            check_settings(&testing::settings(&keys(0..5), threshold)),
-            "accepted are a majority",
-        );
-    }
     let rig = Rig::start().await;
     let home = rig.deployment.sides.home;
     let owner = rig.user.address();

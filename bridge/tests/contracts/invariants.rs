@@ -30,7 +30,7 @@ const INVARIANTS: [&str; 7] = [
 /// What must happen in at least one run. Otherwise the invariants might hold only because the handler achieves nothing.
 const OUTCOMES: [&str; 22] = [
     "theft",
-    "theft with the next nonce",
+    "theft with the nonce of a real transfer",
     "pause by the attacker",
     "stolen keys refused",
     "deposit delivered",

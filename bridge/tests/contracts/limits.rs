@@ -1,8 +1,8 @@
 //! The hook's refusals.
 
 use alloy_primitives::{Address, B256, U256};
+use althing_bridge::Call;
 use althing_bridge::abi::{Hook, Router};
-use althing_bridge::{Call, check_settings};
 use althing_bridge_types::Side::{self, Foreign, Home};
 use althing_bridge_types::{Fee, Limits, Settings};
 use serde_json::json;
@@ -128,11 +128,6 @@ async fn safe_cannot_switch_the_limits_off() {
         };
         let call = Call::new(rig.deployment.sides.home.hook, &configure);
         refused(rig.by_hand(Home, call).await, "GS013");
-        let settings = Settings {
-            limits,
-            ..rig.settings.clone()
-        };
-        refused(check_settings(&settings), "spec.limits");
     }
 }
 

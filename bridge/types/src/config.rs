@@ -164,10 +164,11 @@ impl Founding {
         }
     }
 
-    /// Returns whether trusting `self` implies trusting a bridge's initial multi-signature owners `found`: their
-    /// threshold is no lower, and they include no other accounts.
-    pub fn admits(&self, found: &Self) -> bool {
-        found.threshold >= self.threshold && found.accounts.is_subset(&self.accounts)
+    /// Returns whether an agency accepts these first owners: their threshold is no lower than in `trusted`, and they include no
+    /// other accounts. Without `trusted`, the owners in its `settings` count.
+    pub fn is_accepted(&self, trusted: Option<&Self>, settings: &Settings) -> bool {
+        let trusted = trusted.cloned().unwrap_or_else(|| Self::of(settings));
+        self.threshold >= trusted.threshold && self.accounts.is_subset(&trusted.accounts)
     }
 }
 

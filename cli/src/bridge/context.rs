@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use alloy_primitives::Address;
+use althing_bridge::Deployment;
 use althing_bridge::rpc::{Block, Client, Error, Transport};
 use althing_bridge::safe::SafeState;
 use althing_bridge::state::Bridge;
-use althing_bridge::{Deployment, check_settings};
 use althing_bridge_types::{Finality, Settings, Side, Sides};
 use althing_crds::v1alpha1;
 use althing_planner::governance::tolerance::Shares;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::kinds::PlanError;
-use althing_planner::kinds::bridge::{Foreign, ValidatedBridge, group_hazard, validate};
+use althing_planner::kinds::bridge::{Foreign, ValidatedBridge, check_distinct, group_hazard, validate};
 use althing_planner::name::{AgencyName, BridgeName, GroupName, NodeName};
 use althing_planner::plan::agent::URLS_FILE;
 use althing_types::genesis::Cryptography;
@@ -168,7 +168,8 @@ impl BridgeContext {
                 self.program
             )
         })?;
-        check_settings(&settings)?;
+        check_distinct(&self.accounts, &self.declared.owners, &BTreeMap::new())
+            .map_err(|(PlanError::Pending(it) | PlanError::Stalled(it))| anyhow!(it.message))?;
         Ok(settings)
     }
 

@@ -7,6 +7,7 @@
 pub mod amount;
 mod closure;
 mod context;
+mod expected;
 mod propose;
 mod review;
 mod sign;

@@ -3,17 +3,17 @@
 //!
 //! Except for a resumption, it does not verify the contracts, so it works when those are in a state that agents refuse.
 
-use alloy_primitives::{Address, B256, Bytes, U256};
+use alloy_primitives::{Address, B256, Bytes};
 use althing_bridge::abi::Hook;
-use althing_bridge::change::{SettingsChange, next_change, resumption};
 use althing_bridge::proposal::{Proposal, Proposed};
 use althing_bridge::rpc::Block;
-use althing_bridge::{Call, Contracts, Deployment, read_settings, read_token};
-use althing_bridge_types::{Founding, Side, Sides, Stage, Transfer};
-use anyhow::{Context, anyhow, bail, ensure};
+use althing_bridge::{Call, Contracts, Deployment, read_token};
+use althing_bridge_types::{Side, Sides, Stage, Transfer};
+use anyhow::{Context, anyhow, ensure};
 use clap::{Subcommand, ValueEnum};
 
 use super::context::BridgeContext;
+use super::expected::{declared_change, declared_resumption, refund_address};
 use super::review::review;
 use super::{amount, recipient, transfer};
 use crate::terminal::output;
@@ -101,10 +101,14 @@ fn parse_call(text: &str, contracts: &Contracts) -> anyhow::Result<Call> {
 pub(super) async fn propose(context: &BridgeContext, action: &Action) -> anyhow::Result<()> {
     let deployment = context.deployment()?;
     let mut transactions = Vec::new();
+    let payee = match action {
+        Action::Refund { to, .. } => *to,
+        _ => None,
+    };
     for (side, calls) in Box::pin(calls_of(context, &deployment, action)).await? {
         let nonce = context.safe(&deployment, side).await?.nonce;
         let proposed = Proposed::new(side, &deployment.sides[side], nonce, calls);
-        output::line_to_stderr(review(context, &deployment, &proposed).await?.text.trim_end());
+        output::line_to_stderr(review(context, &deployment, &proposed, payee).await?.text.trim_end());
         transactions.push(proposed);
     }
     output::text(&Proposal { transactions }.render())
@@ -235,71 +239,4 @@ async fn refunds(
         calls.push(Call::new(deployment.sides[side].hook, &function));
     }
     Ok((side, calls))
-}
-
-/// Returns the refund address of the transfer that left `origin` with `nonce`, or address 0 if it has none. It is the account
-/// that has paid, unless that account has named another.
-pub(super) async fn refund_address(
-    context: &BridgeContext,
-    deployment: &Deployment,
-    origin: Side,
-    nonce: u32,
-) -> anyhow::Result<Address> {
-    let read = Hook::refundAddressesCall {
-        nonce: U256::from(nonce),
-    };
-    let found = context.clients[origin].call(deployment.sides[origin].hook, &read, Block::Latest);
-    found.await.with_context(|| {
-        format!(
-            "read the refund address of the {} with nonce {nonce}",
-            origin.transfer()
-        )
-    })
-}
-
-/// Returns the next change that applies this namespace's manifest on `side`.
-pub(super) async fn declared_change(
-    context: &BridgeContext,
-    deployment: &Deployment,
-    side: Side,
-) -> anyhow::Result<SettingsChange> {
-    let on_chain = Box::pin(read_settings(&context.clients[side], deployment, side)).await?;
-    Ok(next_change(deployment, side, &on_chain, &context.settings()?))
-}
-
-/// Returns the changes that apply this namespace's manifest and resume the bridge. Fails if this namespace's agents would
-/// refuse the contracts or pause them again. New contracts are paused so that such ones never take a deposit.
-pub(super) async fn declared_resumption(context: &BridgeContext) -> anyhow::Result<Sides<SettingsChange>> {
-    let settings = context.settings()?;
-    ensure!(
-        !settings.paused,
-        "your Bridge has spec.paused; remove that field at every agency before you resume the bridge"
-    );
-    if let Some(hazard) = &context.hazard {
-        bail!("the bridge must stay paused: {hazard}");
-    }
-    let bridge = context.verified().await?;
-    let accepted = context
-        .declared
-        .founding
-        .clone()
-        .unwrap_or_else(|| Founding::of(&settings));
-    let mut changes = Sides::from_fn(|side| next_change(&bridge.deployment, side, &bridge.settings[side], &settings));
-    for side in Side::BOTH {
-        ensure!(
-            accepted.admits(&bridge.settings[side].founding),
-            "the contracts began with other owners or a lower threshold than your manifest accepts; see spec.contracts.founding in \
-             docs/add-ons/bridge.md"
-        );
-        let change = &mut changes[side];
-        ensure!(
-            !change.leaves_undeclared,
-            "the allow-list has too many undeclared accounts for one transaction; propose `change` first"
-        );
-        change
-            .calls
-            .push(resumption(&bridge.deployment, side, &bridge.settings));
-        change.effects.push("resume the bridge".to_owned());
-    }
-    Ok(changes)
 }

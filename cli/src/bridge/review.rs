@@ -18,28 +18,47 @@ use serde_json::json;
 
 use super::amount;
 use super::context::BridgeContext;
-use super::propose::{declared_change, declared_resumption, refund_address};
+use super::expected::{declared_change, declared_resumption, refund_address};
 use crate::describe_error;
 
 /// What an owner is told about a transaction.
 pub(super) struct Review {
     /// The description, in a few lines.
     pub text: String,
-    /// Why the transaction could give tokens away, if it could. It is then signed only with `--unrestricted`.
+    /// Why the transaction should not be signed, if there is a reason.
     pub objection: Option<String>,
+    /// Whether it is of a kind that this program checks completely. No option then overrides an objection.
+    pub is_routine: bool,
     pub safe: SafeState,
 }
 
-/// Reviews a transaction. Fails if its Safe cannot be read.
+/// Reviews a transaction. `payee` is the account to which the signer expects a refund to go, if not to the transfer's refund
+/// address. Fails if its Safe cannot be read.
 pub(super) async fn review(
     context: &BridgeContext,
     deployment: &Deployment,
     proposed: &Proposed,
+    payee: Option<Address>,
 ) -> anyhow::Result<Review> {
     let side = proposed.chain;
     let safe = context.safe(deployment, side).await?;
     let mut text = format!("On {side}, with nonce {}, the Safe will:\n", proposed.nonce);
-    let checked = Box::pin(check(context, deployment, proposed)).await;
+    let calls: Vec<_> = proposed
+        .calls
+        .iter()
+        .map(|call| hook_call(deployment, side, call))
+        .collect();
+    let is_routine = is_routine(&calls);
+    let checked = if is_routine {
+        Box::pin(check_routine(context, deployment, side, &calls, payee))
+            .await
+            .map(|()| None)
+    } else {
+        let is_resumption = matches!(calls.last(), Some(Some(HookCalls::resume(_))));
+        Box::pin(check_declared(context, deployment, proposed, is_resumption))
+            .await
+            .map(Some)
+    };
     if let Ok(Some(effects)) = &checked {
         let _ = writeln!(text, "  {}, exactly as your manifest declares", effects.join(", "));
     } else {
@@ -56,46 +75,54 @@ pub(super) async fn review(
     for warning in objection.iter().chain(&failure) {
         let _ = writeln!(text, "warning: {warning}");
     }
-    Ok(Review { text, objection, safe })
+    Ok(Review {
+        text,
+        objection,
+        is_routine,
+        safe,
+    })
 }
 
-/// Fails unless a transaction is of a kind whose effect is limited, so that its author cannot hide a payment in it. Returns
-/// its effects if it is the change or the resumption that this namespace's manifest declares.
-async fn check(
+/// Fails unless the cancellations and refunds among `calls` are of real transfers.
+async fn check_routine(
+    context: &BridgeContext,
+    deployment: &Deployment,
+    side: Side,
+    calls: &[Option<HookCalls>],
+    payee: Option<Address>,
+) -> anyhow::Result<()> {
+    for call in calls.iter().flatten() {
+        match call {
+            HookCalls::cancel(it) => {
+                let origin = side.other();
+                let message = deployment.message(origin, it.nonce, it.recipient, it.amount);
+                check_sent(context, deployment, origin, &message).await?;
+            }
+            HookCalls::refund(it) => check_refund(context, deployment, side, it, payee).await?,
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+/// Fails unless a transaction is the change or the resumption that this namespace's manifest declares, and returns its effects.
+async fn check_declared(
     context: &BridgeContext,
     deployment: &Deployment,
     proposed: &Proposed,
-) -> anyhow::Result<Option<Vec<String>>> {
-    let side = proposed.chain;
-    let calls: Vec<_> = proposed
-        .calls
-        .iter()
-        .map(|call| hook_call(deployment, side, call))
-        .collect();
-    if is_routine(&calls) {
-        for call in calls.into_iter().flatten() {
-            match call {
-                HookCalls::cancel(it) => {
-                    let origin = side.other();
-                    let message = deployment.message(origin, it.nonce, it.recipient, it.amount);
-                    check_sent(context, deployment, origin, &message).await?;
-                }
-                HookCalls::refund(it) => check_refund(context, deployment, side, &it).await?,
-                _ => {}
-            }
-        }
-        return Ok(None);
-    }
-    let declared = match calls.last() {
-        Some(Some(HookCalls::resume(_))) => declared_resumption(context).await?[side].clone(),
-        _ => declared_change(context, deployment, side).await?,
+    is_resumption: bool,
+) -> anyhow::Result<Vec<String>> {
+    let declared = if is_resumption {
+        declared_resumption(context).await?[proposed.chain].clone()
+    } else {
+        declared_change(context, deployment, proposed.chain).await?
     };
     ensure!(
         declared.calls == proposed.calls,
         "this is not the change that your manifest declares, and it could give away all tokens. If it is meant to change the \
          settings, compare your manifest with its author's"
     );
-    Ok(Some(declared.effects))
+    Ok(declared.effects)
 }
 
 /// Returns whether `calls` are one pause, one collection of the fees, only cancellations or only refunds.
@@ -141,12 +168,14 @@ async fn check_sent(
     Ok(())
 }
 
-/// Fails unless the transfer is cancelled in a final block of its destination, and the refund goes to its refund address.
+/// Fails unless the transfer is cancelled in a final block of its destination, and the refund goes to `expected`, or
+/// without that to the transfer's refund address.
 async fn check_refund(
     context: &BridgeContext,
     deployment: &Deployment,
     origin: Side,
     refund: &Hook::refundCall,
+    expected: Option<Address>,
 ) -> anyhow::Result<()> {
     let Hook::refundCall { nonce, payee, .. } = *refund;
     let message = deployment.message(origin, nonce, refund.recipient, refund.amount);
@@ -160,10 +189,14 @@ async fn check_refund(
         "no final block of {side} has cancelled this {}, so it could be paid twice: delivered and also refunded",
         origin.transfer()
     );
-    let expected = refund_address(context, deployment, origin, nonce).await?;
+    let expected = match expected {
+        Some(expected) => expected,
+        None => refund_address(context, deployment, origin, nonce).await?,
+    };
     ensure!(
         payee == expected,
-        "the refund goes to {payee}, and the transfer's refund address is {expected}"
+        "the refund goes to {payee} instead of {expected}. If the sender has asked for another account, get that account from the \
+         sender, and name it with --refund-to"
     );
     Ok(())
 }

@@ -3,7 +3,7 @@
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use alloy_primitives::{B256, FixedBytes};
+use alloy_primitives::{Address, B256, FixedBytes};
 use althing_bridge::proposal::{Proposal, Proposed};
 use althing_bridge::rpc::Error;
 use althing_bridge::safe::SafeState;
@@ -16,7 +16,7 @@ use serde_json::json;
 
 use super::context::BridgeContext;
 use super::review::{Review, failure, review, signers};
-use super::{Senders, read_key};
+use super::{Senders, read_key, recipient};
 use crate::backend::Backend;
 use crate::describe_error;
 use crate::terminal::output::{self, Format};
@@ -34,7 +34,10 @@ pub(super) struct SignArgs {
     /// Add a signature that an HSM or an offline machine has made of a digest that this command has printed: r, s and v in hex
     #[arg(long = "signature", value_name = "HEX", conflicts_with = "key")]
     signatures: Vec<FixedBytes<65>>,
-    /// Sign even a proposal that can give away locked tokens: a release, a refund to another account, mixed calls, or a call that cannot be explained
+    /// The account to which a refund must go [default: the transfer's refund address]
+    #[arg(long, value_name = "ADDRESS", value_parser = recipient)]
+    refund_to: Option<Address>,
+    /// Sign even a proposal that can give away all tokens: a release, other calls, or a change that your manifest does not declare
     #[arg(long)]
     unrestricted: bool,
 }
@@ -67,7 +70,7 @@ pub(super) async fn sign(context: &BridgeContext, args: &SignArgs, format: Forma
     let mut failures = Vec::new();
     for proposed in &mut proposal.transactions {
         let side = proposed.chain;
-        let signed = match review(context, &deployment, proposed).await {
+        let signed = match review(context, &deployment, proposed, args.refund_to).await {
             Ok(review) => {
                 say(&review.text)?;
                 sign_one(context, &deployment, proposed, &review, key.as_ref(), args)
@@ -100,8 +103,12 @@ fn sign_one(
 ) -> anyhow::Result<String> {
     let safe = &review.safe;
     check_nonce(proposed, safe)?;
-    if let Some(objection) = review.objection.as_ref().filter(|_| !args.unrestricted) {
-        bail!("{objection}. To sign it anyway, check every call above, and add --unrestricted");
+    if let Some(objection) = &review.objection {
+        ensure!(!review.is_routine, "{objection}");
+        ensure!(
+            args.unrestricted,
+            "{objection}. To sign it anyway, check every call above, and add --unrestricted"
+        );
     }
     let digest = proposed.transaction(deployment).hash;
     let (signer, signature) = match key {

@@ -346,7 +346,23 @@ async fn owners_follow_the_emergency_page() {
         .unwrap();
     let refusal = bridged.command("sign diverted.json --key owner-a.key").await;
     let refusal = refusal.unwrap_err().to_string();
-    assert!(refusal.contains(&format!("refund address is {user}")), "{refusal}");
+    assert!(refusal.contains(&format!("instead of {user}")), "{refusal}");
+    let sign = format!("sign diverted.json --key owner-a.key --refund-to {ALICE}");
+    bridged.command(&sign).await.unwrap();
+    // No option signs the refund of a transfer that is not cancelled, such as this one of one unit more.
+    bridged
+        .propose(&format!("refund {hash} --to {ALICE}"), "diverted.json")
+        .await
+        .unwrap();
+    let file = bridged.folder.path().join("diverted.json");
+    let [real, other] = [amount, amount + U256::ONE].map(|it| format!("{it:064x}"));
+    std::fs::write(&file, std::fs::read_to_string(&file).unwrap().replace(&real, &other)).unwrap();
+    let refusal = bridged
+        .command(&format!("{sign} --unrestricted"))
+        .await
+        .unwrap_err()
+        .to_string();
+    assert!(refusal.contains("could be paid twice"), "{refusal}");
 
     // The new agents never mint the returned deposit.
     follow("## Replace stolen keys").await;

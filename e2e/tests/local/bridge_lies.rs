@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex};
 
 use alloy_primitives::{Address, U256};
 use alloy_sol_types::SolEvent;
-use althing_bridge::Call;
 use althing_bridge::abi::{Erc20, Hook};
-use althing_bridge::rpc::{Block, Filter, Http, Transport};
+use althing_bridge::rpc::{Block, Client, Filter, Http, Transport};
 use althing_bridge::state::Bridge;
+use althing_bridge::{Call, verify};
 use althing_bridge_types::Side;
 use althing_e2e::bridge::{Anvil, Bridged, FOREIGN_CHAIN_ID, WIDE_LIMITS};
 use althing_e2e::{PATIENCE, until};
@@ -26,6 +26,8 @@ const ALICE: Address = Address::repeat_byte(0x11);
 struct Script {
     asked: BTreeSet<String>,
     false_answer: Option<String>,
+    /// Whether it claims that the request reverts, instead of changing the result.
+    reverts: bool,
     has_lied: bool,
 }
 
@@ -48,6 +50,9 @@ impl Provider {
             let mut script = shared.lock().unwrap();
             if script.false_answer.as_ref() == Some(&question) {
                 answer = json!({"jsonrpc": "2.0", "id": request["id"], "result": falsified(&answer["result"])});
+                if script.reverts {
+                    answer = json!({"jsonrpc": "2.0", "id": request["id"], "error": {"code": 3, "message": "a lie"}});
+                }
                 script.has_lied = true;
             }
             script.asked.insert(question);
@@ -64,9 +69,10 @@ impl Provider {
         std::mem::take(&mut self.script.lock().unwrap().asked)
     }
 
-    fn lie_about(&self, question: Option<&String>) {
+    fn lie_about(&self, question: Option<&String>, reverts: bool) {
         let mut script = self.script.lock().unwrap();
         script.false_answer = question.cloned();
+        script.reverts = reverts;
         script.has_lied = false;
     }
 
@@ -82,6 +88,7 @@ fn question(request: &Value) -> String {
     let subject = match text(&request["method"]).as_str() {
         "eth_call" => format!("{} {:.10}", text(&first["to"]), text(&first["data"])),
         "eth_getCode" | "eth_getBalance" => text(first),
+        "eth_getBlockByNumber" if !text(first).starts_with("0x") => text(first),
         "eth_getStorageAt" => text(&request["params"][1]),
         _ => String::new(),
     };
@@ -109,12 +116,14 @@ struct Scene {
     of_commands: Provider,
     /// The endpoints of the commands.
     urls: String,
+    /// The questions with which every command checks the contracts, once one command has withstood lies about them.
+    verification: BTreeSet<String>,
     lies: usize,
 }
 
 impl Scene {
     async fn start() -> Self {
-        let anvil = Anvil::start(FOREIGN_CHAIN_ID, &[]).unwrap();
+        let anvil = Anvil::start(FOREIGN_CHAIN_ID, &["--slots-in-an-epoch", "0"]).unwrap();
         let of_agents = Provider::start(&anvil).await;
         let of_commands = Provider::start(&anvil).await;
         let honest = [anvil.url.clone(), format!("{}/?", anvil.url)];
@@ -125,6 +134,7 @@ impl Scene {
             of_agents,
             of_commands,
             urls,
+            verification: BTreeSet::new(),
             lies: 0,
         }
     }
@@ -141,16 +151,29 @@ impl Scene {
         (ended.status.success(), said)
     }
 
-    /// Runs `act` once honestly, and then once for each question that it has asked. It must always return the same.
+    /// Runs `act` once honestly, and then with each lie about each question that it has asked. It must always return the same.
     async fn withstands<T: PartialEq + std::fmt::Debug>(&mut self, act: impl AsyncFn(&Self) -> T) -> T {
         self.of_commands.asked();
         let truth = act(self).await;
-        for question in self.of_commands.asked() {
-            self.of_commands.lie_about(Some(&question));
-            assert_eq!(act(self).await, truth, "after a lie about {question}");
-            self.lies += usize::from(self.of_commands.has_lied());
+        let mut questions = self.of_commands.asked();
+        if questions.is_superset(&self.verification) {
+            questions = &questions - &self.verification;
         }
-        self.of_commands.lie_about(None);
+        for question in questions {
+            // The endpoints' agreement on a revert has its own rule, which matters only for calls and estimates.
+            let can_revert = question.starts_with("eth_call") || question.starts_with("eth_estimateGas");
+            for reverts in [false, true].into_iter().take(1 + usize::from(can_revert)) {
+                self.of_commands.lie_about(Some(&question), reverts);
+                assert_eq!(act(self).await, truth, "after a lie about {question}");
+                // This is asked only if an honest endpoint has had the transaction from the other first.
+                assert!(
+                    self.of_commands.has_lied() || question.starts_with("eth_getTransactionByHash"),
+                    "{question}"
+                );
+                self.lies += 1;
+            }
+        }
+        self.of_commands.lie_about(None, false);
         truth
     }
 
@@ -251,7 +274,7 @@ impl Scene {
             self.arrives(origin).await;
         }
         for question in provider.asked() {
-            provider.lie_about(Some(&question));
+            provider.lie_about(Some(&question), false);
             self.reload_agents(&question);
             let has_carried_despite_it = || async {
                 tokio::join!(self.arrives(Side::Foreign), self.arrives(Side::Home));
@@ -260,7 +283,7 @@ impl Scene {
             until(&question, 2 * PATIENCE, has_carried_despite_it).await.unwrap();
             self.lies += 1;
         }
-        provider.lie_about(None);
+        provider.lie_about(None, false);
         self.reload_agents("the truth again");
 
         let Bridged {
@@ -318,6 +341,26 @@ impl Scene {
 async fn no_lie_of_one_provider_changes_a_signature_a_payment_or_a_screen() {
     let _room = room::enter().await;
     let mut scene = Scene::start().await;
+    let file = scene.bridged.manifests.path().join("all.yaml");
+    let manifests = std::fs::read_to_string(&file)
+        .unwrap()
+        .replace("{depth: 0}", "{tag: Finalized}");
+    std::fs::write(&file, &manifests).unwrap();
+    scene.bridged.consortium.up().await.unwrap();
+
+    assert!(scene.shows("status").await.0);
+    let through_provider = Client::of_urls(FOREIGN_CHAIN_ID, &scene.of_commands.url).unwrap();
+    scene.of_commands.asked();
+    verify(
+        &through_provider,
+        &scene.bridged.deployment,
+        Side::Foreign,
+        Block::Latest,
+    )
+    .await
+    .unwrap();
+    scene.verification = scene.of_commands.asked();
+
     let Bridged {
         clients,
         deployment,
@@ -373,7 +416,6 @@ async fn no_lie_of_one_provider_changes_a_signature_a_payment_or_a_screen() {
     // A deposit that stays under way, because the group's side is paused.
     scene.bridged.pass("pause --chain group").await.unwrap();
     let deposit = scene.begin(Side::Foreign).await;
-    assert!(scene.shows("status").await.0);
     for hash in [withdrawal, deposit] {
         assert!(scene.shows(&format!("status {hash}")).await.0);
         assert!(
@@ -390,10 +432,7 @@ async fn no_lie_of_one_provider_changes_a_signature_a_payment_or_a_screen() {
     ] {
         assert!(scene.shows(&format!("propose {action}")).await.0);
     }
-    let file = scene.bridged.manifests.path().join("all.yaml");
-    let manifests = std::fs::read_to_string(&file)
-        .unwrap()
-        .replace("minimum: \"1\"", "minimum: \"2\"");
+    let manifests = manifests.replace("minimum: \"1\"", "minimum: \"2\"");
     std::fs::write(&file, &manifests).unwrap();
     for action in ["change", "pause", "resume"] {
         scene.passes(action).await;
@@ -416,5 +455,4 @@ async fn no_lie_of_one_provider_changes_a_signature_a_payment_or_a_screen() {
     std::fs::write(&file, manifests.split("  contracts:").next().unwrap()).unwrap();
     assert!(scene.shows("deploy --key KEY").await.0);
     println!("{} lies had no effect", scene.lies);
-    assert!(scene.lies > 500);
 }

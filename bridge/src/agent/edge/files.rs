@@ -12,7 +12,6 @@ use zeroize::Zeroizing;
 
 use crate::key::Key;
 use crate::rpc::{Client, Http, Transport};
-use crate::settings::check_settings;
 
 /// The bridge agent's loaded configuration, with its key and the endpoints of both chains.
 #[derive(Debug)]
@@ -69,7 +68,6 @@ impl Files {
         if known == Some(fingerprint) {
             return Ok(None);
         }
-        check_settings(&config.settings)?;
         let connect = |side: Side| {
             let client = connect(&config.chains[side], &urls[side], tls[side].as_ref(), &tokens[side]);
             client.with_context(|| format!("the endpoints of {side}"))

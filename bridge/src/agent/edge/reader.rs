@@ -69,30 +69,6 @@ pub(super) async fn has(client: &Client, known: BlockId, head: u64) -> Result<bo
     Ok(known.number <= head && block(client, known.number).await? == known)
 }
 
-/// The result of verifying the contracts on one chain. A failed check is a value rather than an error, so that it can
-/// be compared across JSON-RPC endpoints like any other answer.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) enum Verification {
-    /// The contracts are genuine, and have these settings.
-    Passed(Box<OnChain>),
-    /// The contracts are wrong, for the given reason.
-    Failed(String),
-}
-
-/// Verifies the bridge's contracts on `side` at block `at`. Returns an error only if a request fails.
-pub(super) async fn check(
-    client: &Client,
-    deployment: &Deployment,
-    side: Side,
-    at: u64,
-) -> Result<Verification, Error> {
-    match Box::pin(verify(client, deployment, side, Block::Number(at))).await {
-        Ok(settings) => Ok(Verification::Passed(Box::new(settings))),
-        Err(VerifyError::Wrong(fault)) => Ok(Verification::Failed(fault)),
-        Err(VerifyError::Rpc(error)) => Err(error),
-    }
-}
-
 impl Request<'_> {
     pub(super) async fn read(&self, client: &Client) -> Result<Outcome, Error> {
         let tip = block(client, self.head).await?;
@@ -119,9 +95,11 @@ impl Request<'_> {
         let cached = self.unchanged(client, is_extended).await;
         let settings = match cached {
             Some(settings) => settings.clone(),
-            None => match check(client, self.deployment, self.side, self.head).await? {
-                Verification::Passed(settings) => *settings,
-                Verification::Failed(fault) => return Ok(Outcome::Wrong(fault)),
+            // A failed check is an answer, on which the endpoints must agree like on any other.
+            None => match Box::pin(verify(client, self.deployment, self.side, Block::Number(self.head))).await {
+                Ok(settings) => settings,
+                Err(VerifyError::Wrong(fault)) => return Ok(Outcome::Wrong(fault)),
+                Err(VerifyError::Rpc(error)) => return Err(error),
             },
         };
         let hook = self.deployment.sides[self.side].hook;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use alloy_primitives::{B256, Bytes};
-use althing_bridge_types::{Cause, Endpoints as Source, Finality, Founding, Problem, Side, Sides, Status, Transfer};
+use althing_bridge_types::{Cause, Endpoints as Source, Finality, Problem, Side, Sides, Status, Transfer};
 use althing_crypto::SignError;
 use futures::future::join_all;
 use tokio::sync::watch::Sender;
@@ -35,9 +35,6 @@ const PATIENCES_PER_CHECK: u32 = 4;
 enum Halt {
     Failed(Error),
     Wrong(String),
-    /// The bridge was deployed with these initial multi-signature owners and threshold, which this agency's manifest
-    /// does not trust.
-    Founded(Founding),
     /// The records of the hook are shorter than they were in an earlier block.
     Contradiction,
     /// The chain's reported height (first value) is below a height that was already read as final (second value).
@@ -53,8 +50,6 @@ impl From<Error> for Halt {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Progress {
-    /// Whether the first owners of the contracts are known to be those that the configuration trusts.
-    is_trusted: bool,
     read: Option<Instant>,
     checked: Option<Instant>,
     behind: Option<Instant>,
@@ -273,20 +268,6 @@ impl Agent {
             tag => client.final_height(tag).await?.min(head),
         };
         let deployment = core.deployment;
-        if !progress.is_trusted {
-            let checked = client.agreed(async |it| reader::check(it, &deployment, side, head).await);
-            let found = match checked.await? {
-                reader::Verification::Passed(settings) => settings,
-                reader::Verification::Failed(fault) => return Err(Halt::Wrong(fault)),
-            };
-            let config = &self.files.config;
-            // The initial owners never change, so they are checked only once for each configuration.
-            let present = Founding::of(&config.settings);
-            if !config.founding.as_ref().unwrap_or(&present).admits(&found.founding) {
-                return Err(Halt::Founded(found.founding));
-            }
-            progress.is_trusted = true;
-        }
         while progress.read.is_none() {
             let history = &core.histories[side];
             let is_checked = is_within(progress.checked, patience * PATIENCES_PER_CHECK);
@@ -414,19 +395,6 @@ fn problem(side: Side, halt: &Halt) -> Problem {
             "check spec.contracts; if the contracts were changed by hand, the Safe's owners must undo that \
              (docs/add-ons/bridge-emergency.md); on a chain that is an Althing group, its committee can also do so",
         ),
-        Halt::Founded(Founding { threshold, accounts }) => {
-            let accounts: Vec<String> = accounts.iter().map(|it| format!("\"{it}\"")).collect();
-            (
-                Cause::WrongContracts,
-                format!(
-                    "on {side}, the contracts' first owners had a lower threshold or other accounts than the manifest names: {{threshold: \
-                     {threshold}, accounts: [{}]}}",
-                    accounts.join(", ")
-                ),
-                "those first owners could together have left a back door to all tokens; if your agency trusts that they have not, write \
-                 this value into spec.contracts.founding, and otherwise deploy a new bridge",
-            )
-        }
         Halt::Failed(error @ Error::WrongChain { .. }) => (
             Cause::WrongChain,
             format!("on {side}, {error}"),

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use alloy_primitives::{Address, B256, Bytes, U256};
 use alloy_sol_types::SolCall;
-use althing_bridge_types::{Chain, Config, Endpoints, Finality, KnownOwners, Side, Sides, Status, Timing};
+use althing_bridge_types::{Chain, Config, Endpoints, Finality, Founding, KnownOwners, Side, Sides, Status, Timing};
 use althing_types::NodeId;
 
 use super::chain::{Block, Branch};
@@ -101,6 +101,7 @@ impl World {
                 threshold: settings.threshold,
                 limits: settings.limits,
                 fee: crate::settings::fee_on(side, settings.withdrawal_fee),
+                founding: Founding::of(&settings),
                 ..OnChain::default()
             },
             group: (side == Side::Home).then(|| GroupState {

@@ -147,7 +147,7 @@ pub enum Reason {
     NotPermitted,
     /// A bridge's locked tokens do not cover its wrapped tokens.
     Deficit,
-    /// One of a bridge's chains has lost final blocks, and the agencies have not yet reconciled the two chains.
+    /// One of a bridge's chains has lost final blocks, and the owners have not yet resumed the bridge.
     Unreconciled,
     /// One agency can fork a group of a bridge, or decide its votes.
     UnsafeGroup,

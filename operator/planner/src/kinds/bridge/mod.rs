@@ -6,5 +6,5 @@
 mod plan;
 mod validate;
 
-pub use plan::{BridgeDependencies, OwnSigner, PlannedBridge, group_hazard, plan, recorded_agents};
+pub use plan::{BridgeDependencies, OwnSigner, PlannedBridge, check_distinct, group_hazard, plan, recorded_agents};
 pub use validate::{Foreign, ValidatedBridge, validate};

@@ -232,7 +232,7 @@ fn recorded(ctx: &Context<'_>, bridge: &BridgeName) -> BTreeMap<AgencyName, Addr
 /// the account in the spec, and `recorded` the one in the status.
 ///
 /// A missing key is made again unless the spec gives its account. That is how a stolen one is replaced, and it is safe because
-/// the key owns nothing, and counts only once the owners have signed it in.
+/// the key has no rights over the contracts, and counts only once the owners have signed it in.
 ///
 /// The outer error means that the spec contradicts the key. The inner error means that the key is unavailable.
 fn own_account(
@@ -260,7 +260,7 @@ fn own_account(
 }
 
 /// Fails if a key has two roles. `seats` are the agencies' governance accounts, whose keys are online like those of the agents.
-fn check_distinct(
+pub fn check_distinct(
     agents: &BTreeMap<AgencyName, Address>,
     owners: &BTreeMap<AgencyName, Address>,
     seats: &BTreeMap<Address, String>,
