@@ -134,13 +134,15 @@ impl<'a> Bridge<'a> {
         if self.clients[to].call(mailbox, &delivered, Block::Latest).await? {
             return Ok(transfer);
         }
-        let hook = self.deployment.sides[to].hook;
-        if self.clients[to]
-            .call(hook, &Hook::cancelledCall { id }, Block::Latest)
-            .await?
-        {
-            transfer.stage = Stage::Cancelled;
-            return Ok(transfer);
+        // The origin records a refund as a cancellation.
+        for (side, stage) in [(origin, Stage::Refunded), (to, Stage::Cancelled)] {
+            let hook = self.deployment.sides[side].hook;
+            if self.clients[side]
+                .call(hook, &Hook::cancelledCall { id }, Block::Latest)
+                .await?
+            {
+                return Ok(Transfer { stage, ..transfer });
+            }
         }
         let signatures = self.signatures(origin, message).await?;
         let delivery = self

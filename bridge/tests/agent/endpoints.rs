@@ -151,6 +151,25 @@ async fn a_validator_that_floods_a_block_hides_no_signature() {
 }
 
 #[tokio::test]
+async fn agent_that_may_not_send_says_so_before_any_transfer() {
+    let mut rig = Rig::new().await;
+    let url = proxy(&rig, Side::Home, |request, answer| {
+        if request["method"] == "eth_estimateGas" {
+            *answer = json!({"error": {"code": -32003, "message": "it may not send"}});
+        }
+    });
+    let urls = vec![url.await];
+    rig.agents[0].config.chains.home.endpoints = Endpoints::Nodes {
+        urls,
+        tls: None,
+        tokens: vec![],
+    };
+    rig.start();
+    let problem = rig.agents[0].reports(Cause::TransactionsStuck, "it may not send").await;
+    assert!(problem.unwrap().remedy.contains("addPermittedAccounts send"));
+}
+
+#[tokio::test]
 async fn a_slow_endpoint_of_three_is_named_and_left_out() {
     let mut rig = Rig::new().await;
     // It takes connections, and never answers.

@@ -229,11 +229,13 @@ pub enum Stage {
     Delivered,
     /// The owners have made sure that the transfer is never delivered, so that they can return its amount.
     Cancelled,
+    /// The owners have returned the amount of a cancelled transfer. Only commands tell this stage from `Cancelled`.
+    Refunded,
 }
 
 impl Stage {
     /// Returns whether a transfer in this stage is no longer under way.
     pub const fn has_ended(self) -> bool {
-        matches!(self, Self::Delivered | Self::Cancelled)
+        matches!(self, Self::Delivered | Self::Cancelled | Self::Refunded)
     }
 }

@@ -70,7 +70,6 @@ pub(super) async fn declared_resumption(context: &BridgeContext) -> anyhow::Resu
         change
             .calls
             .push(resumption(&bridge.deployment, side, &bridge.settings));
-        change.effects.push("resume the bridge".to_owned());
     }
     Ok(changes)
 }

@@ -13,6 +13,7 @@ mod review;
 mod sign;
 mod status;
 mod transfer;
+mod wording;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -209,6 +209,10 @@ async fn refunds(
     to: Option<Address>,
 ) -> anyhow::Result<(Side, Vec<Call>)> {
     let mut transfers = transfer::of_transaction(context, transaction).await?;
+    ensure!(
+        transfers.iter().any(|it| it.stage != Stage::Refunded),
+        "the transfer is already refunded"
+    );
     transfers.retain(|it| it.stage == Stage::Cancelled);
     let first = transfers
         .first()

@@ -1,24 +1,20 @@
-//! Puts a proposed transaction into words, and decides whether an owner may sign it without decoding it by hand.
-//!
-//! The proposal comes from another company. Every amount and account in the description is therefore taken from the calls
-//! that the signature covers, or from the signer's own manifest if that leads to exactly these calls.
+//! Decides whether an owner may sign a proposed transaction, which comes from another company, without decoding it by hand.
 
 use std::fmt::Write;
 
 use alloy_primitives::{Address, Bytes, U256};
-use alloy_sol_types::SolInterface;
 use althing_bridge::abi::Hook::{self, HookCalls};
 use althing_bridge::proposal::Proposed;
 use althing_bridge::rpc::{Block, Error};
 use althing_bridge::safe::SafeState;
 use althing_bridge::{Call, Deployment, Message, read_token};
-use althing_bridge_types::{Side, Token};
-use anyhow::{Context, ensure};
+use althing_bridge_types::Side;
+use anyhow::{Context, bail, ensure};
 use serde_json::json;
 
-use super::amount;
 use super::context::BridgeContext;
 use super::expected::{declared_change, declared_resumption, refund_address};
+use super::wording::{Wording, exact};
 use crate::describe_error;
 
 /// What an owner is told about a transaction.
@@ -42,31 +38,30 @@ pub(super) async fn review(
 ) -> anyhow::Result<Review> {
     let side = proposed.chain;
     let safe = context.safe(deployment, side).await?;
-    let mut text = format!("On {side}, with nonce {}, the Safe will:\n", proposed.nonce);
+    let token = read_token(&context.clients[side], deployment.token_on(side)).await.ok();
+    let wording = Wording {
+        deployment,
+        side,
+        token,
+        accounts: [&context.accounts, &context.declared.owners],
+    };
+    let mut text = format!(
+        "On {side}, with nonce {}, the Safe will:\n{}",
+        proposed.nonce,
+        wording.list(&proposed.calls)
+    );
     let calls: Vec<_> = proposed
         .calls
         .iter()
-        .map(|call| hook_call(deployment, side, call))
+        .map(|call| exact(deployment.sides[side].hook, call))
         .collect();
     let is_routine = is_routine(&calls);
+    let is_resumption = matches!(calls.last(), Some(Some(HookCalls::resume(_))));
     let checked = if is_routine {
-        Box::pin(check_routine(context, deployment, side, &calls, payee))
-            .await
-            .map(|()| None)
+        Box::pin(check_routine(context, deployment, side, &calls, payee)).await
     } else {
-        let is_resumption = matches!(calls.last(), Some(Some(HookCalls::resume(_))));
-        Box::pin(check_declared(context, deployment, proposed, is_resumption))
-            .await
-            .map(Some)
+        Box::pin(check_declared(context, &wording, proposed, is_resumption, &mut text)).await
     };
-    if let Ok(Some(effects)) = &checked {
-        let _ = writeln!(text, "  {}, exactly as your manifest declares", effects.join(", "));
-    } else {
-        let token = read_token(&context.clients[side], deployment.token_on(side)).await.ok();
-        for call in &proposed.calls {
-            let _ = writeln!(text, "  {}", describe(deployment, side, call, token.as_ref()));
-        }
-    }
     let _ = writeln!(text, "It has {}.", signers(context, proposed, &safe));
     let objection = checked.err().map(|error| describe_error(&error));
     let failure = failure(context, deployment, proposed)
@@ -105,24 +100,39 @@ async fn check_routine(
     Ok(())
 }
 
-/// Fails unless a transaction is the change or the resumption that this namespace's manifest declares, and returns its effects.
+/// Fails unless a transaction is the change or the resumption that this namespace's manifest declares. Adds the result of the
+/// comparison to `text`.
 async fn check_declared(
     context: &BridgeContext,
-    deployment: &Deployment,
+    wording: &Wording<'_>,
     proposed: &Proposed,
     is_resumption: bool,
-) -> anyhow::Result<Vec<String>> {
+    text: &mut String,
+) -> anyhow::Result<()> {
     let declared = if is_resumption {
         declared_resumption(context).await?[proposed.chain].clone()
     } else {
-        declared_change(context, deployment, proposed.chain).await?
+        declared_change(context, wording.deployment, proposed.chain).await?
     };
-    ensure!(
-        declared.calls == proposed.calls,
-        "this is not the change that your manifest declares, and it could give away all tokens. If it is meant to change the \
-         settings, compare your manifest with its author's"
-    );
-    Ok(declared.effects)
+    if declared.calls != proposed.calls {
+        if !declared.calls.is_empty() {
+            let _ = write!(
+                text,
+                "Your manifest leads to this instead:\n{}",
+                wording.list(&declared.calls)
+            );
+        }
+        bail!(
+            "this is not the change that your manifest declares, and it could give away all tokens. If it is meant to change the \
+             settings, compare your manifest with its author's"
+        );
+    }
+    text.push_str("That is exactly what your manifest declares.\n");
+    if is_resumption {
+        let agents = wording.accounts(&Vec::from_iter(context.settings()?.agents()));
+        let _ = writeln!(text, "Make sure that none of these agents' keys is stolen:{agents}");
+    }
+    Ok(())
 }
 
 /// Returns whether `calls` are one pause, one collection of the fees, only cancellations or only refunds.
@@ -213,57 +223,6 @@ pub(super) async fn failure(context: &BridgeContext, deployment: &Deployment, pr
     }
 }
 
-/// Decodes a call of the hook on `side`. Returns `None` for any other call.
-fn hook_call(deployment: &Deployment, side: Side, call: &Call) -> Option<HookCalls> {
-    let decoded = HookCalls::abi_decode(&call.data).ok();
-    // A decoder ignores surplus bits and bytes, which could otherwise hide something from the reader.
-    decoded.filter(|it| call.to == deployment.sides[side].hook && it.abi_encode() == call.data.as_ref())
-}
-
-/// Says in words what a call does. Any call that this program does not propose itself is shown in full.
-fn describe(deployment: &Deployment, side: Side, call: &Call, token: Option<&Token>) -> String {
-    let tokens = |units| match token {
-        Some(token) => amount::of(token, units),
-        None => format!("{units} of the token's smallest unit"),
-    };
-    match hook_call(deployment, side, call) {
-        Some(HookCalls::pause(_)) => "pause the bridge until its owners resume it".to_owned(),
-        Some(HookCalls::resume(it)) => format!("resume the bridge in epoch {}", it.epoch),
-        Some(HookCalls::cancel(it)) => format!(
-            "cancel the {} with nonce {}, of {} for {}",
-            side.other().transfer(),
-            it.nonce,
-            tokens(it.amount),
-            it.recipient
-        ),
-        Some(HookCalls::refund(it)) => format!(
-            "pay {} to {}, as the refund of the {} with nonce {} for {}",
-            tokens(it.amount),
-            it.payee,
-            side.transfer(),
-            it.nonce,
-            it.recipient
-        ),
-        Some(HookCalls::collectFees(it)) => format!("pay all withdrawal fees to {}", it.recipient),
-        Some(HookCalls::release(it)) => {
-            let verb = if side == Side::Foreign {
-                "pay from the lock"
-            } else {
-                "mint"
-            };
-            format!("{verb} {} to {}", tokens(it.amount), it.recipient)
-        }
-        _ => {
-            let name = deployment.sides[side].all().find(|(_, address)| *address == call.to);
-            let name = name.map_or("contract", |(name, _)| name);
-            format!(
-                "call the {name} {} with {}\n  warning: this program cannot explain that call, which could take all tokens. Decode it before you sign",
-                call.to, call.data
-            )
-        }
-    }
-}
-
 /// Describes the signatures of the Safe's owners, such as `1 of 2 signatures (bank)`.
 pub(super) fn signers(context: &BridgeContext, proposed: &Proposed, safe: &SafeState) -> String {
     let name = |account: Address| {
@@ -283,53 +242,22 @@ pub(super) fn signers(context: &BridgeContext, proposed: &Proposed, safe: &SafeS
 
 #[cfg(test)]
 mod tests {
-    use althing_bridge_types::Sides;
-
     use super::*;
 
     #[test]
-    fn only_exact_calls_of_the_hook_are_put_into_words() {
-        let founders = Sides::from_fn(|side| Address::repeat_byte(1 + side as u8));
-        let deployment = Deployment::new(Address::ZERO, Sides { foreign: 1, home: 2 }, founders);
-        let contracts = deployment.sides.foreign;
-        let describe = |call: &Call| describe(&deployment, Side::Foreign, call, None);
-        let is_routine = |calls: &[&Call]| {
-            let decode = |call: &&Call| hook_call(&deployment, Side::Foreign, call);
-            is_routine(&calls.iter().map(decode).collect::<Vec<_>>())
-        };
-        let pause = Call::new(contracts.hook, &Hook::pauseCall::default());
-        let resume = Call::new(contracts.hook, &Hook::resumeCall::default());
-        let refund = Call::new(contracts.hook, &Hook::refundCall::default());
-        let release = Hook::releaseCall {
-            recipient: Address::ZERO,
-            amount: U256::from(5),
-        };
-        let release = Call::new(contracts.hook, &release);
-        assert_eq!(describe(&pause), "pause the bridge until its owners resume it");
-        assert!(describe(&release).starts_with("pay from the lock 5 of"));
-        assert!(is_routine(&[&pause]) && is_routine(&[&refund, &refund]));
+    fn no_payment_hides_among_routine_calls() {
+        let pause = || Some(HookCalls::pause(Default::default()));
+        let refund = || Some(HookCalls::refund(Default::default()));
+        let release = || Some(HookCalls::release(Default::default()));
+        assert!(is_routine(&[pause()]) && is_routine(&[refund(), refund()]));
+        let resume = Some(HookCalls::resume(Default::default()));
         for calls in [
-            &[&resume][..],
-            &[&release],
-            &[&pause, &release, &pause],
-            &[&refund, &release],
+            vec![resume],
+            vec![release()],
+            vec![pause(), release(), pause()],
+            vec![refund(), None],
         ] {
-            assert!(!is_routine(calls));
-        }
-
-        let elsewhere = Call {
-            to: contracts.router,
-            ..pause.clone()
-        };
-        let longer = Call {
-            data: [&pause.data[..], &[1]].concat().into(),
-            ..pause
-        };
-        for call in [elsewhere, longer] {
-            assert!(
-                describe(&call).contains("cannot explain") && !is_routine(&[&call]),
-                "{call:?}"
-            );
+            assert!(!is_routine(&calls));
         }
     }
 }

@@ -18,6 +18,9 @@ use crate::terminal::table::{Table, or_dash};
 const COIN_DECIMALS: u8 = 18;
 
 pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Result<()> {
+    if context.declared.contracts.is_none() {
+        return show_undeployed(context, format);
+    }
     let bridge = context.verified().await?;
     let amounts = Sides {
         foreign: bridge.amounts(Side::Foreign).await?,
@@ -128,6 +131,21 @@ pub(super) async fn show(context: &BridgeContext, format: Format) -> anyhow::Res
     }
     let refusal = refusal.map(|it| format!("\nTransfers are refused: {it}\n"));
     output::text(&format!("{table}\n{signers}{}", refusal.unwrap_or_default()))
+}
+
+/// Shows the agents' accounts, which the agencies must exchange before they deploy the contracts.
+fn show_undeployed(context: &BridgeContext, format: Format) -> anyhow::Result<()> {
+    let refusal = format!("the bridge is not deployed; run `{} bridge deploy`", context.program);
+    let accounts = context.accounts.iter();
+    if format == Format::Json {
+        let signers: Vec<_> = accounts
+            .map(|(agency, account)| json!({"agency": agency, "account": account}))
+            .collect();
+        return output::json(&json!({"name": context.declared.name.as_str(), "signers": signers, "refusal": refusal}));
+    }
+    let mut table = Table::new(&["AGENCY", "ACCOUNT OF ITS AGENT"]);
+    accounts.for_each(|(agency, account)| table.row(vec![agency.to_string(), account.to_string()]));
+    output::text(&format!("{table}\nTransfers are refused: {refusal}\n"))
 }
 
 /// Lists the `declared` accounts with their agencies, and then the other accounts that the contracts have.

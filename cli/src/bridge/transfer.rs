@@ -218,6 +218,7 @@ fn stage_text(transfer: &Transfer, blocks_due: u64, needed: u8, is_paused: bool)
         Stage::Deliverable => format!("signed, and waiting for its delivery{pause}"),
         Stage::Delivered => "delivered".to_owned(),
         Stage::Cancelled => "cancelled by the owners".to_owned(),
+        Stage::Refunded => "cancelled and refunded by the owners".to_owned(),
     }
 }
 

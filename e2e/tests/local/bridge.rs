@@ -290,10 +290,21 @@ async fn owners_follow_the_emergency_page() {
     let amount = U256::from(1_500_000_000);
     let spender = deployment.sides.foreign.router;
     let foreign = &bridged.clients.foreign;
-    let approval = Call::new(deployment.token, &Erc20::approveCall { spender, amount });
+    let approval = Call::new(
+        deployment.token,
+        &Erc20::approveCall {
+            spender,
+            amount: U256::MAX,
+        },
+    );
     foreign.transact(&bridged.user, &approval).await.unwrap();
     let deposit = deployment.transfer(Side::Foreign, ALICE, amount);
     let hash = foreign
+        .transact(&bridged.user, &deposit)
+        .await
+        .unwrap()
+        .transaction_hash;
+    let second = foreign
         .transact(&bridged.user, &deposit)
         .await
         .unwrap()
@@ -339,9 +350,17 @@ async fn owners_follow_the_emergency_page() {
         )),
         "{said}"
     );
-    assert_eq!(bridge.balance(Side::Foreign, user).await.unwrap(), U256::from(SUPPLY));
+    assert_eq!(
+        bridge.balance(Side::Foreign, user).await.unwrap(),
+        U256::from(SUPPLY) - amount
+    );
+    assert_eq!(
+        transfer(&bridged, &format!("status {hash}")).await.stage,
+        Stage::Refunded
+    );
+    bridged.pass(&format!("cancel {second}")).await.unwrap();
     bridged
-        .propose(&format!("refund {hash} --to {ALICE}"), "diverted.json")
+        .propose(&format!("refund {second} --to {ALICE}"), "diverted.json")
         .await
         .unwrap();
     let refusal = bridged.command("sign diverted.json --key owner-a.key").await;
@@ -351,7 +370,7 @@ async fn owners_follow_the_emergency_page() {
     bridged.command(&sign).await.unwrap();
     // No option signs the refund of a transfer that is not cancelled, such as this one of one unit more.
     bridged
-        .propose(&format!("refund {hash} --to {ALICE}"), "diverted.json")
+        .propose(&format!("refund {second} --to {ALICE}"), "diverted.json")
         .await
         .unwrap();
     let file = bridged.folder.path().join("diverted.json");

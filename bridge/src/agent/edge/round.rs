@@ -16,6 +16,7 @@ use tokio::time::{Instant, timeout};
 use super::files::Files;
 use super::reader::{self, Outcome, Request};
 use super::serve::{Published, publish};
+use crate::abi::{Call, Hook};
 use crate::agent::core::{Core, Step};
 use crate::agent::outbox::{FREE_WINDOW, Job};
 use crate::deployment::Deployment;
@@ -70,6 +71,8 @@ pub(super) struct Agent {
     /// Whether the previous iteration of the main loop found fewer locked tokens than the wrapped tokens and pending
     /// transfers require.
     was_short: bool,
+    /// When the group last accepted a simulated transaction of this agent.
+    may_send: Option<Instant>,
     /// The hashes of the transactions that sent the transfers in the status, by message id.
     transactions: BTreeMap<B256, B256>,
     /// The transactions that were signed last on each chain, by nonce, each with its hash and encoding. An HSM would sign
@@ -97,6 +100,7 @@ impl Agent {
                 halted: None,
                 doubted: None,
                 was_short: false,
+                may_send: None,
                 transactions: BTreeMap::new(),
                 signed: Sides::default(),
             },
@@ -145,6 +149,7 @@ impl Agent {
             mut jobs,
             again,
         } = step;
+        status.problems.extend(self.check_permission().await);
         self.add_faults(&mut status);
         if let Some(fault) = self.core.key.fault() {
             status.problems.push(Problem {
@@ -179,6 +184,28 @@ impl Agent {
             }
         }
         self.look_up(&unnamed).await;
+    }
+
+    /// Returns a problem if the group would refuse this agent's signatures, so that this is known before a transfer waits for them.
+    async fn check_permission(&mut self) -> Option<Problem> {
+        let account = self.core.key.address();
+        if self.may_send.is_some_and(|checked| checked.elapsed() < self.patience()) {
+            return None;
+        }
+        let call = Call::new(self.core.deployment.sides.home.hook, &Hook::publishCall::default());
+        let estimate = reader::gas(&self.files.clients.home.detached(), account, &call, Block::Latest).await;
+        self.may_send = estimate.is_ok().then(Instant::now);
+        let refusal = estimate
+            .err()
+            .filter(|it| matches!(it, Error::Refused { .. } | Error::Reverted(_)))?;
+        Some(Problem {
+            cause: Cause::TransactionsStuck,
+            message: format!("the group refuses the agent's signatures: {refusal}"),
+            remedy: format!(
+                "admit its account as a sender, for example with `althing console --as {} addPermittedAccounts send {account}`",
+                self.files.config.agency
+            ),
+        })
     }
 
     /// Adds the known transaction hashes to the transfers in `status`, and forgets all others. Returns some of the transfers

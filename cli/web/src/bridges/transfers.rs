@@ -103,6 +103,6 @@ fn progress(view: View<'_>, transfer: &Transfer) -> Markup {
             }
         },
         Stage::Delivered => ui::badge(Tone::Good, t!(view, "Delivered", "已到账")),
-        Stage::Cancelled => ui::badge(Tone::Warning, t!(view, "Cancelled", "已取消")),
+        Stage::Cancelled | Stage::Refunded => ui::badge(Tone::Warning, t!(view, "Cancelled", "已取消")),
     }
 }

@@ -48,8 +48,8 @@ impl ValidatedBridge {
             })?;
             let account = accounts.get(agency).ok_or_else(|| {
                 format!(
-                    "spec.signers: the account of {agency} is not known yet; for an external Agency, copy the account from status.signers \
-                     of that agency's own Bridge into the field account here"
+                    "spec.signers: the account of {agency} is not known yet; for an external Agency, copy the account that `althing bridge \
+                     status` shows at that agency into the field account here"
                 )
             })?;
             Ok(Signer {
