@@ -108,15 +108,15 @@ contract Hook {
 
     Limits public limits;
     Fee public fee;
-    /// The number of the present epoch. Each resumption begins a new one, and signatures of transfers count only in theirs.
+    /// The number of the present epoch. Each resumption begins a new one, in which each nonce can arrive once.
     uint64 public epoch;
     /// The number of the block in which the present epoch began.
     uint64 public epochBegan = uint64(block.number);
     /// A new bridge is paused, so that it takes no deposit under settings that only its deployer has chosen.
     bool public paused = true;
     bool private restricted;
-    /// An unpredictable id of the last pause or resumption. The signatures for the next one name it, so that none can be
-    /// collected in advance or used twice.
+    /// An unpredictable id of the last pause or resumption. The signatures for the next one, and those of transfers, name it,
+    /// so that none can be collected in advance or used after a pause.
     bytes32 public stateId;
     address[] private allowed;
     /// The index of an account in `allowed`, plus 1.
@@ -262,16 +262,16 @@ contract Hook {
         require(IToken(token).balanceOf(router) >= locked, "the lock would not cover its deposits");
     }
 
-    /// Checks and records a transfer that arrives. Bytes 32 to 64 of the metadata are the signed epoch. Hyperlane has a Merkle
+    /// Checks and records a transfer that arrives. Bytes 32 to 64 of the metadata are the signed `stateId`. Hyperlane has a Merkle
     /// root there, which its module does not examine.
     // slither-disable-next-line timestamp
     function verify(bytes calldata metadata, bytes calldata message) external returns (bool) {
         bytes32 id = keccak256(message);
         if (msg.sender == mailbox && message.length > MESSAGE_BYTES && id == releasing) return true;
         requireTransfer(message, 45);
-        require(uint256(bytes32(metadata[32:64])) == epoch, "the signatures are of another epoch");
-        require(IMultisig(multisig).verify(metadata, message), "the signatures do not suffice");
         requireOpen();
+        require(bytes32(metadata[32:64]) == stateId, "the signatures are of another epoch");
+        require(IMultisig(multisig).verify(metadata, message), "the signatures do not suffice");
         require(!cancelled[id], "the owners have cancelled this transfer");
         useNonce(uint32(bytes4(message[1:5])));
         uint256 amount = uint256(bytes32(message[109:141]));

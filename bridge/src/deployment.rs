@@ -146,17 +146,17 @@ impl Deployment {
     }
 
     /// Returns the Merkle tree address, root and index of the Hyperlane checkpoint for `message`. This bridge has no
-    /// Merkle tree, and fills them with the origin's mailbox, the destination's bridge epoch (the period in which
-    /// transfer signatures stay valid) and the message's nonce.
-    fn checkpoint(&self, origin: Side, message: &Message, epoch: u64) -> (B256, B256, [u8; 4]) {
+    /// Merkle tree, and fills them with the origin's mailbox, the id of the destination's last resumption
+    /// and the message's nonce.
+    fn checkpoint(&self, origin: Side, message: &Message, destination: &OnChain) -> (B256, B256, [u8; 4]) {
         let tree = self.sides[origin].mailbox.into_word();
-        (tree, U256::from(epoch).into(), message.nonce.to_be_bytes())
+        (tree, destination.state_id, message.nonce.to_be_bytes())
     }
 
-    /// Returns the digest that the bridge's validators sign to approve `message`. It covers `epoch`, a counter that is
-    /// raised to invalidate all earlier signatures.
-    pub fn digest(&self, origin: Side, message: &Message, epoch: u64) -> B256 {
-        let (tree, root, index) = self.checkpoint(origin, message, epoch);
+    /// Returns the digest that the bridge's validators sign to approve `message`. It covers the state id of
+    /// `destination`, so the signatures count only until that side is paused or resumed.
+    pub fn digest(&self, origin: Side, message: &Message, destination: &OnChain) -> B256 {
+        let (tree, root, index) = self.checkpoint(origin, message, destination);
         let domain = keccak256([&message.origin.to_be_bytes()[..], &tree[..], b"HYPERLANE"].concat());
         eip191_hash_message(keccak256(
             [&domain[..], &root[..], &index[..], &message.id()[..]].concat(),
@@ -165,8 +165,8 @@ impl Deployment {
 
     /// Returns the call that delivers `message` to the destination's mailbox with exactly these `signatures`. They must
     /// be in the order of the validator list.
-    pub fn process(&self, origin: Side, message: &Message, epoch: u64, signatures: &[Signature]) -> Call {
-        let (tree, root, index) = self.checkpoint(origin, message, epoch);
+    pub fn process(&self, origin: Side, message: &Message, destination: &OnChain, signatures: &[Signature]) -> Call {
+        let (tree, root, index) = self.checkpoint(origin, message, destination);
         let mut metadata = [&tree[..], &root[..], &index[..]].concat();
         metadata.extend(signatures.iter().flat_map(Signature::bytes));
         let function = Mailbox::processCall {
@@ -177,7 +177,7 @@ impl Deployment {
     }
 
     /// Returns the call that delivers `message`, or `None` if too few of the destination's current validators have
-    /// signed. The caller must have verified `signatures` against the digest for `destination.epoch`.
+    /// signed. The caller must have verified `signatures` against the digest for `destination`.
     pub fn delivery(
         &self,
         origin: Side,
@@ -186,7 +186,7 @@ impl Deployment {
         signatures: &BTreeMap<Address, Signature>,
     ) -> Option<Call> {
         let signed = threshold_of(destination, signatures)?;
-        Some(self.process(origin, message, destination.epoch, &signed))
+        Some(self.process(origin, message, destination, &signed))
     }
 
     /// Returns the digest that agents sign to pause `side` in its present state.

@@ -28,7 +28,7 @@ pub struct OnChain {
     pub restricted: bool,
     pub listed: BTreeSet<Address>,
     pub paused: bool,
-    /// The id of the last pause or resumption, which the signatures for the next one must name.
+    /// The id of the last pause or resumption, which the signatures of transfers and for the next pause must name.
     pub state_id: B256,
     pub epoch: u64,
     /// The number of the block in which the epoch began. For epoch 0, that is the block that created the hook.

@@ -163,7 +163,7 @@ impl<'a> Bridge<'a> {
         let client = &self.clients.home;
         let address = self.deployment.sides.home.hook;
         let destination = &self.settings[origin.other()];
-        let digest = self.deployment.digest(origin, message, destination.epoch);
+        let digest = self.deployment.digest(origin, message, destination);
         let mut signatures = BTreeMap::new();
         let head = client.height().await?;
         // One by one, so that a validator who floods the group spoils only its own signature.

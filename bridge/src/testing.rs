@@ -17,7 +17,7 @@ use crate::change::{next_change, resumption};
 use crate::deploy::charter;
 use crate::rpc::{Block, Client, Receipt};
 use crate::safe::{SafeState, SafeTransaction};
-use crate::{Artifacts, Deployment, Key, Party, artifacts, deploy, read_settings, script};
+use crate::{Artifacts, Deployment, Key, OnChain, Party, artifacts, deploy, read_settings, script};
 
 const ANVIL: &str = "../e2e/clients/js/node_modules/@foundry-rs/anvil-linux-amd64/bin/anvil";
 /// The amount that [`deploy_token`] mints for its deployer, in the smallest unit. The token is `TEST`, with 9 decimals.
@@ -225,6 +225,8 @@ pub struct TwoAnvils {
     pub anvils: Sides<Anvil>,
     pub clients: Sides<Client>,
     pub deployment: Deployment,
+    /// The settings after the first resumption.
+    pub opened: Sides<OnChain>,
     /// The key of the account that deployed the bridge and the token, derived from the seed `user`. It starts with all
     /// tokens and has approved the router to spend them.
     pub user: Key,
@@ -263,13 +265,17 @@ impl TwoAnvils {
         let amount = U256::MAX;
         let approve = Call::new(token, &Erc20::approveCall { spender, amount });
         clients.foreign.transact(&user, &approve).await?;
-        let chains = Self {
+        let mut chains = Self {
+            opened: Sides::default(),
             anvils,
             clients,
             deployment,
             user,
         };
         chains.owners(keys).resume().await?;
+        for side in Side::BOTH {
+            chains.opened[side] = read_settings(&chains.clients[side], &deployment, side).await?;
+        }
         Ok(chains)
     }
 

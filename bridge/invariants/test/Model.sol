@@ -39,6 +39,8 @@ abstract contract Model {
     uint32[2] internal departed;
     mapping(bytes32 id => bool) internal isDeparture;
     uint64 internal epoch = 1;
+    /// The state id with which each epoch began, on each side. It is 0 for an epoch that has not begun.
+    mapping(uint256 epoch => bytes32)[2] private epochIds;
     bool[2] internal paused;
     /// Whether the Safe has replaced the settings of the deployment.
     bool[2] internal reconfigured;
@@ -131,6 +133,7 @@ abstract contract Model {
         }
         require(asSafe(index, abi.encodeCall(IHook.resume, (0, epoch))), "the new contracts could not be resumed");
         firstFees[index] = hook(index).fee();
+        epochIds[index][epoch] = hook(index).stateId();
     }
 
     function fund(User user, uint256 amount) internal {
@@ -203,12 +206,12 @@ abstract contract Model {
 
     /// Returns the part of a delivery's metadata that comes before the signatures.
     function checkpoint(Transfer memory it, uint256 epoch_) internal view returns (bytes memory) {
-        return abi.encodePacked(word(sides[it.origin].mailbox), epoch_, it.nonce);
+        return abi.encodePacked(word(sides[it.origin].mailbox), epochIds[1 - it.origin][epoch_], it.nonce);
     }
 
     function digest(Transfer memory it, uint256 epoch_) internal view returns (bytes32) {
         bytes32 domain = keccak256(abi.encodePacked(sides[it.origin].domain, word(sides[it.origin].mailbox), "HYPERLANE"));
-        bytes32 signed = keccak256(abi.encodePacked(domain, epoch_, it.nonce, keccak256(encode(it))));
+        bytes32 signed = keccak256(abi.encodePacked(domain, epochIds[1 - it.origin][epoch_], it.nonce, keccak256(encode(it))));
         return keccak256(abi.encodePacked("\x19Ethereum Signed Message:\n32", signed));
     }
 
@@ -258,6 +261,7 @@ abstract contract Model {
         for (uint256 side = 0; side < 2; side++) {
             require(asSafe(side, abi.encodeCall(IHook.resume, (hook(side).stateId(), epoch))), "a Safe cannot resume");
             paused[side] = false;
+            epochIds[side][epoch] = hook(side).stateId();
         }
     }
 

@@ -62,13 +62,9 @@ impl Audit {
         signs.extend(self.unknown_deliveries(view, now_ms, is_old));
         let (mut problems, is_own_unknown) = false_signatures(view, signature_pool, config, own, is_old, &mut signs);
 
-        let is_new = |side: &Side| {
-            let settings = &view.snapshots[*side].settings;
-            settings.epoch > 0 && settings.epoch_began > view.histories[*side].final_height()
-        };
         if !signs.is_empty() {
             problems.push(unreconciled(signs, sums, config));
-        } else if let Some(side) = Side::BOTH.into_iter().find(is_new) {
+        } else if let Some(side) = Side::BOTH.into_iter().find(|side| !view.is_epoch_final(*side)) {
             problems.push(waiting(format!(
                 "the last resumption of the bridge is not final on {side} yet"
             )));

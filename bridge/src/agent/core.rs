@@ -377,9 +377,9 @@ impl Plan<'_> {
         for sent in queue {
             let message = &sent.message;
             let purpose = Purpose::Deliver(sent.id);
-            let signed = core.signature_pool.signatures(origin, sent, &settings.validators);
+            let signed = core.signature_pool.signatures(origin, sent, settings);
             let entry = (signature_pool::kind(origin), message.nonce, sent.id);
-            self.sign(&signed, entry, || deployment.digest(origin, message, settings.epoch));
+            self.sign(&signed, entry, || deployment.digest(origin, message, settings));
             let is_due = self.has_turn(purpose, &signed, settings.threshold, message.nonce.into())
                 && self.has_room(side)
                 && deliveries_left > 0

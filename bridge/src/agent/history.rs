@@ -141,6 +141,12 @@ impl<'a> View<'a> {
         sent.block <= self.histories[origin].final_height()
     }
 
+    /// Returns whether the resumption that began the present epoch of `side` is final. A new bridge has had none.
+    pub(super) fn is_epoch_final(self, side: Side) -> bool {
+        let settings = &self.snapshots[side].settings;
+        settings.epoch == 0 || settings.epoch_began <= self.histories[side].final_height()
+    }
+
     pub(super) fn epochs(self) -> Sides<u64> {
         Sides::from_fn(|side| self.snapshots[side].settings.epoch)
     }

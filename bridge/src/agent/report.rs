@@ -224,7 +224,7 @@ impl Report<'_> {
 
     fn progress(&self, origin: Side, sent: &Sent) -> Transfer {
         let settings = &self.view.snapshots[origin.other()].settings;
-        let signed = self.signature_pool.signatures(origin, sent, &settings.validators);
+        let signed = self.signature_pool.signatures(origin, sent, settings);
         let signed: BTreeMap<_, _> = signed.into_iter().collect();
         let delivery = self.deployment.delivery(origin, &sent.message, settings, &signed);
         let stage = match delivery {

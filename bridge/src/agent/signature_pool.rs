@@ -13,6 +13,7 @@ use super::reading::Sent;
 use crate::abi::Hook;
 use crate::deployment::Deployment;
 use crate::key::Signature;
+use crate::settings::OnChain;
 
 /// The maximum number of signatures kept per signer for messages that are not found on their origin chain. An honest
 /// signer has such signatures only while this bridge agent's endpoints lag.
@@ -200,12 +201,16 @@ impl SignaturePool {
             let Some(sent) = history.open.get(&nonce) else {
                 return false;
             };
+            // In any other state, this agent may see another state id than an honest signer has signed.
+            let destination = &view.snapshots[origin.other()].settings;
+            let is_checkable =
+                !destination.paused && destination.epoch == self.epoch && view.is_epoch_final(origin.other());
             all.retain_mut(|held| {
                 held.unknown_ms = None;
-                if held.is_checked || view.arrival(origin, sent).is_some() {
+                if held.is_checked || !is_checkable || view.arrival(origin, sent).is_some() {
                     return true;
                 }
-                let digest = deployment.digest(origin, &sent.message, self.epoch);
+                let digest = deployment.digest(origin, &sent.message, destination);
                 held.is_checked = held.signature.signer(digest) == Some(held.signer);
                 if !held.is_checked {
                     self.muted.insert(held.signer, INVALID);
@@ -229,11 +234,12 @@ impl SignaturePool {
         self.transfers.get(&subject).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the verified signatures that `accounts` have published for an undelivered transfer, in order of
-    /// publication.
-    pub(super) fn signatures(&self, origin: Side, sent: &Sent, accounts: &[Address]) -> Vec<(Address, Signature)> {
+    /// Returns the verified signatures that the validators of `destination` have published for an undelivered transfer, in order of
+    /// publication. A pause has voided them all.
+    pub(super) fn signatures(&self, origin: Side, sent: &Sent, destination: &OnChain) -> Vec<(Address, Signature)> {
         let held = self.held((origin, sent.message.nonce, sent.id)).iter();
-        let valid = held.filter(|it| it.is_checked && accounts.contains(&it.signer));
+        let valid =
+            held.filter(|it| it.is_checked && !destination.paused && destination.validators.contains(&it.signer));
         valid.map(|it| (it.signer, it.signature)).collect()
     }
 

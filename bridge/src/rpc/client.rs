@@ -235,7 +235,7 @@ impl Client {
         let winner = |responses: &[Response<T>]| {
             let votes = |one| responses.iter().filter(|it| comparison.agree(one, &it.1)).count();
             let winner = responses.iter().position(|it| votes(&it.1) >= self.needed);
-            winner.filter(|_| self.are_heights_close(responses, &comparison))
+            winner.filter(|_| self.are_heights_within(LAG_MAX, responses, &comparison))
         };
         let (order, awake) = self.order();
         let batches: Vec<_> = if self.needed == 1 && !is_for_all {
@@ -256,7 +256,9 @@ impl Client {
             {
                 responses.push(response);
             }
-            let Some(winner) = winner(&responses) else { continue };
+            if winner(&responses).is_none() {
+                continue;
+            }
             let rest = async {
                 while let Some(response) = waiting.next().await {
                     responses.push(response);
@@ -266,12 +268,19 @@ impl Client {
             for &at in batch.iter().filter(|at| responses.iter().all(|it| it.0 != **at)) {
                 self.blame(at, "is much slower than the others");
             }
-            return self.conclude(responses, winner, &comparison);
+            // Of two different heights, the lower may be a liar's, so the resting endpoints are asked too.
+            if self.are_heights_within(0, &responses, &comparison) {
+                break;
+            }
         }
-        Err(self.failure(responses))
+        match winner(&responses) {
+            Some(winner) => self.conclude(responses, winner, &comparison),
+            None => Err(self.failure(responses)),
+        }
     }
 
-    fn are_heights_close<T>(&self, responses: &[Response<T>], comparison: &Comparison<T>) -> bool {
+    /// Returns false if the responses are heights, some endpoint has given none, and too few are at most `blocks` apart.
+    fn are_heights_within<T>(&self, blocks: u64, responses: &[Response<T>], comparison: &Comparison<T>) -> bool {
         let Comparison::Heights(height) = comparison else {
             return true;
         };
@@ -281,7 +290,7 @@ impl Client {
             .map(height)
             .collect();
         heights.sort_unstable();
-        let is_close = |some: &[u64]| some[self.needed - 1] - some[0] <= LAG_MAX;
+        let is_close = |some: &[u64]| some[self.needed - 1] - some[0] <= blocks;
         heights.len() == self.endpoints.len() || heights.windows(self.needed).any(is_close)
     }
 

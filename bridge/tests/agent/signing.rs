@@ -64,9 +64,11 @@ async fn tokenbridge_a_mint_without_a_deposit_stops_the_agents() {
     let forged = rig.deployment.message(Side::Foreign, 99, ALICE, U256::from(500));
     let mut thieves = rig.keys[..2].to_vec();
     thieves.sort_by_key(Key::address);
-    let digest = rig.deployment.digest(Side::Foreign, &forged, 1);
+    let digest = rig.deployment.digest(Side::Foreign, &forged, &rig.opened.home);
     let signatures: Vec<_> = thieves.iter().map(|it| it.sign(digest).unwrap()).collect();
-    let call = rig.deployment.process(Side::Foreign, &forged, 1, &signatures);
+    let call = rig
+        .deployment
+        .process(Side::Foreign, &forged, &rig.opened.home, &signatures);
     rig.clients.home.transact(&rig.user, &call).await.unwrap();
     rig.withdraw(10).await;
     let problem = rig.agents[0].reports(Cause::Unreconciled, "lacks 500").await.unwrap();
@@ -130,7 +132,12 @@ async fn harmony_a_dishonest_agency_is_named_and_spoils_nothing() {
     let real = message(100);
     let forged = message(9000);
     for key in [&rig.keys[2], &rig.user] {
-        publish(key, forged.id(), rig.deployment.digest(Side::Foreign, &forged, 1)).await;
+        publish(
+            key,
+            forged.id(),
+            rig.deployment.digest(Side::Foreign, &forged, &rig.opened.home),
+        )
+        .await;
     }
     let spoiler = Hook::Entry {
         subject: real.id(),

@@ -20,7 +20,7 @@ async fn tokenbridge_new_validators_strand_no_signed_transfer() {
     let next = keys([1, 2, 5, 6, 7, 8]);
     assert_eq!(rig.change(Home, &settings(&next, 4), &rig.keys).await, 1);
     let on_chain = rig.verify(Home).await.unwrap();
-    let digest = rig.deployment.digest(Foreign, &message, 1);
+    let digest = rig.deployment.digest(Foreign, &message, &on_chain);
     let delivery = |keys: &[_]| {
         rig.deployment
             .delivery(Foreign, &message, &on_chain, &signatures(keys, digest))
@@ -174,12 +174,28 @@ async fn a_new_epoch_voids_the_signatures_of_the_old_one() {
     refused(rig.by_hand(Home, back).await, "GS013");
     refused(rig.deliver(Foreign, &message).await, "another epoch");
     let on_chain = rig.verify(Home).await.unwrap();
-    let signed_in = |epoch| {
-        let signed = signatures(&rig.keys, rig.deployment.digest(Foreign, &message, epoch));
+    let signed_in = |state| {
+        let signed = signatures(&rig.keys, rig.deployment.digest(Foreign, &message, state));
         rig.deployment.delivery(Foreign, &message, &on_chain, &signed).unwrap()
     };
-    refused(rig.send(Home, &signed_in(1)).await, "!threshold");
-    rig.send(Home, &signed_in(2)).await.unwrap();
+    refused(rig.send(Home, &signed_in(&rig.opened.home)).await, "!threshold");
+    rig.send(Home, &signed_in(&on_chain)).await.unwrap();
+}
+
+#[tokio::test]
+async fn resumption_that_is_replayed_after_lost_blocks_revives_no_signature() {
+    let rig = Rig::start().await;
+    let message = rig.begin(Foreign, ALICE, 100).await;
+    let resume = resumption(&rig.deployment, Home, &rig.opened);
+    let backup = rig.anvil(Home, "evm_snapshot", json!([])).await;
+    rig.by_hand(Home, resume.clone()).await.unwrap();
+    let lost = rig.verify(Home).await.unwrap();
+    let signed = signatures(&rig.keys, rig.deployment.digest(Foreign, &message, &lost));
+    let delivery = rig.deployment.delivery(Foreign, &message, &lost, &signed).unwrap();
+    rig.anvil(Home, "evm_revert", json!([backup])).await;
+    rig.anvil(Home, "evm_increaseTime", json!([60])).await;
+    rig.by_hand(Home, resume).await.unwrap();
+    refused(rig.send(Home, &delivery).await, "another epoch");
 }
 
 #[tokio::test]

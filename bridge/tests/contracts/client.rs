@@ -83,6 +83,23 @@ async fn liar_selects_no_old_block_while_another_endpoint_is_down() {
 }
 
 #[tokio::test]
+async fn liar_selects_no_old_block_while_another_endpoint_rests() {
+    let fails_once = serve(|params| {
+        if params[0] == 1 {
+            "{}".to_owned()
+        } else {
+            result("0x2a")
+        }
+    })
+    .await;
+    let liar = serve(|params| result(if params[0] == 1 { "0x2a" } else { "0x29" })).await;
+    let urls = [fails_once, liar, serve(|_| result("0x2a")).await];
+    let client = Client::of_urls(7, &urls.join("\n")).unwrap();
+    client.request::<U64>("any", json!([1])).await.unwrap();
+    assert_eq!(client.height().await, Ok(42));
+}
+
+#[tokio::test]
 async fn resting_endpoint_is_asked_when_the_others_disagree() {
     let fails_once = serve(|params| {
         if params[0] == 1 {

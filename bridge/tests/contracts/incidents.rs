@@ -103,11 +103,11 @@ async fn omni_ethpow_a_fork_with_another_chain_id_delivers_nothing() {
 async fn harmony_two_stolen_keys_of_five_mint_nothing() {
     let rig = Rig::start().await;
     let message = rig.invented(100);
-    let digest = rig.deployment.digest(Foreign, &message, 1);
+    let digest = rig.deployment.digest(Foreign, &message, &rig.opened.home);
     let first = rig.keys[0].sign(digest).unwrap();
     let second = rig.keys[1].sign(digest).unwrap();
     for signatures in [[first; 3], [first, second, second], [second, first, first]] {
-        let call = rig.deployment.process(Foreign, &message, 1, &signatures);
+        let call = rig.deployment.process(Foreign, &message, &rig.opened.home, &signatures);
         refused(rig.send(Home, &call).await, "!threshold");
     }
     refused(
@@ -159,7 +159,9 @@ async fn nomad_zeros_prove_nothing() {
         s: B256::ZERO,
         v: 27,
     };
-    let call = rig.deployment.process(Foreign, &rig.invented(100), 1, &[zero; 3]);
+    let call = rig
+        .deployment
+        .process(Foreign, &rig.invented(100), &rig.opened.home, &[zero; 3]);
     refused(rig.send(Home, &call).await, "invalid signature");
 }
 
@@ -279,7 +281,7 @@ async fn both_branches_of_a_fork_cannot_be_paid_for_one_nonce() {
     // After lost blocks, the origin uses the nonce again, and the owners begin a new epoch.
     rig.resume().await;
     let on_chain = rig.verify(Foreign).await.unwrap();
-    let signed = signatures(&rig.keys, rig.deployment.digest(Home, &second, 2));
+    let signed = signatures(&rig.keys, rig.deployment.digest(Home, &second, &on_chain));
     let delivery = rig.deployment.delivery(Home, &second, &on_chain, &signed).unwrap();
     rig.send(Foreign, &delivery).await.unwrap();
 }
@@ -297,10 +299,12 @@ async fn a_waiting_transfer_is_delivered_by_hand() {
             .unwrap()
     };
     assert_eq!(state(0).await.stage, Stage::Confirming);
-    // The first signs another epoch, which counts for nothing.
-    for (key, epoch) in rig.keys.iter().zip([0, 1, 1, 1]) {
+    // The first signs another state id, which counts for nothing.
+    for (key, side) in rig.keys.iter().zip([Foreign, Home, Home, Home]) {
         assert_eq!(state(u64::MAX).await.stage, Stage::Signing);
-        let Signature { r, s, v } = key.sign(rig.deployment.digest(Foreign, &message, epoch)).unwrap();
+        let Signature { r, s, v } = key
+            .sign(rig.deployment.digest(Foreign, &message, &rig.opened[side]))
+            .unwrap();
         let entries = vec![Hook::Entry {
             subject: message.id(),
             r,

@@ -106,9 +106,13 @@ impl Rig {
 
     /// The delivery with the signatures of exactly these keys, in the first epoch.
     pub(crate) fn signed(&self, origin: Side, message: &Message, keys: &[Key]) -> Call {
-        let signed = signatures(keys, self.deployment.digest(origin, message, 1));
+        let signed = signatures(
+            keys,
+            self.deployment.digest(origin, message, &self.opened[origin.other()]),
+        );
         let signed: Vec<_> = signed.into_values().collect();
-        self.deployment.process(origin, message, 1, &signed)
+        self.deployment
+            .process(origin, message, &self.opened[origin.other()], &signed)
     }
 
     pub(crate) async fn deliver(&self, origin: Side, message: &Message) -> Result<Receipt, Error> {

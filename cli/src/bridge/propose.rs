@@ -103,6 +103,7 @@ pub(super) async fn propose(context: &BridgeContext, action: &Action) -> anyhow:
     let mut transactions = Vec::new();
     let payee = match action {
         Action::Refund { to, .. } => *to,
+        Action::CollectFees { to } => Some(*to),
         _ => None,
     };
     for (side, calls) in Box::pin(calls_of(context, &deployment, action)).await? {

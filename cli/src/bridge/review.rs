@@ -28,8 +28,8 @@ pub(super) struct Review {
     pub safe: SafeState,
 }
 
-/// Reviews a transaction. `payee` is the account to which the signer expects a refund to go, if not to the transfer's refund
-/// address. Fails if its Safe cannot be read.
+/// Reviews a transaction. `payee` is the account to which the signer expects the fees or a refund to go.
+/// Fails if its Safe cannot be read.
 pub(super) async fn review(
     context: &BridgeContext,
     deployment: &Deployment,
@@ -78,7 +78,7 @@ pub(super) async fn review(
     })
 }
 
-/// Fails unless the cancellations and refunds among `calls` are of real transfers.
+/// Fails unless the cancellations and refunds among `calls` are of real transfers, and each payment goes where the signer expects.
 async fn check_routine(
     context: &BridgeContext,
     deployment: &Deployment,
@@ -94,6 +94,11 @@ async fn check_routine(
                 check_sent(context, deployment, origin, &message).await?;
             }
             HookCalls::refund(it) => check_refund(context, deployment, side, it, payee).await?,
+            HookCalls::collectFees(it) => ensure!(
+                payee == Some(it.recipient),
+                "the fees go to {}; if the agencies have agreed on that account, name it with --payee",
+                it.recipient
+            ),
             _ => {}
         }
     }
@@ -206,7 +211,7 @@ async fn check_refund(
     ensure!(
         payee == expected,
         "the refund goes to {payee} instead of {expected}. If the sender has asked for another account, get that account from the \
-         sender, and name it with --refund-to"
+         sender, and name it with --payee"
     );
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! The commands `bridge sign` and `bridge execute`, with which the owners of a bridge approve a proposal and anybody sends it.
 
-use std::io::Read;
+use std::io::{IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use alloy_primitives::{Address, B256, FixedBytes};
@@ -34,9 +34,9 @@ pub(super) struct SignArgs {
     /// Add a signature that an HSM or an offline machine has made of a digest that this command has printed: r, s and v in hex
     #[arg(long = "signature", value_name = "HEX", conflicts_with = "key")]
     signatures: Vec<FixedBytes<65>>,
-    /// The account to which a refund must go [default: the transfer's refund address]
+    /// The account to which the fees or a refund must go [default for a refund: the transfer's refund address]
     #[arg(long, value_name = "ADDRESS", value_parser = recipient)]
-    refund_to: Option<Address>,
+    payee: Option<Address>,
     /// Sign even a proposal that can give away all tokens: a release, other calls, or a change that your manifest does not declare
     #[arg(long)]
     unrestricted: bool,
@@ -70,7 +70,7 @@ pub(super) async fn sign(context: &BridgeContext, args: &SignArgs, format: Forma
     let mut failures = Vec::new();
     for proposed in &mut proposal.transactions {
         let side = proposed.chain;
-        let signed = match review(context, &deployment, proposed, args.refund_to).await {
+        let signed = match review(context, &deployment, proposed, args.payee).await {
             Ok(review) => {
                 say(&review.text)?;
                 sign_one(context, &deployment, proposed, &review, key.as_ref(), args)
@@ -115,6 +115,7 @@ fn sign_one(
         Some(key) => {
             let account = key.address();
             ensure!(safe.owners.contains(&account), "{account} is not an owner of the Safe");
+            confirm()?;
             (account, key.sign(digest)?)
         }
         None if args.signatures.is_empty() => {
@@ -137,6 +138,19 @@ fn sign_one(
         proposed.chain,
         signers(context, proposed, safe)
     ))
+}
+
+/// Asks a person at a terminal whether to sign what was just described. The name of a file says nothing about its content.
+fn confirm() -> anyhow::Result<()> {
+    if !std::io::stdin().is_terminal() {
+        return Ok(());
+    }
+    let terminal = ::console::Term::stderr();
+    terminal.write_str("Sign this? A signature cannot be withdrawn. [y/N] ")?;
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    ensure!(matches!(answer.trim(), "y" | "Y" | "yes"), "you have declined");
+    Ok(())
 }
 
 /// Executes the transactions of a proposal. A failure or a delay on one chain does not hold up the other.

@@ -207,6 +207,16 @@ async fn owners_sign_only_what_their_manifest_declares() {
         .unwrap();
     assert!(refusal("propose change").await.contains("already have the settings"));
 
+    bridged
+        .propose(&format!("collect-fees --to {ALICE}"), "fees.json")
+        .await
+        .unwrap();
+    assert!(
+        refusal("sign fees.json --key owner-a.key")
+            .await
+            .contains("name it with --payee")
+    );
+
     // This code answers every call with the number 3, which is not the number of decimals that the bridge was deployed for.
     bridged.propose("resume", "resume.json").await.unwrap();
     let code = json!([bridged.deployment.token, "0x600360005260206000f3"]);
@@ -366,7 +376,7 @@ async fn owners_follow_the_emergency_page() {
     let refusal = bridged.command("sign diverted.json --key owner-a.key").await;
     let refusal = refusal.unwrap_err().to_string();
     assert!(refusal.contains(&format!("instead of {user}")), "{refusal}");
-    let sign = format!("sign diverted.json --key owner-a.key --refund-to {ALICE}");
+    let sign = format!("sign diverted.json --key owner-a.key --payee {ALICE}");
     bridged.command(&sign).await.unwrap();
     // No option signs the refund of a transfer that is not cancelled, such as this one of one unit more.
     bridged

@@ -8,7 +8,7 @@ use althing_bridge::abi::{Erc20, Hook};
 use althing_bridge::agent::testing::Agent;
 use althing_bridge::rpc::{Block, Client, Http, Transport};
 use althing_bridge::testing::{self, Anvil, Owners};
-use althing_bridge::{Artifacts, Call, Deployment, Key, Party, Signature, Unsigned, deploy};
+use althing_bridge::{Artifacts, Call, Deployment, Key, Party, Signature, Unsigned, deploy, read_settings};
 use althing_bridge_types::{Cause, Finality, Side, Sides, Timing};
 use althing_e2e::{Consortium, Manifests, PATIENCE, SeededRng, binary, run, until};
 use serde_json::{Value, json};
@@ -135,7 +135,10 @@ impl Scene {
         let forged = self
             .deployment
             .message(Side::Foreign, nonce, key.address(), U256::from(1_000_000));
-        let signature = key.sign(self.deployment.digest(Side::Foreign, &forged, 1)).unwrap();
+        let home = read_settings(&self.clients.home, &self.deployment, Side::Home)
+            .await
+            .unwrap();
+        let signature = key.sign(self.deployment.digest(Side::Foreign, &forged, &home)).unwrap();
         let Signature { r, s, v } = signature;
         let subject = forged.id();
         let entries = vec![Hook::Entry {
@@ -149,7 +152,7 @@ impl Scene {
         }];
         let publication = Call::new(hook, &Hook::publishCall { entries });
         self.clients.home.transact(key, &publication).await.unwrap();
-        let thrice = self.deployment.process(Side::Foreign, &forged, 1, &[signature; 3]);
+        let thrice = self.deployment.process(Side::Foreign, &forged, &home, &[signature; 3]);
         self.clients.home.transact(key, &thrice).await.unwrap_err();
     }
 }

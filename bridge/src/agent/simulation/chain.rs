@@ -95,7 +95,10 @@ impl Block {
             && !self.has_arrived(id)
             && !self.used.contains(&(epoch, message.nonce))
             && (side == Side::Home || self.held >= message.amount)
-            && self.is_signed(deployment.digest(side.other(), &message, epoch), &call.metadata[68..]);
+            && self.is_signed(
+                deployment.digest(side.other(), &message, &self.settings),
+                &call.metadata[68..],
+            );
         if is_accepted {
             self.held = if side == Side::Home {
                 self.held + message.amount

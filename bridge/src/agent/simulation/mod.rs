@@ -214,7 +214,7 @@ impl Run {
             let Some(mut signatures) = world.signatures.get(&(id, settings.epoch)).cloned() else {
                 continue;
             };
-            let digest = world.deployment.digest(origin, &message, settings.epoch);
+            let digest = world.deployment.digest(origin, &message, settings);
             let faulty = world.agents.iter().filter(|it| !it.is_honest);
             signatures.extend(faulty.map(|it| (it.key.address(), it.key.sign(digest).unwrap())));
             if let Some(call) = world.deployment.delivery(origin, &message, settings, &signatures) {

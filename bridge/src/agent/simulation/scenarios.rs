@@ -280,7 +280,14 @@ fn agent_that_lags_behind_a_flood_reads_its_signatures_again() {
         world.agents[1]
             .core
             .signature_pool
-            .signatures(Side::Foreign, &last, &[signer])
+            .signatures(
+                Side::Foreign,
+                &last,
+                &OnChain {
+                    validators: vec![signer],
+                    ..OnChain::default()
+                }
+            )
             .len(),
         1
     );
