@@ -184,6 +184,7 @@ pub(super) async fn execute(
     if format == Format::Json {
         output::json(&executed)?;
     }
+    failures.sort();
     ensure!(failures.is_empty(), "{}", failures.join("; "));
     Ok(())
 }

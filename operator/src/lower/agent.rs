@@ -28,6 +28,8 @@ pub const AGENT_CONTAINER: &str = althing_bridge_types::PROGRAM;
 const FOLDER: &str = "/etc/althing";
 /// The label of an agent's pod whose key is in an HSM.
 const KEY_PLACE_LABEL: &str = "althing.dev/key";
+/// The pod label with the account of the agent's key.
+const ACCOUNT_LABEL: &str = "althing.dev/account";
 
 impl LoweringContext<'_> {
     /// Builds the objects of all planned bridge agents. An agent that cannot be planned at present is skipped, and
@@ -126,7 +128,11 @@ impl AgentContext<'_> {
     fn stateful_set(&self) -> Value {
         let listen = SocketAddr::new(Ipv6Addr::UNSPECIFIED.into(), PORT);
         let mut labels = self.selector();
-        // The kubelet never rereads the immutable Secret of a private key that has since moved into an HSM.
+        // The kubelet never rereads the immutable Secret of a private key, so the pod must be replaced when that key is
+        // replaced or has moved into an HSM.
+        let config = &self.agent.config;
+        let own = config.settings.signers.iter().find(|it| it.agency == config.agency);
+        labels.extend(own.map(|it| (ACCOUNT_LABEL.to_owned(), format!("{:#x}", it.account))));
         let key = self.lowering.identities.get(&Identity::Agent(self.name.clone()));
         if key.is_some_and(|it| it.reference.is_some()) {
             labels.insert(KEY_PLACE_LABEL.to_owned(), "hsm".to_owned());

@@ -120,6 +120,10 @@ fn repeats(condition: &Finding, shared: &Finding) -> bool {
         Symptom::SealersDown { .. } => *reason == Reason::SealersDown,
         Symptom::ConsensusStalled => *reason == Reason::ConsensusStalled,
         Symptom::SnapshotNotLoaded => *reason == Reason::SnapshotNotLoaded,
+        // The agent's warning names the proposal, while the advice for this reason is about votes.
+        Symptom::Agent {
+            cause: althing_bridge_types::Cause::SettingsDiffer,
+        } => return *reason == Reason::ChainDiffers,
         Symptom::Agent { cause } => *reason == Reason::from(cause),
         _ => false,
     };

@@ -152,6 +152,26 @@ pub(crate) async fn applied_bridge_carries_a_deposit_and_a_withdrawal(case: Case
     })
     .await?;
 
+    // The emergency page's replacement of a stolen key. Both agents must sign, so a deposit shows that the pod has the new one.
+    let account = async || anyhow::Ok(bridge.get().await?["status"]["signers"][0].clone());
+    let stolen = account().await?["account"].clone();
+    let secret = "secret/rlc.agency-a-agent-key";
+    case.kubectl(&["annotate", secret, "althing.dev/allow-delete=true"])
+        .await?;
+    case.kubectl(&["delete", secret]).await?;
+    let new = case.eventually("a new account", CONVERGENCE, || async {
+        let signer = account().await?;
+        ensure!(
+            signer["agency"] == "agency-a" && signer["account"] != stolen,
+            "{signer}"
+        );
+        Ok(serde_json::from_value(signer["account"].clone())?)
+    });
+    fund(&foreign.anvil.client()?, new.await?).await?;
+    foreign.pass("resume", "agency-a").await?;
+    whole(&case, CONVERGENCE).await?;
+    foreign.plugin("deposit 1").await?;
+
     let refusal = bridge.delete().await.err().context("a deployed Bridge was deleted")?;
     ensure!(format!("{refusal:#}").contains("allowDelete"), "{refusal:#}");
     let mut removal = json!({"spec": {"contracts": null}});

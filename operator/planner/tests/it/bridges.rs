@@ -276,6 +276,7 @@ fn deleted_key_is_replaced_unless_the_spec_gives_its_account() {
     let account = |plan: &NamespacePlan| status(plan).details.signers[0].account.clone();
     let before = apply(&mut edge, json!({}));
     edge.observed.identities.remove(&Identity::Agent(agent('a')));
+    edge.keys.remove(&Identity::Agent(agent('a')));
     let mut pinned = signers("abc");
     pinned[0]["account"] = json!(account(&before));
     let plan = apply(&mut edge, json!({"signers": pinned}));

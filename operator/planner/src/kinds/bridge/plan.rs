@@ -136,8 +136,8 @@ pub fn plan(
                 (given, recorded),
                 orders,
             )?;
-            // The other agents go on while this key is unavailable.
-            account = key.clone().ok().or(recorded).or(given);
+            // The recorded account must not stand in for a key that is being replaced, because it may be the stolen one.
+            account = key.clone().ok().or(given);
             keys.insert(agency.clone(), key);
         }
         accounts.extend(account.map(|account| (agency, account)));
@@ -187,7 +187,12 @@ impl PlannedBridge {
 
 fn lack(bridge: &ValidatedBridge, accounts: &BTreeMap<AgencyName, Address>) -> Option<PlanError> {
     if let Err(text) = bridge.settings_with(accounts) {
-        return Some(PlanError::pending(Reason::AwaitingAccount, text));
+        let meanwhile = if bridge.contracts.is_some() {
+            ". Until then, no edit of this Bridge reaches its agents, not even spec.paused"
+        } else {
+            ""
+        };
+        return Some(PlanError::pending(Reason::AwaitingAccount, text + meanwhile));
     }
     bridge.contracts.is_none().then(|| {
         let name = &bridge.name;
@@ -245,7 +250,7 @@ fn own_account(
     let identity = Identity::Agent(agent);
     let stored = ctx.identity(&identity).map(|it| &it.key);
     let evidence = KeyEvidence {
-        found: given.map(|account| format!("spec.signers gives its account {account:#x}")),
+        found: given.map(|account| format!("spec.signers gives its account {account:#x} (to replace a stolen key, remove that account, and ignore the following)")),
         recorded: recorded.filter(|_| matches!(stored, Some(KeyState::Present(key)) if key.account() == recorded)),
     };
     let key = key::account(ctx, &identity, Ok(Cryptography::Standard), &evidence, orders);

@@ -48,7 +48,7 @@ impl ValidatedBridge {
             })?;
             let account = accounts.get(agency).ok_or_else(|| {
                 format!(
-                    "spec.signers: the account of {agency} is not known yet; for an external Agency, copy the account that `althing bridge \
+                    "spec.signers: the account of {agency} is not known yet; a new key must first be backed up, and for an external Agency, copy the account that `althing bridge \
                      status` shows at that agency into the field account here"
                 )
             })?;
