@@ -453,6 +453,7 @@ async fn no_lie_of_one_provider_changes_a_signature_a_payment_or_a_screen() {
 
     // A deployment is done once, and each repetition checks it again and finds nothing left to do.
     std::fs::write(&file, manifests.split("  contracts:").next().unwrap()).unwrap();
+    scene.bridged.command("deploy --key KEY").await.unwrap();
     assert!(scene.shows("deploy --key KEY").await.0);
     println!("{} lies had no effect", scene.lies);
 }
