@@ -59,7 +59,7 @@ impl Chain {
         keep_backups(&sealer);
         let running = start(&sealer);
         is_ready(&running);
-        let mut account = Account::new(&running, 1);
+        let mut account = Account::new(&running, 1).in_fisco_format();
         let members: Vec<_> = (0..members).map(|_| sealer.beside()).collect();
         members.iter().for_each(|member| admit(&mut account, member));
         // The node is idle. A restart would claim the database anew, which would fence the copy.

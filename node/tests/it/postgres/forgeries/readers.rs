@@ -179,16 +179,16 @@ impl<'a> Case<'a> {
         let cipher = Cipher::new(&*suite, &suite.hash_fn()(&material).0).unwrap();
         let mut objects = files(&self.victim.file(BACKUPS));
         objects.sort();
-        let folder = objects[0].ancestors().nth(2).unwrap();
+        let folder = self.victim.file(BACKUPS);
         let mut attempt = B256::ZERO;
         for object in &objects {
-            let name = object.strip_prefix(folder).unwrap().to_str().unwrap();
+            let name = object.strip_prefix(&folder).unwrap().to_str().unwrap();
             let suffix = format!("-{:.16}", alloy_primitives::hex::encode(attempt));
             let name = name.strip_suffix(suffix.as_str()).unwrap_or(name);
             let context = [&attempt[..], name.as_bytes()].concat();
             let packed = cipher.open(&context, &fs::read(object).unwrap()).unwrap();
             let mut plain = lz4_flex::block::decompress_size_prepended(&packed).unwrap();
-            if name.starts_with("index") {
+            if name.contains("/index/") {
                 let index: Value = serde_json::from_slice(&plain).unwrap();
                 attempt = index["attempt"].as_str().unwrap().parse().unwrap();
             } else if let Some((target, _)) = self.chain.target(self.forgery) {
