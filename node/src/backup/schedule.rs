@@ -473,7 +473,7 @@ impl Worker {
     }
 
     /// Writes a full backup, and meanwhile keeps adding new blocks to the previous series. If it cannot catch up with
-    /// them, it fails, unless an administrator has asked for it: then the new blocks wait until it is complete.
+    /// them, they wait until it is complete. Giving up instead would let a lifecycle rule expire the only full backup.
     fn full(&mut self, backup: &Backup, occasion: Occasion) -> anyhow::Result<()> {
         if let Some(failure) = &self.full_failure
             && occasion == Occasion::Schedule
@@ -487,15 +487,18 @@ impl Worker {
             interval: self.interval(),
             deadline: None,
         };
+        let mut has_warned = false;
         let outcome = backup.full(now_ms(), &mut |is_catching_up| {
             if self.ending.is_cancelled() || !catch_up.is_over(is_catching_up, Instant::now()) {
                 return self.extend_if_due(backup);
             }
-            ensure!(
-                occasion == Occasion::RequestForFull || self.saved.is_none(),
-                "the full backup cannot catch up with the new blocks, which are still saved in increments; use a faster target, or \
-                 run `backup now --full`, which makes the new blocks wait if it must (docs/guides/backup.md)"
-            );
+            if self.saved.is_some() && !std::mem::replace(&mut has_warned, true) {
+                warn!(
+                    "the full backup of group {} cannot catch up with the new blocks, so they are not backed up until it is \
+                     complete; use a faster target (docs/guides/backup.md)",
+                    self.location.group
+                );
+            }
             Ok(None)
         });
         if let Err(error) = &outcome {

@@ -944,10 +944,14 @@ mod long {
             );
             // Each part of the second full backup takes an interval, and waits until the test drops what it receives.
             let (uploading, uploads) = mpsc::channel();
+            let (completing, completions) = mpsc::channel();
             std::thread::spawn(move || {
                 let mut objects = BTreeMap::new();
                 for stream in listener.incoming() {
                     answer(&stream.unwrap(), &mut objects, |name| {
+                        if name.ends_with("/index/00000002-00000000") {
+                            let _ = completing.send(());
+                        }
                         let (hold, released) = mpsc::channel::<()>();
                         if name.contains("/parts/00000002/00000000/") && uploading.send(hold).is_ok() {
                             std::thread::sleep(Duration::from_secs(1));
@@ -971,7 +975,12 @@ mod long {
             let mut request = is_requested.then(ask);
             let error = || status(&running)["backups"]["1"]["error"].take();
             let mut parts = 0;
-            while error().is_null() && request.as_mut().is_none_or(|it| it.try_wait().unwrap().is_none()) {
+            let mut is_complete = || match &mut request {
+                Some(request) => request.try_wait().unwrap().is_some(),
+                None => completions.try_recv().is_ok(),
+            };
+            while !is_complete() {
+                assert_eq!(error(), Value::Null);
                 if let Ok(_hold) = uploads.recv_timeout(Duration::from_millis(100)) {
                     parts += 1;
                     assert!(parts < 30, "the full backup does not end");
@@ -980,12 +989,6 @@ mod long {
             }
             drop(uploads);
             assert!(parts > 2, "the full backup has not followed the increments");
-            assert_eq!(
-                error().to_string().contains("cannot catch up"),
-                !is_requested,
-                "{}",
-                error()
-            );
             assert!(request.is_none_or(|mut it| it.wait().unwrap().success()));
             running.until("the last blocks are saved", |it| {
                 status(it)["backups"]["1"]["lastGood"]["height"] == height
