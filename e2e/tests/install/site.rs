@@ -249,7 +249,8 @@ impl Site {
                     ensure!(found["status"] == "True" && is_current, "{name}: {found}");
                     holds += 1;
                 }
-                ensure!(holds == count, "{holds} of {count} say so");
+                // An Agency that has revoked a token has the condition InSync too.
+                ensure!(holds >= count, "{holds} of {count} say so");
                 Ok(())
             })
             .await
