@@ -112,14 +112,9 @@ pub trait Backend: Send + Sync {
     /// Reads the namespace, and queries all of its nodes and bridge agents (relayers) concurrently.
     fn observe(&self) -> Pending<'_, Observation>;
 
-    /// Checks the platform's own resources for `doctor`: files and processes, or pods and Kubernetes objects. `found`
-    /// holds the findings of the platform-independent checks, so that they need not be repeated.
-    fn examine<'a>(
-        &'a self,
-        observation: &'a Observation,
-        status: &'a NamespaceStatus,
-        found: &'a [Finding],
-    ) -> Pending<'a, Vec<Finding>>;
+    /// Checks the platform's own resources for `doctor`: files and processes, or pods and Kubernetes objects. The result
+    /// includes the recorded conditions that are unhealthy.
+    fn examine<'a>(&'a self, observation: &'a Observation, status: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>>;
 
     /// Reads a bounded part from the end of a node's log.
     fn log<'a>(&'a self, node: &'a NodeName) -> Pending<'a, String>;
@@ -162,6 +157,11 @@ pub trait Backend: Send + Sync {
     /// failure is ignored, because it only costs time.
     fn refresh_files<'a>(&'a self, _agency: &'a AgencyName) -> LocalBoxFuture<'a, ()> {
         Box::pin(async {})
+    }
+
+    /// Makes the statuses show what the nodes have received until now. An operator does that by itself within seconds.
+    fn catch_up(&self) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async { Ok(()) })
     }
 
     /// Changes one applied Agency by a JSON merge patch (RFC 7386).

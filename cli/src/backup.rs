@@ -179,7 +179,7 @@ pub(crate) fn note(backup: &BackupStatus) -> (Style, String) {
 }
 
 /// Describes what a disaster at the time `now` would lose of a ledger.
-pub(crate) fn loss(unsaved: Unsaved, now: Timestamp) -> String {
+fn loss(unsaved: Unsaved, now: Timestamp) -> String {
     let age = now.as_second().unsigned_abs().saturating_sub(unsaved.since);
     let age = SignedDuration::from_secs(age.try_into().unwrap_or(i64::MAX));
     let count = |number: u64, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });

@@ -37,7 +37,7 @@
 //!
 //! - `terminal` formats output, and `manual` provides the help, shell completion, man pages and the reference in the book.
 //! - `group_arg` resolves a group that is given by its name or its number, and `node_arg` a node. `lifetime` parses `--expires-in`.
-//! - `metrics` parses a node's metrics, and `yaml_text` edits YAML while preserving its comments.
+//! - `yaml_text` edits YAML while preserving its comments.
 //! - `phrase` computes and parses the fingerprints that agencies compare by telephone.
 //! - `peer_probe` finds out which node answers at a peer address.
 //! - `key_file` reads and writes private keys, and `paths` finds the state directory and manifest files.
@@ -64,7 +64,6 @@ mod lifetime;
 pub mod lock_out;
 pub mod logs;
 pub mod manual;
-pub mod metrics;
 pub mod node_arg;
 mod outcome;
 pub mod paths;

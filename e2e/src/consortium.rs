@@ -144,9 +144,14 @@ impl Consortium {
         Ok(command)
     }
 
+    /// Suspends the supervisor until the next [`Self::up`], so that it does not repair what a case breaks.
+    pub fn suspend_supervisor(&self) -> anyhow::Result<()> {
+        crate::suspend_supervisor(&self.state())
+    }
+
     /// `althing down`.
     pub async fn down(&self) -> anyhow::Result<String> {
-        run(self.althing()?.arg("down"), Duration::from_secs(60)).await
+        run(self.althing()?.args(["down", "--yes"]), Duration::from_secs(60)).await
     }
 
     fn namespace(&self) -> anyhow::Result<PathBuf> {
@@ -285,7 +290,7 @@ fn stop_with(programs: Option<&Path>, state: &Path) {
     let stopped = std::process::Command::new(program)
         .arg("--state")
         .arg(state)
-        .arg("down")
+        .args(["down", "--yes"])
         .output();
     if let Err(error) = stopped {
         eprintln!("althing down: {error}");

@@ -47,7 +47,7 @@ pub use clock::faketime_library;
 pub use consortium::Consortium;
 pub use java::{JavaSdk, SdkFolder};
 pub use manifests::{BackupPlan, Edition, GroupPlan, Manifests, StateKind, StorePlan};
-pub use member::{Member, copy_folder, own_cpu};
+pub use member::{Member, copy_folder, own_cpu, suspend_supervisor};
 pub use pace::{Intervals, Pace};
 pub use pages::{Page, Shell};
 pub use phrases::phrase_options;

@@ -1,6 +1,7 @@
 //! One node of a running consortium.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -57,6 +58,23 @@ struct RecordedPorts {
 #[derive(Debug, Deserialize)]
 struct RecordedId {
     pid: u32,
+}
+
+/// Suspends the supervisor of a state directory between two rounds, so that it does not repair what a case breaks. The next
+/// `althing up` replaces it.
+pub fn suspend_supervisor(state: &Path) -> anyhow::Result<()> {
+    let is_supervised = File::open(state.join("supervisor.lock")).is_ok_and(|it| it.try_lock_shared().is_err());
+    if !is_supervised {
+        return Ok(());
+    }
+    let turn = File::open(state.join("turn"))?;
+    turn.lock_shared()?;
+    let status: serde_json::Value = serde_json::from_slice(&std::fs::read(state.join("supervisor.json"))?)?;
+    let pid = status["process"]["pid"]
+        .as_i64()
+        .and_then(|it| Pid::from_raw(it.try_into().ok()?));
+    kill_process(pid.context("the supervisor's process id")?, Signal::STOP)?;
+    Ok(turn.unlock()?)
 }
 
 /// A node: where it is and which process it is.
@@ -162,7 +180,10 @@ impl Member {
         kill_process(pid, signal).with_context(|| format!("signal {}", self.name))
     }
 
+    /// Ends the node. Its supervisor is suspended first, so that the node stays down until the next `althing up`.
     async fn end(&self, signal: Signal) -> anyhow::Result<()> {
+        // The node's folder is STATE/NAMESPACE/nodes/NAME.
+        self.folder.ancestors().nth(3).map_or(Ok(()), suspend_supervisor)?;
         self.signal(signal)?;
         until(
             &format!("the end of {}", self.name),
@@ -179,7 +200,7 @@ impl Member {
             .args(["-c", "config.ini"])
             .current_dir(&self.folder)
             .stdin(Stdio::null());
-        let log = std::fs::File::create(self.folder.join("log").join("alone.log"))?;
+        let log = File::create(self.folder.join("log").join("alone.log"))?;
         command.stdout(log.try_clone()?).stderr(log).kill_on_drop(true);
         command.spawn().with_context(|| format!("start {}", self.name))
     }

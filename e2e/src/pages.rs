@@ -176,6 +176,12 @@ impl Shell {
         self.folder.path().join("state")
     }
 
+    /// Suspends the supervisors of all machines until their next `althing up`, so that they do not repair what a case breaks.
+    pub fn suspend_supervisors(&self) -> anyhow::Result<()> {
+        let mut states = self.machines.iter().cloned().chain([self.state()]);
+        states.try_for_each(|state| crate::suspend_supervisor(&state))
+    }
+
     /// Makes a program available under this name.
     pub fn install(&self, name: &str, program: &Path) -> anyhow::Result<()> {
         let link = self.programs().join(name);

@@ -129,6 +129,7 @@ impl Node {
             key,
             disk_key,
             metrics: metrics.clone(),
+            reload_failure: Arc::clone(&watcher.failure),
             bundles,
             groups: Arc::clone(&groups),
             default_group: config.rpc.default_group,

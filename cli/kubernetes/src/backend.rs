@@ -385,12 +385,7 @@ impl Backend for ClusterBackend {
         Box::pin(self.read_namespace())
     }
 
-    fn examine<'a>(
-        &'a self,
-        observation: &'a Observation,
-        _: &'a NamespaceStatus,
-        found: &'a [Finding],
-    ) -> Pending<'a, Vec<Finding>> {
+    fn examine<'a>(&'a self, observation: &'a Observation, _: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>> {
         Box::pin(async move {
             let mut answers = observation.answers.clone();
             if self.purpose == Purpose::Web {
@@ -402,7 +397,7 @@ impl Backend for ClusterBackend {
             } else {
                 Some(&self.client)
             };
-            Ok(doctor::examine(client, &self.snapshot(), &answers, found).await)
+            Ok(doctor::examine(client, &self.snapshot(), &answers).await)
         })
     }
 

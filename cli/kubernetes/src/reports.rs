@@ -1,11 +1,10 @@
-//! Fetches each node's status and metrics from its metrics port, which needs no certificate, and combines them with the
+//! Fetches each node's status from its metrics port, which needs no certificate, and combines them with the
 //! namespace's objects into an `Observation`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_cli::metrics::sample;
 use althing_cli::status::{
     Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnNode, Platform, Unreachable,
 };
@@ -36,13 +35,13 @@ pub(crate) fn endpoints(snapshot: &NamespaceSnapshot) -> Placement {
     placement(&snapshot.manifests, &Settings::default(), &LiveValues::default())
 }
 
-/// Fetches the status and metrics of every node that runs in the namespace, over new port-forwards.
+/// Fetches the status of every node that runs in the namespace, over new port-forwards.
 pub(crate) async fn fetch_all(client: &Client, snapshot: &NamespaceSnapshot) -> Answers {
     let tunnels = Tunnels::new(client, snapshot.manifests.namespace.as_str());
     fetch_through(&tunnels, snapshot, TIMEOUT).await
 }
 
-/// Fetches the status and metrics of the namespace's nodes concurrently over `tunnels`, allowing each the time
+/// Fetches the status of the namespace's nodes concurrently over `tunnels`, allowing each the time
 /// `timeout`. A node without a running pod is reported as unreachable.
 pub(crate) async fn fetch_through(tunnels: &Tunnels, snapshot: &NamespaceSnapshot, timeout: Duration) -> Answers {
     let requests = endpoints(snapshot).into_iter().map(|(node, endpoint)| async move {
@@ -66,12 +65,10 @@ pub(crate) async fn within<T, E: From<Unreachable>>(
 }
 
 async fn fetch_one(tunnels: &Tunnels, node: &NodeName, port: u16, timeout: Duration) -> Result<Answer, Unreachable> {
-    let metrics = get(tunnels, node, port, "/metrics", timeout).await?;
     let status = get(tunnels, node, port, "/status", timeout).await?;
     Ok(Answer {
         report: serde_json::from_str(&status)
             .map_err(|error| no_answer(anyhow::Error::new(error).context("read /status"))),
-        samples: metrics.lines().filter_map(sample).collect(),
     })
 }
 

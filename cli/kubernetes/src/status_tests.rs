@@ -91,12 +91,12 @@ fn dependants_are_shown_when_their_parent_is_missing() {
 #[test]
 fn the_days_of_a_growing_disk_follow_the_groups() {
     let (snapshot, mut reports) = healthy();
-    let metrics = [
-        "althing_data_free_bytes 10737418240",
-        "althing_data_growth_bytes_per_second 50000",
-    ];
-    let samples = metrics.into_iter().filter_map(althing_cli::metrics::sample);
-    reports.get_mut(&node_name(2)).unwrap().samples = samples.collect();
+    let disk = althing_types::status::DiskStatus {
+        size_bytes: 20 << 30,
+        free_bytes: 10 << 30,
+        growth_bytes_per_day: 50_000 * 86_400,
+    };
+    reports.get_mut(&node_name(2)).unwrap().report.as_mut().unwrap().disk = Some(disk);
     let text = text(&snapshot, &reports);
     let line = "\n\nnode-2: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)\n";
     assert!(text.contains(line), "{text}");

@@ -47,10 +47,7 @@ pub(crate) fn healthy() -> (NamespaceSnapshot, Answers) {
         groups: [(GroupId::try_from(1).unwrap(), group)].into(),
         ..NodeStatus::default()
     };
-    let answer = Answer {
-        report: Ok(report),
-        samples: vec![],
-    };
+    let answer = Answer { report: Ok(report) };
     (snapshot, nodes.map(|node| (node, answer.clone())).collect())
 }
 

@@ -78,12 +78,7 @@ impl Backend for LocalBackend {
         Box::pin(self.read_namespace())
     }
 
-    fn examine<'a>(
-        &'a self,
-        observation: &'a Observation,
-        status: &'a NamespaceStatus,
-        _: &'a [Finding],
-    ) -> Pending<'a, Vec<Finding>> {
+    fn examine<'a>(&'a self, observation: &'a Observation, status: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>> {
         Box::pin(async move { doctor::examine(&self.local, observation, status) })
     }
 
@@ -115,6 +110,7 @@ impl Backend for LocalBackend {
 
     fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)> {
         Box::pin(async move {
+            self.local.require_original()?;
             let program = binary::find(self.node_binary.as_deref())?;
             let ended = std::process::Command::new(&program)
                 .args(arguments)
@@ -179,6 +175,15 @@ impl Backend for LocalBackend {
             let keys = self.local.stored_keys(&self.namespace)?;
             let place = |identity| self.local.layout().key(&self.namespace, identity).display().to_string();
             Ok(keys.iter().map(|identity| (place(identity), identity.into())).collect())
+        })
+    }
+
+    fn catch_up(&self) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            match &self.apply {
+                Some((settings, _)) => up::catch_up(settings).await,
+                None => Ok(()),
+            }
         })
     }
 

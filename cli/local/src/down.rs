@@ -1,10 +1,11 @@
-//! `althing down`: stops every node of the state directory.
+//! `althing down`: stops every node of the state directory, and keeps them stopped until the next `up`.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, IsTerminal, Write, stderr, stdin};
 use std::num::NonZeroUsize;
 use std::path::Path;
 
+use althing_cli::status::{GroupState, NamespaceStatus, StatusClient};
 use althing_cli::terminal::output::{self, Format};
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
@@ -14,7 +15,7 @@ use clap::Args;
 use serde::Serialize;
 
 use crate::args::GlobalArgs;
-use crate::state;
+use crate::{namespace, state};
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -41,7 +42,7 @@ struct Report {
 
 /// Stops every node and bridge agent of the state directory. With `--delete`, also removes that directory with all keys
 /// and data. Returns true on success.
-pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let directory = state::directory(global)?;
     if !LocalView::new(&directory).layout().format().is_file() {
         output::line_to_stderr(&format!(
@@ -50,14 +51,17 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
         ));
         return Ok(true);
     }
-    if options.delete && !options.yes && !confirm(&directory)? {
+    if !options.yes && !(confirm_stall(&directory).await? && (!options.delete || confirm(&directory)?)) {
         bail!("nothing was done");
     }
     let mut progress = Progress::new();
     progress.waiting("stopping nodes");
     // No node is started here, so the path of the executable does not matter.
-    let mut edge = LocalEdge::open(LocalSettings::new(&directory, althing_local_edge::NODE_BINARY))?;
+    let mut edge = LocalEdge::open_even_a_copy(LocalSettings::new(&directory, althing_local_edge::NODE_BINARY))?;
+    let marked = edge.set_down(true);
     let stopped = edge.stop_all()?;
+    // On a full disk, the marker may fit only once the processes' records are gone.
+    marked.or_else(|_| edge.set_down(true))?;
     let mut stores = vec![];
     if options.delete {
         stores = nodes_with_stores(&LocalView::new(&directory));
@@ -139,38 +143,45 @@ fn bridge_warnings(view: &LocalView) -> String {
 
 fn confirm(directory: &Path) -> anyhow::Result<bool> {
     write!(stderr(), "{}", bridge_warnings(&LocalView::new(directory)))?;
-    if !stdin().is_terminal() {
-        bail!("--delete removes keys and data permanently, and there is no terminal to confirm it; add --yes");
+    ask(
+        &format!(
+            "Remove {} with all keys and data? This cannot be undone.",
+            directory.display()
+        ),
+        "--delete removes keys and data permanently",
+    )
+}
+
+/// Asks for confirmation if a group that has other agencies' sealers cannot make blocks without this machine.
+async fn confirm_stall(directory: &Path) -> anyhow::Result<bool> {
+    // A damaged state directory must not keep its nodes from being stopped.
+    let clients = namespace::clients(&LocalView::new(directory)).unwrap_or_default();
+    let statuses = StatusClient::fetch_all(&clients).await.unwrap_or_default();
+    let groups = statuses.iter().flat_map(|status| {
+        let needing = status.groups.iter().filter(|it| would_stall_partners(status, it));
+        needing.map(GroupState::label)
+    });
+    let groups = groups.collect::<Vec<_>>().join(", ");
+    if groups.is_empty() {
+        return Ok(true);
     }
-    write!(
-        stderr(),
-        "Remove {} with all keys and data? This cannot be undone. [y/N] ",
-        directory.display()
-    )?;
+    let effect = format!("without the sealers on this machine, the other agencies cannot make blocks in {groups}");
+    ask(&format!("Warning: {effect}.\nStop the nodes all the same?"), &effect)
+}
+
+fn would_stall_partners(status: &NamespaceStatus, group: &GroupState) -> bool {
+    let is_elsewhere = |id: &&_| status.node_by_id(id).is_none_or(|node| !node.is_own);
+    let remaining = group.live.iter().filter(is_elsewhere).count();
+    group.live.len() >= group.quorum && (1..group.quorum).contains(&remaining)
+}
+
+/// Asks a yes-or-no `question` on the terminal. Without one, fails with a message that begins with `risk`.
+fn ask(question: &str, risk: &str) -> anyhow::Result<bool> {
+    if !stdin().is_terminal() {
+        bail!("{risk}, and there is no terminal to confirm it; add --yes");
+    }
+    write!(stderr(), "{question} [y/N] ")?;
     let mut answer = String::new();
     stdin().lock().read_line(&mut answer)?;
     Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
-}
-
-#[cfg(test)]
-mod tests {
-    use althing_planner::name::{AgencyName, BridgeName, Namespace};
-
-    use super::*;
-
-    #[test]
-    fn question_names_each_deployed_bridge_once() {
-        let directory = tempfile::tempdir().unwrap();
-        let view = LocalView::new(directory.path());
-        let namespace = Namespace::new("default").unwrap();
-        assert_eq!(bridge_warnings(&view), "");
-        for agency in ["a", "b"] {
-            let agent = AgentName::new(BridgeName::new("rlc").unwrap(), AgencyName::new(agency).unwrap());
-            std::fs::create_dir_all(view.layout().agent(&namespace, &agent)).unwrap();
-        }
-        assert_eq!(
-            bridge_warnings(&view).matches("Bridge default/rlc is deployed").count(),
-            1
-        );
-    }
 }

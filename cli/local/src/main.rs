@@ -1,8 +1,8 @@
 //! The program `althing`, which runs consortium ledgers as processes on this machine.
 //!
 //! Keys, configuration and data are kept in a *state directory*, which holds one consortium. This crate implements the backend of `althing-cli`
-//! over that directory, and adds the commands that exist only outside Kubernetes, such as `up` and `down`. No operator
-//! runs in the background, so manifests are reconciled only while a command runs.
+//! over that directory, and adds the commands that exist only outside Kubernetes, such as `up` and `down`. `up` leaves a
+//! supervisor in the background, which does what the operator does on a cluster.
 //!
 //! # Modules
 //!
@@ -11,9 +11,11 @@
 //! - `backend` implements the `Backend` trait, using `namespace` to read a namespace and `rpc` to query its nodes.
 //! - `up` applies manifests. It uses `chain` to read governance state and submit votes, and `first_block` to check that
 //!   a new group produces blocks.
+//! - `supervisor` repeats the rounds of `up` in the background.
 //! - `doctor` adds the checks of files and processes.
-//! - `down`, `bundle`, `logs` and `sdk` implement the commands of those names.
+//! - `down`, `adopt`, `bundle`, `logs` and `sdk` implement the commands of those names.
 
+mod adopt;
 mod args;
 mod backend;
 mod binary;
@@ -30,6 +32,7 @@ mod program;
 mod rpc;
 mod sdk;
 mod state;
+mod supervisor;
 #[cfg(test)]
 #[path = "../../src/testing/mod.rs"]
 #[allow(dead_code, reason = "this crate uses only some of the shared fixtures")]
@@ -66,13 +69,20 @@ struct Cli {
 enum Command {
     /// Start or update the consortium that the manifests describe
     Up(up::Options),
-    /// Stop every node, keeping keys and data
+    /// Stop every node and the supervisor, keeping keys and data
+    ///
+    /// They stay stopped, also after a reboot, until up starts them.
     Down(down::Options),
+    /// Declare that this copy of a state directory replaces its original
+    Adopt(adopt::Options),
+    /// Supervise the state directory; up starts this in the background
+    #[command(hide = true)]
+    Supervise,
     /// Restart or start one node, if its groups keep their quorums
     Restart(up::lifecycle::Options),
     /// Stop one node, if its groups keep their quorums
     ///
-    /// The node stays stopped until restart or up starts it.
+    /// The node stays stopped, also after a reboot, until restart or up starts it.
     Stop(up::lifecycle::Options),
     #[command(flatten)]
     Shared(althing_cli::command::Command<GlobalArgs>),
@@ -106,8 +116,14 @@ async fn run(global: &GlobalArgs, command: Command) -> anyhow::Result<ExitStatus
             let client = StatusClient::new(global.open(Selection::Namespace).await?);
             return althing_web::serve(client, &args, global.selectors()).await;
         }
-        Command::Up(options) => up::run(global, &options).await,
-        Command::Down(options) => down::run(global, &options),
+        Command::Up(options) => Box::pin(up::run(global, &options)).await,
+        Command::Down(options) => down::run(global, &options).await,
+        Command::Adopt(options) => adopt::run(global, &options),
+        Command::Supervise => {
+            let state = state::directory(global)?;
+            let registration = althing_local_edge::Registration::take(&state, supervisor::VERSION, false)?;
+            Box::pin(supervisor::run(&state, registration)).await
+        }
         Command::Logs(options) => logs::run(global, &options).await,
         Command::Sdk(options) => sdk::run(global, &options),
         Command::Bundle(command) => bundle::run(global, &command),

@@ -247,7 +247,7 @@ impl LocalBackend {
         }
         let client = NodeClient::sharing(&self.http, node);
         let status = client.call("/", "althing_status", json!([]));
-        let (report, samples, readiness) = tokio::join!(status, client.metrics(), client.readiness(&own.groups));
+        let (report, readiness) = tokio::join!(status, client.readiness(&own.groups));
         (own.state, own.not_ready) = match readiness {
             Ok((true, _)) => (NodeHealth::Ready, None),
             Ok((false, text)) => (NodeHealth::Running, Some(text.trim().to_owned())),
@@ -255,7 +255,6 @@ impl LocalBackend {
         };
         let answer = Answer {
             report: report.map_err(|error| Unreachable::NoAnswer(describe_error(&error))),
-            samples: samples.unwrap_or_default(),
         };
         (own, answer)
     }

@@ -79,6 +79,12 @@ impl Program for GlobalArgs {
 
     async fn print_warnings(&self, statuses: &[NamespaceStatus], format: Format) -> anyhow::Result<bool> {
         let directory = state::directory(self)?;
+        for finding in crate::doctor::supervisor::examine(&LocalView::new(&directory))? {
+            output::warning(format!(
+                "{}: {}; althing doctor says what to do",
+                finding.location, finding.what
+            ));
+        }
         if format == Format::Table && LocalView::new(&directory).nodes()?.is_empty() {
             let advice = if render::own_nodes(statuses).any(|node| node.state == NodeHealth::Suspended) {
                 "to resume, remove any spec.suspend from the manifests and run"

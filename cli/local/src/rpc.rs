@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use althing_cli::metrics::{Sample, sample};
 use althing_client::http::{Client, Limits, Request, json_request};
 use althing_client::jsonrpc;
 use althing_local_edge::LocalNode;
@@ -112,13 +111,6 @@ impl NodeClient {
         let ids: Vec<_> = groups.iter().map(ToString::to_string).collect();
         let url = format!("{}/readyz?among={}", self.metrics, ids.join(","));
         get(&self.http, &url).await.with_context(|| format!("ask {url}"))
-    }
-
-    /// Fetches and parses the node's Prometheus metrics.
-    pub(crate) async fn metrics(&self) -> anyhow::Result<Vec<Sample>> {
-        let url = format!("{}/metrics", self.metrics);
-        let (_, text) = get(&self.http, &url).await.with_context(|| format!("ask {url}"))?;
-        Ok(text.lines().filter_map(sample).collect())
     }
 }
 

@@ -1,5 +1,6 @@
 //! The check that no governance account has code, such as a delegation (EIP-7702) that an intruder has had signed.
 
+use althing_planner::health::status::Reason;
 use std::collections::BTreeSet;
 
 use althing_client::jsonrpc;
@@ -9,7 +10,6 @@ use serde_json::json;
 
 use super::finding::Finding;
 use super::location::Subject;
-use super::symptom::Symptom;
 use crate::backend::{Access, Backend};
 use crate::status::{GroupState, NamespaceStatus};
 
@@ -73,8 +73,14 @@ fn finding(status: &NamespaceStatus, group: &GroupState, account: Address, code:
             "use another governance account in this group, or declare a new Group whose initial state lacks this code",
         ),
     };
-    let symptom = Symptom::GovernanceAccountHasCode { owner };
-    Some(Finding::warning(Subject::Group(group.id), symptom, why, advice))
+    Some(
+        Finding::new(
+            Subject::Group(group.id),
+            Reason::GovernanceAccountHasCode,
+            format!("the account of {owner}: {why}"),
+        )
+        .advising(advice),
+    )
 }
 
 #[cfg(test)]
@@ -106,7 +112,7 @@ mod tests {
         };
         let found = examine(&backend, &NamespaceStatus::of(&seen)).await;
         assert_eq!(found.len(), 1, "{found:?}");
-        assert_eq!(found[0].what, "the governance account of bank-a has code");
+        assert!(found[0].why.starts_with("the account of bank-a: "));
         assert!(
             found[0]
                 .why

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use althing_bridge_types::Cause;
-use althing_planner::health::status::ObjectRef;
+use althing_planner::health::severity::Severity;
+use althing_planner::health::status::{ObjectRef, Reason};
 
 use super::finding::{Finding, UP};
 use super::location::Subject;
-use super::symptom::Symptom;
 use crate::status::{AgentHealth, BridgeState, BridgeVerdict, NamespaceStatus, Platform, SignerState, Unreachable};
 
 /// Returns the findings about every bridge of the namespace.
@@ -20,7 +20,7 @@ pub(crate) fn examine(status: &NamespaceStatus) -> Vec<Finding> {
             continue;
         }
         let down = bridge.signers.iter().filter(|it| it.state == AgentHealth::Down);
-        findings.extend(down.map(|signer| stopped(status.platform, bridge, signer)));
+        findings.extend(down.map(|signer| stopped(bridge, signer)));
         findings.extend(suspension(status.platform, bridge));
     }
     findings
@@ -38,11 +38,14 @@ fn reported(bridge: &BridgeState) -> Vec<Finding> {
     }
     let found = agencies.into_iter().map(|((cause, why, remedy), agencies)| {
         let location = Subject::agents(&bridge.name, &agencies);
-        let symptom = Symptom::Agent { cause };
-        if cause.is_warning() || cause == Cause::CatchingUp {
-            Finding::warning(location, symptom, why, remedy)
-        } else {
-            Finding::problem(location, symptom, why, remedy)
+        let is_warning = cause.is_warning() || cause == Cause::CatchingUp;
+        Finding {
+            severity: if is_warning {
+                Severity::Warning
+            } else {
+                Severity::Problem
+            },
+            ..Finding::new(location, cause.into(), why).advising(remedy)
         }
     });
     found.collect()
@@ -56,28 +59,23 @@ fn undeployed(platform: Platform, bridge: &BridgeState) -> Finding {
         bridge.name
     );
     let why = "the manifest has no spec.contracts, so no agent runs";
-    Finding::warning(
+    Finding::new(
         Subject::Object(ObjectRef::Bridge(bridge.name.clone())),
-        Symptom::BridgeNotDeployed,
+        Reason::NotDeployed,
         why,
-        advice,
     )
+    .advising(advice)
 }
 
-fn stopped(platform: Platform, bridge: &BridgeState, signer: &SignerState) -> Finding {
+fn stopped(bridge: &BridgeState, signer: &SignerState) -> Finding {
     // An agent without a process record was never started. The last `up` recorded the reason in the Bridge's status.
     let why = (signer.unreachable.as_ref().map(Unreachable::message)).or(bridge.obstacle.as_deref());
     let mut why = why.unwrap_or("it was not started").to_owned();
     why.extend(signer.log.as_ref().map(|it| format!("; its log is {}", it.display())));
-    let advice = match platform {
-        Platform::Machine => "althing up starts it; the agent then catches up with both chains",
-        Platform::Cluster => "check its pod; once the agent runs, it catches up with both chains",
-    };
-    Finding::problem(
+    Finding::new(
         Subject::agents(&bridge.name, &[signer.agency.as_str()]),
-        Symptom::AgentDown,
+        Reason::AgentDown,
         why,
-        advice,
     )
     .fixed_by(UP)
 }
@@ -93,12 +91,7 @@ fn suspension(platform: Platform, bridge: &BridgeState) -> Option<Finding> {
     (left < needed && (1..bridge.own_signers().count()).contains(&suspended.len())).then(|| {
         let why = format!("it is suspended, which leaves {left} of the {needed} signers that a transfer needs");
         let advice = format!("remove spec.suspend from the Agency, then {apply}");
-        Finding::problem(
-            Subject::agents(&bridge.name, &suspended),
-            Symptom::AgentDown,
-            why,
-            advice,
-        )
+        Finding::new(Subject::agents(&bridge.name, &suspended), Reason::AgentDown, why).advising(advice)
     })
 }
 

@@ -6,9 +6,10 @@
 
 use althing_planner::health::severity::Severity;
 use althing_planner::health::status::ObjectRef;
+use althing_planner::health::status::Reason;
 use althing_types::GroupId;
 
-use super::{Finding, Subject, Symptom};
+use super::{Finding, Subject};
 use crate::status::{ChainRole, MemberState, NamespaceStatus, NodeHealth};
 
 /// A finding that no other one explains, with the findings that follow from it.
@@ -57,20 +58,20 @@ pub fn by_cause<'a>(status: &NamespaceStatus, findings: &[&'a Finding]) -> Vec<R
 
 /// Returns the stage of a finding, or `None` if it neither stops anything nor follows from another finding.
 fn stage(status: &NamespaceStatus, finding: &Finding) -> Option<Stage> {
-    use Symptom::*;
+    use Reason::*;
     let node = finding.location.subject.node_name().and_then(|name| status.node(name));
-    let stage = match finding.symptom {
+    let stage = match finding.reason {
         // The condition says why the pod cannot start.
-        Condition { .. } if node.is_some_and(|it| it.state == NodeHealth::Stopped) => Stage::Resource,
-        PortTaken { .. } | ClockSkew | GenesisDiffers { .. } | RecoveryRefused => Stage::Resource,
-        ReadOnly | DiskFull | FolderForbidden | FolderUnwritable | KeyUnavailable => Stage::Resource,
+        _ if finding.is_recorded && node.is_some_and(|it| it.state == NodeHealth::Stopped) => Stage::Resource,
+        _ if finding.is_recorded => Stage::NotReady,
+        PortTaken | ClockSkew | GenesisFileDiffers | RecoveryRefused | RestoreFailed => Stage::Resource,
+        DiskFull | FolderUnwritable | DataKeyUnavailable => Stage::Resource,
         StoreUnavailable | StoreRefused | Fenced => Stage::Resource,
-        FileUnreadable | NoCertificate | ForeignChain | KeyUnreadable | KeyMismatch | ForeignKey => Stage::Resource,
-        CertificateExpired { .. } | CertificateNotYetValid { .. } => Stage::Resource,
-        NotRunning | Silent { .. } | Halted | GroupStopped | MemberLacksGroup => Stage::NodeStopped,
+        FileUnreadable | CertificateInvalid | CertificateExpired | KeyUnreadable | KeyMismatch => Stage::Resource,
+        NotRunning | ContainerCrashes | Unresponsive | Halted | GroupStopped | MemberLacksGroup => Stage::NodeStopped,
         NoPeers => Stage::NodeAlone,
-        NoQuorum { .. } | ConsensusStalled | SnapshotNotLoaded => Stage::GroupStopped,
-        NotReady | Condition { .. } => Stage::NotReady,
+        NoQuorum | SealersDown | ConsensusStalled | SnapshotNotLoaded => Stage::GroupStopped,
+        NotInSync => Stage::NotReady,
         _ => return None,
     };
     Some(stage)
@@ -80,7 +81,8 @@ fn explains(status: &NamespaceStatus, cause: &Finding, effect: &Finding) -> bool
     let (Some(earlier), Some(later)) = (stage(status, cause), stage(status, effect)) else {
         return false;
     };
-    if earlier >= later || cause.severity != Severity::Problem {
+    // A group that has lost sealers but not its quorum stops no node.
+    if earlier >= later || cause.severity != Severity::Problem || cause.reason == Reason::SealersDown {
         return false;
     }
     let [cause_node, effect_node] = [cause, effect].map(|it| it.location.subject.node_name());
@@ -101,7 +103,7 @@ fn explains(status: &NamespaceStatus, cause: &Finding, effect: &Finding) -> bool
         (Some(node), None) => {
             let is_missing =
                 |it: &MemberState| it.role == ChainRole::Sealer && (!it.can_vote() || earlier == Stage::NodeAlone);
-            let needs_sealers = !matches!(effect.symptom, Symptom::ConsensusStalled | Symptom::SnapshotNotLoaded);
+            let needs_sealers = !matches!(effect.reason, Reason::ConsensusStalled | Reason::SnapshotNotLoaded);
             needs_sealers && member(node, effect_group).is_some_and(is_missing)
         }
         (None, Some(node)) => member(node, cause_group).is_some(),
@@ -131,16 +133,16 @@ mod tests {
             node("a", Some(7), &["a", "b"]),
             node("b", None, &[]),
         ]));
-        let problem = |subject, symptom| Finding::problem(subject, symptom, "", "");
+        let problem = |subject, reason| Finding::new(subject, reason, "");
         let group = Subject::Group(status.groups[0].id);
         let findings = [
-            problem(Subject::member("a", 1), Symptom::BackupFailed),
-            problem(group, Symptom::NoQuorum { live: 1, needed: 2 }),
-            problem(Subject::node("a"), Symptom::NotReady),
-            problem(Subject::node("a"), Symptom::NoPeers),
-            problem(Subject::node("b"), Symptom::NotRunning),
-            problem(Subject::node("b"), Symptom::DiskFull),
-            problem(Subject::Group(status.groups[0].id), Symptom::ConsensusStalled),
+            problem(Subject::member("a", 1), Reason::BackupFailed),
+            problem(group, Reason::NoQuorum),
+            problem(Subject::node("a"), Reason::NotInSync),
+            problem(Subject::node("a"), Reason::NoPeers),
+            problem(Subject::node("b"), Reason::NotRunning),
+            problem(Subject::node("b"), Reason::DiskFull),
+            problem(Subject::Group(status.groups[0].id), Reason::ConsensusStalled),
         ];
         let tree = by_cause(&status, &findings.each_ref());
         let positions = |it: &RootCause<'_>| {

@@ -1,12 +1,12 @@
-//! The result of a check: symptom, location, cause and remedy.
+//! The result of a check: problem, location, cause and remedy.
 
 use std::fmt;
 
 use althing_planner::health::severity::Severity;
+use althing_planner::health::status::{Condition, ObjectRef, Reason};
 use serde::Serialize;
 
 use super::location::{Location, Subject};
-use super::symptom::Symptom;
 use crate::terminal::paint::{Painter, Style};
 use crate::terminal::wrap::{field, wrap};
 
@@ -18,48 +18,57 @@ pub const UP: &str = "althing up";
 pub struct Finding {
     /// Whether the finding is a problem, which makes `doctor` fail, or only a warning.
     pub severity: Severity,
-    #[serde(flatten)]
-    pub symptom: Symptom,
-    /// The finding's headline: the symptom as English text.
-    pub what: String,
+    /// The kind of problem. A condition that reports the same problem has the same reason.
+    pub reason: Reason,
+    /// The English headline of the reason.
+    pub what: &'static str,
     /// The node, group, file or port that the finding concerns.
     #[serde(rename = "where")]
     pub location: Location,
-    /// An explanation of what causes the symptom.
+    /// The facts behind the headline.
     pub why: String,
-    /// The suggested remedy.
+    /// The suggested remedy. If a check leaves it empty, it gets the catalogue's remedy for the platform.
     pub advice: String,
     /// The commands that the advice names, ready to be run in this order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub commands: Vec<String>,
+    /// Whether the finding comes from an object's recorded status, instead of from a fresh check.
+    #[serde(skip)]
+    pub is_recorded: bool,
 }
 
 impl Finding {
-    /// Creates a finding with the severity of a problem, which makes `doctor` exit with a failure.
-    pub fn problem(subject: Subject, symptom: Symptom, why: impl Into<String>, advice: impl Into<String>) -> Self {
-        let what = symptom.to_string();
-        let why = why.into();
-        let advice = advice.into();
+    /// Creates a finding with the headline, the severity and the remedy that the catalogue has for `reason`.
+    pub fn new(subject: Subject, reason: Reason, why: impl Into<String>) -> Self {
         Self {
-            severity: Severity::Problem,
-            symptom,
-            what,
+            severity: reason.entry().severity.unwrap_or(Severity::Warning),
+            reason,
+            what: reason.headline(),
             location: Location {
                 namespace: None,
                 subject,
             },
-            why,
-            advice,
+            why: why.into(),
+            advice: String::new(),
             commands: vec![],
+            is_recorded: false,
         }
     }
 
-    /// Creates a finding with the severity of a warning, which is printed but does not affect the exit code.
-    pub fn warning(subject: Subject, symptom: Symptom, why: impl Into<String>, advice: impl Into<String>) -> Self {
+    /// Creates the finding for an unhealthy condition of `object`.
+    pub fn recorded(object: ObjectRef, condition: &Condition, severity: Severity) -> Self {
         Self {
-            severity: Severity::Warning,
-            ..Self::problem(subject, symptom, why, advice)
+            severity,
+            is_recorded: true,
+            ..Self::new(Subject::Object(object), condition.reason, &condition.message)
         }
+    }
+
+    /// Replaces the catalogue's remedy with a more specific one.
+    #[must_use]
+    pub fn advising(self, advice: impl Into<String>) -> Self {
+        let advice = advice.into();
+        Self { advice, ..self }
     }
 
     /// Appends a shell command to those that the user can run to follow the finding's advice.

@@ -1,44 +1,24 @@
-//! Checks of whole groups: quorum, progress and membership.
+//! Checks the membership of groups against the manifests, and gives advice on a group that makes no blocks.
 
 use althing_planner::governance::Stage;
 use althing_planner::health::status::ObjectStatus;
+use althing_planner::health::status::Reason;
 use althing_types::store::StoreState;
 
 use super::finding::{Finding, UP};
 use super::location::Subject;
-use super::symptom::Symptom;
 use super::undeclared;
-use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeHealth, Platform, Verdict};
+use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeHealth, Platform};
 
-/// Checks the quorum, progress and membership of every group that has not forked.
+/// Checks the membership of every group that has not forked.
 pub(super) fn examine(status: &NamespaceStatus, admissions: &[Admission]) -> Vec<Finding> {
     let of_group = |group| {
-        let stopped = without_quorum(status, group).or_else(|| standstill(status, group));
-        let found = stopped
-            .into_iter()
-            .chain(loading(status, group))
-            .chain(undeclared::examine(status, group));
+        let found = undeclared::examine(status, group).into_iter();
         found.chain(outside(status, group, admissions))
     };
     // During a fork the other branch's nodes look like faulty ones, and the advice for those would do harm.
     let unforked = status.groups.iter().filter(|group| !group.forked);
     unforked.flat_map(of_group).collect()
-}
-
-/// Reports a group that has not loaded the snapshot that the genesis names.
-fn loading(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
-    let progress = status.loading(group.id)?;
-    let advice = format!(
-        "one agency runs {} state load FILE --group {}, or copies the file to snapshots/HASH in its backup target (docs/guides/import-state.md)",
-        status.platform.program(),
-        group.id
-    );
-    Some(Finding::problem(
-        Subject::Group(group.id),
-        Symptom::SnapshotNotLoaded,
-        progress.to_owned(),
-        advice,
-    ))
 }
 
 /// Warns about each node that the manifests assign to `group`, but that is not a member on the chain because it is
@@ -49,81 +29,32 @@ fn outside<'a>(
     admissions: &'a [Admission],
 ) -> impl Iterator<Item = Finding> + 'a {
     let program = status.platform.program();
-    let apply = status.platform.apply_command();
     let declared = status.members(group.id).filter(|(_, it)| it.declared);
     declared.filter_map(move |(node, member)| {
         let is_own = |it: &Admission| it.group == group.label() && it.node == node.name.as_str();
-        let vote_in = format!("have the committee vote it in: {program} approvals lists the open votes");
-        let (what, advice, command) = match member.role {
-            ChainRole::Joining => (Symptom::Joining, vote_in, format!("{program} approvals")),
-            ChainRole::Removed if admissions.iter().any(is_own) => (Symptom::Rejoining, vote_in, format!("{program} approvals")),
-            ChainRole::Removed => (
-                Symptom::Removed,
-                format!("if that was agreed, give it the role Free in spec.agreed.members and run {apply}; else ask the other agencies"),
-                UP.to_owned(),
-            ),
+        let (reason, command) = match member.role {
+            ChainRole::Removed if !admissions.iter().any(is_own) => (Reason::VotedOut, UP.to_owned()),
+            ChainRole::Joining | ChainRole::Removed => (Reason::Joining, format!("{program} approvals")),
             _ => return None,
         };
         let why = "it is neither sealer nor observer, so it gets no new blocks and serves no clients of the group";
-        Some(Finding::warning(Subject::member(&node.name, group.id), what, why, advice).fixed_by(command))
+        Some(Finding::new(Subject::member(&node.name, group.id), reason, why).fixed_by(command))
     })
 }
 
-/// Reports a group in which fewer than a quorum of sealers can vote.
-///
-/// Returns `None` if no node reports on the group at all, because each of those nodes then has its own finding.
-fn without_quorum(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
-    let needed = group.quorum;
-    // Partners count as possible voters while no local sealer votes, as in a new group that waits for one of them.
-    let cannot_start = group.height == Some(0) && group.live.len() < needed && !group.silent.is_empty();
-    let live = if cannot_start && !group.lacks_quorum() {
-        group.live.len()
+/// Gives the finding about a group that makes no blocks a step for each local sealer that cannot vote.
+pub(super) fn advise(status: &NamespaceStatus, group: &GroupState, finding: Finding) -> Finding {
+    let steps = quorum_advice(status, group);
+    if finding.reason == Reason::ConsensusStalled {
+        let program = status.platform.program();
+        return finding.advising(format!("ask the other agencies to run {program} doctor\n{steps}"));
+    }
+    let mut hosts = status.hosts(group.id);
+    if hosts.any(|(node, member)| member.role == ChainRole::Sealer && !node.state.is_running()) {
+        finding.advising(steps).fixed_by(UP)
     } else {
-        group.possible_voters
-    };
-    (cannot_start || (group.height.is_some() && group.lacks_quorum())).then(|| {
-        let finding = Finding::problem(
-            Subject::Group(group.id),
-            Symptom::NoQuorum { live, needed },
-            format!(
-                "{live} of {} sealers live, {needed} are needed{}",
-                group.sealers.len(),
-                silent_suffix(status, group)
-            ),
-            quorum_advice(status, group),
-        );
-        let mut hosts = status.hosts(group.id);
-        if hosts.any(|(node, member)| member.role == ChainRole::Sealer && !node.state.is_running()) {
-            finding.fixed_by(UP)
-        } else {
-            finding
-        }
-    })
-}
-
-/// Reports a group that is stalled for a reason that cannot be seen from this namespace, for example because other
-/// agencies' sealers cannot reach each other.
-fn standstill(status: &NamespaceStatus, group: &GroupState) -> Option<Finding> {
-    let program = status.platform.program();
-    group.stalled.then(|| {
-        Finding::problem(
-            Subject::Group(group.id),
-            Symptom::ConsensusStalled,
-            format!(
-                "{} of {} sealers are live, as the best-connected node sees them; the others may not reach each other, and slow links delay every round{}",
-                group.live.len(), group.sealers.len(), silent_suffix(status, group)
-            ),
-            format!("ask the other agencies to run {program} doctor\n{}", quorum_advice(status, group)),
-        )
-    })
-}
-
-/// Names the sealers that the group is waiting for, as text to append to a finding's explanation.
-fn silent_suffix(status: &NamespaceStatus, group: &GroupState) -> String {
-    status
-        .silent_note(group)
-        .map(|note| format!("; {note}"))
-        .unwrap_or_default()
+        finding.advising(steps)
+    }
 }
 
 /// Returns advice on restoring a group's quorum: a line for each local sealer that cannot vote, and, as a last resort,
@@ -205,55 +136,6 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     steps
 }
 
-/// Reports other agencies' sealers that are down in groups that still produce blocks. Local sealers are left out,
-/// because each has its own finding.
-pub(super) fn partners_down(status: &NamespaceStatus) -> impl Iterator<Item = Finding> {
-    let running = status
-        .groups
-        .iter()
-        .filter(|it| it.height.is_some() && matches!(it.verdict, Verdict::Healthy | Verdict::AtRisk));
-    running.filter_map(|group| {
-        let down = group.sealers.iter().filter(|id| !group.live.contains(id));
-        let down = down.filter(|id| status.node_by_id(id).is_none_or(|node| !node.is_own));
-        let nodes: Vec<_> = down.map(|id| status.node_with_agency(id)).collect();
-        let location = Subject::Group(group.id);
-        let why = liveness(group);
-        let advice = "call their agencies, and check the addresses and firewalls between you";
-        match group.verdict {
-            _ if nodes.is_empty() => None,
-            Verdict::AtRisk => Some(Finding::problem(location, Symptom::SealersDown { nodes }, why, advice)),
-            _ => Some(Finding::warning(location, Symptom::SealersDown { nodes }, why, advice)),
-        }
-    })
-}
-
-/// Warns about groups that have too few sealers to tolerate any failure. The web console omits this warning, because it
-/// already shows such a group as at risk.
-pub(super) fn without_spare(status: &NamespaceStatus) -> impl Iterator<Item = Finding> {
-    let small = status
-        .groups
-        .iter()
-        .filter(|it| it.height.is_some() && it.verdict == Verdict::AtRisk && it.faults_tolerated == 0);
-    small.map(|group| {
-        let advice = "add sealers if the group must continue while a sealer is down";
-        Finding::warning(
-            Subject::Group(group.id),
-            Symptom::NoSpareSealer,
-            liveness(group),
-            advice,
-        )
-    })
-}
-
-fn liveness(group: &GroupState) -> String {
-    format!(
-        "{} of {} sealers live, {} are needed",
-        group.live.len(),
-        group.sealers.len(),
-        group.quorum
-    )
-}
-
 /// A pending change that would admit a node to a group. It is either declared in a manifest or being voted on.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Admission {
@@ -284,10 +166,8 @@ fn admitted(group: &ObjectStatus) -> impl Iterator<Item = &str> {
 
 #[cfg(test)]
 mod tests {
-    use althing_planner::health::severity::Severity;
-
     use super::*;
-    use crate::testing::status::{id, node, status_of};
+    use crate::testing::status::{node, status_of};
 
     #[test]
     fn sealer_below_its_checkpoint_is_not_said_to_have_lost_votes() {
@@ -310,21 +190,6 @@ mod tests {
     }
 
     #[test]
-    fn fork_replaces_the_findings_about_missing_sealers() {
-        let findings = |forked| {
-            let first = node("a", Some(7), &["a", "b"]).with(|it| it.forked_at = forked);
-            let nodes = vec![first, node("new", Some(0), &["a", "b"])];
-            let found = examine(&status_of(nodes), &[]).into_iter();
-            found.map(|finding| finding.what).collect::<Vec<_>>()
-        };
-        assert_eq!(
-            findings(None),
-            ["makes no blocks: too few sealers live", "the node is joining the group"]
-        );
-        assert!(findings(Some(7)).is_empty());
-    }
-
-    #[test]
     fn new_group_names_unreached_sealers_and_no_recovery() {
         let advice = |height| {
             let mut status = status_of(vec![node("a", Some(height), &["a", "b"]), node("b", None, &[])]);
@@ -339,60 +204,16 @@ mod tests {
     }
 
     #[test]
-    fn silent_sealer_is_named_by_the_best_connected_node() {
-        let sealers = ["a", "b"];
-        let connected = node("a", Some(7), &sealers).seeing(&sealers).with(|it| {
-            it.stalled = true;
-            it.silent = [id("b")].into();
-        });
-        let cut_off = node("b", Some(7), &sealers).with(|it| it.silent = [id("a")].into());
-        let found = examine(&status_of(vec![connected, cut_off]), &[]);
-        assert!(found[0].why.ends_with("; silent sealers: b of agency-a"), "{found:?}");
-    }
-
-    #[test]
-    fn new_group_that_waits_for_a_partner_is_a_problem() {
-        let waiting = node("a", Some(0), &["a", "b", "d", "e"]).seeing(&[]);
-        let mut status = status_of(vec![waiting.with(|it| it.silent = [id("e")].into())]);
-        status.groups[0].possible_voters = 3;
-        let found = examine(&status, &[]);
-        assert!(found[0].why.ends_with(&id("e").short()), "{found:?}");
-    }
-
-    #[test]
-    fn sealers_elsewhere_are_not_said_to_be_down() {
-        assert_eq!(examine(&status_of(vec![node("c", Some(7), &["a", "b"])]), &[]), []);
-        assert_eq!(examine(&status_of(vec![node("c", None, &[])]), &[]), []);
-    }
-
-    #[test]
     fn removed_node_gets_the_advice_for_joining_when_invited() {
         let status = status_of(vec![node("a", Some(7), &["a"]), node("b", Some(3), &["a", "b"])]);
-        for (group, words) in [("group-1", "vote it in"), ("group-2", "the role Free")] {
+        for (group, reason) in [("group-1", Reason::Joining), ("group-2", Reason::VotedOut)] {
             let admission = Admission {
                 group: group.into(),
                 node: "b".into(),
             };
             let found = examine(&status, &[admission]);
-            assert!(found[0].advice.contains(words), "{found:?}");
+            assert_eq!(found[0].reason, reason);
         }
-    }
-
-    #[test]
-    fn sealer_of_a_partner_is_named_when_it_is_down() {
-        let sealers = ["a", "b", "d", "e"];
-        let with_live = |count: usize| {
-            let own = node("a", Some(5), &sealers).with(|it| it.live = it.sealers[..count].iter().copied().collect());
-            partners_down(&status_of(vec![own]))
-                .map(|it| it.severity)
-                .collect::<Vec<_>>()
-        };
-        assert_eq!([with_live(4), with_live(3)], [vec![], vec![Severity::Problem]]);
-    }
-
-    #[test]
-    fn only_sealer_of_a_group_is_a_warning() {
-        assert_eq!(without_spare(&status_of(vec![node("a", Some(5), &["a"])])).count(), 1);
     }
 
     #[test]

@@ -1,12 +1,12 @@
 //! Finds outdated checkpoints and missing old states.
 
+use althing_planner::health::status::Reason;
 use althing_planner::health::status::abridge_list;
 use althing_planner::kinds::node::is_archive;
 
 use super::finding::Finding;
 use super::location::Subject;
-use super::symptom::Symptom;
-use crate::status::{GroupState, MemberState, NamespaceStatus, NodeState, Platform};
+use crate::status::{GroupState, MemberState, NamespaceStatus, NodeState};
 
 /// Returns warnings about outdated checkpoints (the blocks that nodes trust when they sync), and about missing archive
 /// nodes or historical states. Groups that have forked are skipped.
@@ -53,15 +53,8 @@ fn outdated_checkpoint(
          false chain if it loses its ledger",
         abridge_list(left.iter()).join(", ")
     );
-    let remedy = match status.platform {
-        Platform::Machine => "bring the node in sync, or run althing up",
-        Platform::Cluster => {
-            "a new checkpoint reaches the pod within two minutes, if the operator runs and a node of the agency is in sync"
-        }
-    };
-    let advice = format!("{remedy}; remove spec.local.checkpoint if the Group has it (docs/guides/history.md)");
     let location = Subject::member(&node.name, group.id);
-    Some(Finding::warning(location, Symptom::CheckpointOutdated, why, advice))
+    Some(Finding::new(location, Reason::CheckpointOutdated, why))
 }
 
 /// Returns whether `node` belongs to this namespace and the manifests make it an archive node of `member`'s group.
@@ -84,13 +77,12 @@ fn incomplete_archive(status: &NamespaceStatus, node: &NodeState, member: &Membe
     if !is_declared_archive(status, node, member) {
         return None;
     }
-    Some(Finding::warning(
+    Some(Finding::new(
         Subject::member(&node.name, member.group),
-        Symptom::ArchiveIncomplete,
+        Reason::ArchiveIncomplete,
         format!(
             "its states begin at block {first}, and making it an archive node does not restore the earlier states of an existing ledger"
         ),
-        "check that another member has all blocks, then give this node an empty ledger, so that it executes them (docs/guides/history.md)",
     ))
 }
 
@@ -99,11 +91,12 @@ fn missing_states(status: &NamespaceStatus, group: &GroupState) -> Option<Findin
         .filter_map(|(_, it)| it.states_from())
         .min()?;
     status.nodes_with_all_states(group.id).is_empty().then(|| {
-        Finding::warning(
+        Finding::new(
             Subject::Group(group.id),
-            Symptom::OldStatesMissing,
-            format!("your nodes have no states before block {first}, so calls, balances and traces at older blocks fail"),
-            "bring back a member that has them, or add a node with storage.archive in its spec.settings while a member still has all blocks (docs/guides/history.md)",
+            Reason::OldStatesMissing,
+            format!(
+                "your nodes have no states before block {first}, so calls, balances and traces at older blocks fail"
+            ),
         )
     })
 }
@@ -123,13 +116,8 @@ fn lost_archive(status: &NamespaceStatus, group: &GroupState) -> Option<Finding>
         None => return None,
     };
     status.archive_nodes(group.id).is_empty().then(|| {
-        Finding::warning(
-            Subject::Group(group.id),
-            Symptom::NoArchiveNode,
-            format!("{what}, and any other member that loses its disk loses its old states for good"),
-            format!("bring an archive node back, or set storage.archive in spec.settings of a member that still has all states{dismissal} \
-                (docs/guides/history.md)"),
-        )
+        Finding::new(Subject::Group(group.id), Reason::NoArchiveNode, format!("{what}, and any other member that loses its disk loses its old states for good")).advising(format!("bring an archive node back, or set storage.archive in spec.settings of a member that still has all states{dismissal} \
+                (docs/guides/history.md)"))
     })
 }
 
@@ -149,8 +137,8 @@ mod tests {
         node(name, Some(90), &["node-0", "node-1"])
     }
 
-    fn symptoms(status: &NamespaceStatus) -> Vec<Symptom> {
-        examine(status).into_iter().map(|it| it.symptom).collect()
+    fn reasons(status: &NamespaceStatus) -> Vec<Reason> {
+        examine(status).into_iter().map(|it| it.reason).collect()
     }
 
     #[test]
@@ -176,8 +164,8 @@ mod tests {
             ]);
             status.groups[0].genesis = Some(Arc::clone(&genesis));
             assert_eq!(
-                symptoms(&status),
-                Vec::from_iter(is_outdated.then_some(Symptom::CheckpointOutdated)),
+                reasons(&status),
+                Vec::from_iter(is_outdated.then_some(Reason::CheckpointOutdated)),
                 "{trusted:?}"
             );
         }
@@ -186,9 +174,9 @@ mod tests {
     #[test]
     fn undeclared_archive_node_is_missed_if_the_status_remembers_it() {
         let mut status = status_of(vec![sealer("node-1")]);
-        assert_eq!(symptoms(&status), []);
+        assert_eq!(reasons(&status), []);
         status.groups[0].had_archive_node = true;
-        assert_eq!(symptoms(&status), [Symptom::NoArchiveNode]);
+        assert_eq!(reasons(&status), [Reason::NoArchiveNode]);
     }
 
     #[test]
@@ -210,16 +198,16 @@ mod tests {
             (vec![whole(sealer("node-1"))], None),
             (vec![archive(sealer("node-0")), joined("node-1")], None),
             (vec![stopped(), archive(sealer("node-1"))], None),
-            (vec![stopped(), whole(sealer("node-1"))], Some(Symptom::NoArchiveNode)),
-            (vec![joined("node-1"), removed], Some(Symptom::OldStatesMissing)),
+            (vec![stopped(), whole(sealer("node-1"))], Some(Reason::NoArchiveNode)),
+            (vec![joined("node-1"), removed], Some(Reason::OldStatesMissing)),
             (
                 vec![joined("node-0"), whole(sealer("node-1"))],
-                Some(Symptom::ArchiveIncomplete),
+                Some(Reason::ArchiveIncomplete),
             ),
         ] {
             let mut status = status_of(nodes);
             status.manifests = Some(Arc::new(manifests.clone()));
-            assert_eq!(symptoms(&status), Vec::from_iter(expected));
+            assert_eq!(reasons(&status), Vec::from_iter(expected));
         }
     }
 }

@@ -1,27 +1,15 @@
 //! Reports keys in an HSM that cannot sign.
 
 use althing_planner::health::status::ObjectRef;
+use althing_planner::health::status::Reason;
 use althing_planner::plan::Identity;
-use althing_types::text::printable;
 use futures::{StreamExt, stream};
 
 use super::CONCURRENCY;
 use super::finding::{Finding, UP};
 use super::location::Subject;
-use super::symptom::Symptom;
 use crate::backend::Backend;
 use crate::status::{NamespaceStatus, Observation};
-
-const ADVICE: &str =
-    "repair the signer or the HSM, as the message says (docs/guides/hsm.md); nodes sign again by themselves";
-
-/// Returns a finding for each node that reports that its key cannot sign.
-pub(super) fn reported(observation: &Observation) -> impl Iterator<Item = Finding> {
-    observation.answers.iter().filter_map(|(node, answer)| {
-        let why = printable(answer.report.as_ref().ok()?.signer_problem.as_ref()?);
-        Some(Finding::problem(Subject::node(node), Symptom::CannotSign, why, ADVICE).fixed_by(UP))
-    })
-}
 
 /// Has each key in an HSM sign a test message, and returns a finding for each that cannot, or that cannot be tested. It
 /// reads the keys' references, so a web console must not call it.
@@ -54,9 +42,7 @@ async fn test_key(backend: &dyn Backend, identity: &Identity) -> Option<Finding>
         Ok(key) => key,
         Err(error) => {
             let why = format!("the key of {identity} is not tested: {error:#}");
-            let advice =
-                "testing a key needs a running signer, and the rights to read the key's Secret and to port-forward";
-            return Some(Finding::warning(subject, Symptom::KeyUntested, why, advice));
+            return Some(Finding::new(subject, Reason::KeyUntested, why));
         }
     };
     let purpose = identity.purpose();
@@ -65,5 +51,5 @@ async fn test_key(backend: &dyn Backend, identity: &Identity) -> Option<Finding>
         .await
         .unwrap_or_else(|error| Err(error.into()))
         .err()?;
-    Some(Finding::problem(subject, Symptom::CannotSign, format!("{identity}: {error}"), ADVICE).fixed_by(UP))
+    Some(Finding::new(subject, Reason::SignerUnavailable, format!("{identity}: {error}")).fixed_by(UP))
 }

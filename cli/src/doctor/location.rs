@@ -12,11 +12,13 @@ use serde::{Serialize, Serializer};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Subject {
     Namespace(Namespace),
+    /// The state directory of this machine as a whole, with its supervisor.
+    Machine,
     /// An object's manifest or recorded status.
     Object(ObjectRef),
     Group(GroupId),
     Node(String),
-    /// One group on one node. `group` is the id as the node's metrics label it.
+    /// One group on one node. `group` is the group's number.
     Member {
         node: String,
         group: String,
@@ -85,7 +87,7 @@ impl Subject {
                 Some(node)
             }
             Self::Object(ObjectRef::Node(node)) => Some(node.as_str()),
-            Self::Namespace(_) | Self::Object(_) | Self::Group(_) | Self::Agents { .. } => None,
+            Self::Namespace(_) | Self::Machine | Self::Object(_) | Self::Group(_) | Self::Agents { .. } => None,
         }
     }
 }
@@ -94,6 +96,7 @@ impl fmt::Display for Subject {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Namespace(name) => write!(f, "namespace {name}"),
+            Self::Machine => f.write_str("this machine"),
             Self::Object(object) => write!(f, "{object}"),
             Self::Group(id) => write!(f, "group {id}"),
             Self::Node(node) => f.write_str(node),

@@ -17,7 +17,7 @@ fn has_fields(line: &str, fields: &[(&str, &str)]) -> bool {
 
 /// Returns the value of the field `name` in a log line, which may be in text or JSON format. It is meant for simple
 /// values such as identifiers.
-pub(super) fn field(line: &str, name: &str) -> Option<String> {
+fn field(line: &str, name: &str) -> Option<String> {
     if let Ok(record) = serde_json::from_str::<serde_json::Value>(line) {
         return record.get(name)?.as_str().map(str::to_owned);
     }

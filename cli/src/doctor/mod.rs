@@ -1,54 +1,54 @@
 //! `doctor`: reports each problem with its location, cause and remedy, and changes nothing.
 //!
-//! Both programs run the checks in this module. Each backend adds checks of its own files, processes or pods.
+//! `reported` takes the problems that the planner's diagnosis finds in the nodes' reports, so that conditions name the same
+//! ones. The other checks here also need the manifests, or ask the nodes further questions. Each backend adds the recorded
+//! conditions, and checks of its own files, processes or pods.
 
 mod accounts;
-mod backup;
 pub(crate) mod bridge;
 mod causes;
-mod encryption;
 mod finding;
 mod group;
 mod history;
 pub(crate) mod hsm;
 mod location;
 mod log;
-mod network;
 mod node;
+#[cfg(test)]
+mod reference;
 mod report;
-mod store;
-mod symptom;
+mod reported;
 mod tolerance;
 mod undeclared;
 
+use althing_planner::health::reason::Origin;
 use althing_planner::health::severity::Severity;
 use althing_planner::health::status::Reason;
-use futures::{StreamExt, stream};
 
 use crate::backend::Backend;
-use crate::status::{NamespaceStatus, NodeHealth, NodeState, Observation, Platform};
+use crate::status::{NamespaceStatus, NodeHealth, Observation, Platform};
 
 pub use causes::{RootCause, by_cause};
 pub use finding::{Finding, UP};
 pub use location::{Location, Subject};
 pub(crate) use report::show;
-pub use symptom::Symptom;
 
 /// The number of nodes whose logs are read at the same time.
 const CONCURRENCY: usize = 16;
 
 /// Runs every check on a namespace, and returns the problems followed by the warnings.
-pub(crate) async fn examine(
+///
+/// # Errors
+///
+/// Fails if the backend cannot read its own files or objects.
+pub async fn examine(
     backend: &dyn Backend,
     observation: &Observation,
     status: &NamespaceStatus,
 ) -> anyhow::Result<Vec<Finding>> {
-    let mut findings = group::examine(status, &group::admissions(&observation.statuses));
-    let nodes: Vec<_> = status
-        .own_nodes()
-        .map(|node| examine_node(backend, observation, status, node))
-        .collect();
-    findings.extend(stream::iter(nodes).buffered(CONCURRENCY).concat().await);
+    let mut findings = reported::examine(backend, observation, status).await;
+    findings.extend(group::examine(status, &group::admissions(&observation.statuses)));
+    findings.extend(status.own_nodes().flat_map(|it| node::examine(status, it)));
     // A node that is alone because the others are suspended has no problem with its network.
     if status.nodes.len() > 1
         && status
@@ -58,43 +58,51 @@ pub(crate) async fn examine(
             .count()
             == 1
     {
-        findings.retain(|it| it.symptom != Symptom::NoPeers);
+        findings.retain(|it| it.reason != Reason::NoPeers);
     }
-    findings.extend(group::partners_down(status));
-    findings.extend(store::examine(status));
-    findings.extend(backup::examine(status));
     findings.extend(history::examine(status));
-    findings.extend(encryption::examine(status));
-    findings.extend(hsm::reported(observation));
     findings.extend(bridge::examine(status));
-    findings.extend(group::without_spare(status));
     findings.extend(tolerance::examine(status));
     findings.extend(accounts::examine(backend, status).await);
-    let of_platform = backend.examine(observation, status, &findings).await?;
-    findings.extend(of_platform);
+    findings.extend(backend.examine(observation, status).await?);
+    drop_repeated_conditions(&mut findings, status);
     drop_effects_of_a_restore(&mut findings);
     for_platform(&mut findings, status);
     findings.sort_by_key(rank);
     Ok(findings)
 }
 
+/// Removes each recorded condition whose problem a fresh check has found too. The passing states of a node stay, because
+/// their findings carry the state of its pod.
+fn drop_repeated_conditions(findings: &mut Vec<Finding>, status: &NamespaceStatus) {
+    let fresh: Vec<_> = findings.iter().filter(|it| !it.is_recorded).cloned().collect();
+    findings.retain(|finding| {
+        let Subject::Object(object) = &finding.location.subject else {
+            return true;
+        };
+        let is_same = |it: &Finding| {
+            it.reason == finding.reason && it.severity <= finding.severity && report::concerns(status, it, object)
+        };
+        !finding.is_recorded || finding.reason.entry().origin == Origin::Passing || !fresh.iter().any(is_same)
+    });
+}
+
 /// Removes the findings that only follow from a copied or lost namespace, because their remedies would mislead.
 fn drop_effects_of_a_restore(findings: &mut Vec<Finding>) {
-    let reason = |finding: &Finding| match finding.symptom {
-        Symptom::Condition { reason, .. } => reason,
-        _ => None,
-    };
-    if let Some(copy) = findings.iter().find(|it| reason(it) == Some(Reason::NamespaceCopied)) {
+    if let Some(copy) = findings.iter().find(|it| it.reason == Reason::NamespaceCopied) {
         *findings = vec![copy.clone()];
-    } else if findings.iter().any(|it| reason(it) == Some(Reason::RestoreRequired)) {
-        findings.retain(|it| reason(it) != Some(Reason::AwaitingKeyBackup));
+    } else if findings.iter().any(|it| it.reason == Reason::RestoreRequired) {
+        findings.retain(|it| it.reason != Reason::AwaitingKeyBackup);
     }
 }
 
-/// Adapts the locations and commands of findings to the platform.
+/// Adapts the remedies, locations and commands of findings to the platform.
 fn for_platform(findings: &mut [Finding], status: &NamespaceStatus) {
-    if status.platform == Platform::Cluster {
-        for finding in findings {
+    for finding in findings {
+        if finding.advice.is_empty() {
+            finding.advice = finding.reason.remedy(status.platform);
+        }
+        if status.platform == Platform::Cluster {
             finding.location.namespace = Some(status.namespace.clone());
             // The operator does by itself what this command does on a machine.
             finding.commands.retain(|command| command != UP);
@@ -105,56 +113,28 @@ fn for_platform(findings: &mut [Finding], status: &NamespaceStatus) {
 /// Returns the key by which findings are sorted. An unready node comes last among the problems, because it is usually
 /// the effect of another one.
 fn rank(finding: &Finding) -> (Severity, bool) {
-    (finding.severity, finding.symptom == Symptom::NotReady)
-}
-
-async fn examine_node(
-    backend: &dyn Backend,
-    observation: &Observation,
-    status: &NamespaceStatus,
-    node: &NodeState,
-) -> Vec<Finding> {
-    let answer = observation.answers.get(&node.name);
-    let metrics = answer.map_or(&[][..], |it| &it.samples);
-    // The log only adds details to what the metrics show, and not every user may read it.
-    let log = match metrics {
-        [] => String::new(),
-        _ => backend.log(&node.name).await.unwrap_or_default(),
-    };
-    node::examine(&node::NodeEvidence {
-        status,
-        node,
-        report: answer.and_then(|it| it.report.as_ref().ok()),
-        metrics,
-        log: &log,
-    })
+    (finding.severity, finding.reason == Reason::NotInSync)
 }
 
 #[cfg(test)]
 mod tests {
+    use althing_planner::health::status::ObjectRef;
+
     use super::*;
     use crate::testing::backend::FakeBackend;
-    use crate::testing::status::{node, observation};
+    use crate::testing::status::{node, observation, status_of};
 
     #[tokio::test]
     async fn both_platforms_get_the_same_findings_with_their_own_commands() {
-        let mut seen = observation(vec![node("a", Some(7), &["a", "b"]), node("b", None, &[])]);
-        let samples = &mut seen.answers.get_mut("a").unwrap().samples;
-        samples.extend(crate::metrics::sample("althing_group_halted{group=\"1\"} 1"));
+        let halted = node("a", Some(7), &["a", "b"]).with(|it| it.halted = Some(String::new()));
+        let mut seen = observation(vec![halted, node("b", None, &[])]);
         for platform in [Platform::Machine, Platform::Cluster] {
             seen.platform = platform;
             let found = examine(&FakeBackend::default(), &seen, &NamespaceStatus::of(&seen))
                 .await
                 .unwrap();
-            let symptoms: Vec<_> = found.iter().map(|it| it.symptom.clone()).collect();
-            assert_eq!(
-                symptoms,
-                [
-                    Symptom::NoQuorum { live: 0, needed: 2 },
-                    Symptom::Halted,
-                    Symptom::NoPeers
-                ]
-            );
+            let reasons: Vec<_> = found.iter().map(|it| it.reason).collect();
+            assert_eq!(reasons, [Reason::NoQuorum, Reason::Halted, Reason::NoPeers]);
             assert_eq!(
                 format!("{found:?}").contains(UP),
                 platform == Platform::Machine,
@@ -165,15 +145,25 @@ mod tests {
 
     #[test]
     fn unready_node_is_the_last_problem() {
-        let mut found = [
-            Finding::warning(Subject::node("a"), Symptom::Joining, "", ""),
-            Finding::problem(Subject::node("a"), Symptom::NotReady, "", ""),
-            Finding::problem(Subject::node("b"), Symptom::NotRunning, "", ""),
-        ];
+        let mut found =
+            [Reason::Joining, Reason::NotInSync, Reason::NotRunning].map(|it| Finding::new(Subject::node("a"), it, ""));
         found.sort_by_key(rank);
         assert_eq!(
-            found.map(|it| it.symptom),
-            [Symptom::NotRunning, Symptom::NotReady, Symptom::Joining]
+            found.map(|it| it.reason),
+            [Reason::NotRunning, Reason::NotInSync, Reason::Joining]
         );
+    }
+
+    #[test]
+    fn condition_is_left_out_only_for_the_same_object_and_reason() {
+        let is_kept = |node: &str, reason| {
+            let mut recorded = Finding::new(Subject::Object(ObjectRef::new("Node", node).unwrap()), reason, "");
+            recorded.is_recorded = true;
+            let mut findings = vec![Finding::new(Subject::member("a", 1), Reason::Fenced, ""), recorded];
+            drop_repeated_conditions(&mut findings, &status_of(vec![]));
+            findings.len() == 2
+        };
+        assert!(!is_kept("a", Reason::Fenced));
+        assert!(is_kept("b", Reason::Fenced) && is_kept("a", Reason::InvalidSpec));
     }
 }

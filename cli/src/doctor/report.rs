@@ -89,7 +89,7 @@ fn text(causes: &[RootCause<'_>], width: usize, paint: Painter) -> String {
 }
 
 /// Returns whether a finding is about `object`. A problem of the whole namespace, such as a missing operator, is about every object.
-fn concerns(status: &NamespaceStatus, finding: &Finding, object: &ObjectRef) -> bool {
+pub(super) fn concerns(status: &NamespaceStatus, finding: &Finding, object: &ObjectRef) -> bool {
     let subject = &finding.location.subject;
     match (subject, object) {
         (Subject::Namespace(_), _) => finding.severity == Severity::Problem,
@@ -172,21 +172,17 @@ fn kind_named(text: &str) -> anyhow::Result<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::doctor::Symptom;
     use crate::testing::status::{node, status_of};
+    use althing_planner::health::status::Reason;
 
     /// Returns what `doctor` prints for a group that has stalled because the database of its sealer `b` is down.
     fn printed(wanted: Option<&str>) -> Result<String, String> {
         let mut status = status_of(vec![node("a", Some(7), &["a", "b"]), node("b", None, &[])]);
-        let problem = |subject, symptom, advice| Finding::problem(subject, symptom, "", advice);
+        let problem = |subject, reason, advice: &str| Finding::new(subject, reason, "").advising(advice);
         status.findings = vec![
-            problem(
-                Subject::Group(status.groups[0].id),
-                Symptom::NoQuorum { live: 1, needed: 2 },
-                "recover",
-            ),
-            problem(Subject::node("a"), Symptom::ReloadFailed, "correct"),
-            problem(Subject::member("b", 1), Symptom::StoreUnavailable, "start it"),
+            problem(Subject::Group(status.groups[0].id), Reason::NoQuorum, "recover"),
+            problem(Subject::node("a"), Reason::ReloadFailed, "correct"),
+            problem(Subject::member("b", 1), Reason::StoreUnavailable, "start it"),
         ];
         let namespaces = [status];
         let causes = select(&namespaces, wanted).map_err(|it| it.to_string())?;
@@ -198,8 +194,8 @@ mod tests {
         assert_eq!(
             printed(None).unwrap(),
             "PROBLEM  b, group 1: its database is unavailable\n  do     start it\n  \
-             causes group 1: makes no blocks: too few sealers live\n\n\
-             PROBLEM  a: its changed files are not all applied\n  do     correct\n"
+             causes group 1: it cannot make blocks, because too few sealers are live\n\n\
+             PROBLEM  a: it could not load its changed files, and goes on with the earlier ones\n  do     correct\n"
         );
     }
 

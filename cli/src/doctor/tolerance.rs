@@ -1,11 +1,11 @@
 //! The check that no single agency has more power over a group than is unavoidable or accepted.
 
 use althing_crds::v1alpha1::{AgencyPowers, Power};
-use althing_planner::governance::tolerance::{caveats, unaccepted};
+use althing_planner::governance::tolerance::{caveats, describe_powers, unaccepted};
+use althing_planner::health::status::Reason;
 
 use super::finding::Finding;
 use super::location::Subject;
-use super::symptom::Symptom;
 use crate::status::{GroupState, NamespaceStatus};
 
 /// Warns about each group of this namespace's nodes in which an agency has a power that the manifest does not accept.
@@ -55,13 +55,14 @@ fn finding(group: &GroupState) -> Option<Finding> {
         advice.join("\n"),
         entries.join(", ")
     );
-    let symptom = Symptom::PowerConcentrated { alone };
-    Some(Finding::warning(
-        Subject::Group(group.id),
-        symptom,
-        why.join("; "),
-        advice,
-    ))
+    Some(
+        Finding::new(
+            Subject::Group(group.id),
+            Reason::PowerConcentrated,
+            format!("{}: {}", describe_powers(&alone), why.join("; ")),
+        )
+        .advising(advice),
+    )
 }
 
 /// Formats an entry of `spec.local.acceptedPowers` in YAML's flow style.
@@ -115,7 +116,7 @@ mod tests {
     fn warning_ends_with_the_advised_value_and_returns_with_an_unknown_owner() {
         let mut seen = three_and_one();
         let found = warning(&seen).unwrap();
-        assert_eq!(found.what, "agency-a alone can make blocks");
+        assert!(found.why.starts_with("agency-a alone can make blocks: "), "{found}");
 
         let value = &found.advice[found.advice.find('[').unwrap()..=found.advice.rfind(']').unwrap()];
         let mut manifests = manifests();
@@ -138,7 +139,7 @@ mod tests {
         seen.index.accounts.remove("agency-b");
         let found = warning(&seen).unwrap();
         assert!(
-            found.what.contains("decide a vote") && found.why.contains("1 of the seats"),
+            found.why.contains("decide a vote") && found.why.contains("1 of the seats"),
             "{found}"
         );
     }

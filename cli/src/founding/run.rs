@@ -314,6 +314,8 @@ impl Session<'_> {
 
     async fn invite(&mut self, args: &InviteArgs) -> anyhow::Result<()> {
         let out = self.outbox(args.out.as_deref(), &args.agency, "invitation")?;
+        // The invitation must name a member that has joined a moment ago.
+        self.backend.catch_up().await?;
         let view = self.view().await?;
         let group = registrar::check_invite(&view, args)?;
         self.senders = view.known.agencies.into_keys().collect();

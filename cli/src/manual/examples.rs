@@ -30,6 +30,7 @@ const MACHINE: &[&str] = &[
     "approve agency-c --phrase '20555 36228 36639 38505 69769 59949 94089' -f ours",
     "down",
     "down --delete --yes",
+    "adopt --original-is-stopped",
     "doctor",
     "doctor node-0",
     "logs node-0 --follow",

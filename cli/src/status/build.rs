@@ -7,17 +7,17 @@ use std::collections::BTreeSet;
 use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_governance::Role;
 use althing_planner::governance::tolerance::{Owners, Shares, unaccepted};
+use althing_planner::health::diagnosis::{GroupEvidence, NodeEvidence, liveness};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
 use althing_planner::name::{AgencyName, NodeName};
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus, silent_sealers};
-use althing_types::{GroupId, NodeId};
+use althing_types::{FaultModel, GroupId, NodeId};
 
 use super::model::{
     AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NamespaceStatus, NodeState, RaisedVersion, Verdict,
 };
 use super::observation::{Listeners, NodeHealth, Observation, Platform};
 use super::{approval, bridge, certificate};
-use crate::metrics::{ABSTAINING, BEHIND, HALTED};
 
 impl NamespaceStatus {
     /// Derives the status of a namespace from the data that a backend has read. The list of `doctor` findings is left
@@ -75,12 +75,40 @@ impl Observation {
         answers.filter_map(|(node, answer)| Some((node, answer.report.as_ref().ok()?)))
     }
 
+    /// Returns the nodes that have answered, for a diagnosis.
+    pub(crate) fn node_evidence(&self) -> Vec<NodeEvidence<'_>> {
+        let nodes = self.reports().map(|(name, report)| NodeEvidence {
+            name,
+            id: self.index.nodes.get(name).copied(),
+            pid: self.nodes.get(name).and_then(|it| it.pid),
+            report,
+        });
+        nodes.collect()
+    }
+
+    /// Returns what a diagnosis needs to know about a group besides the reports.
+    pub(crate) fn group_evidence(&self, group: &GroupState, nodes: &[NodeState]) -> GroupEvidence {
+        let absent = (nodes.iter()).filter(|it| it.is_own && !it.is_hidden() && it.peers.is_none());
+        GroupEvidence {
+            genesis: self.group_status(group.id).and_then(|it| it.details.genesis_hash),
+            sealers: group.sealers.clone(),
+            fault_model: self.fault_model(group.id),
+            absent: absent.filter_map(|it| it.node_id).collect(),
+        }
+    }
+
+    fn fault_model(&self, id: GroupId) -> FaultModel {
+        let of_chain = self.chains.get(&id).map(|chain| chain.governance.fault_model());
+        let of_genesis = || Some(self.groups.get(&id)?.protocol?.fault_model());
+        of_chain.or_else(of_genesis).unwrap_or_default()
+    }
+
     /// Returns the ids of the groups that the backend knows, and of those that a node runs or has failed to run. A
     /// node's report of a group that an administrator has stopped on it does not add that group.
     pub(super) fn group_ids(&self) -> BTreeSet<GroupId> {
         let run = self.answers.values().flat_map(|answer| {
             let groups = answer.report.iter().flat_map(|report| &report.groups);
-            groups.filter(|(id, group)| group.role.is_some() || answer.gauge(HALTED, **id) > 0.0)
+            groups.filter(|(_, group)| group.role.is_some() || group.has_failed())
         });
         self.groups.keys().chain(run.map(|(id, _)| id)).copied().collect()
     }
@@ -136,9 +164,7 @@ impl Observation {
         let known = self.groups.get(&id).cloned().unwrap_or_default();
         let (sealers, observers) = self.lists(id);
         let chain = self.chains.get(&id);
-        let fault_model = chain.map(|chain| chain.governance.fault_model());
-        let fault_model = fault_model.or_else(|| known.protocol.map(|kind| kind.fault_model()));
-        let fault_model = fault_model.unwrap_or_default();
+        let fault_model = self.fault_model(id);
         let recorded = || self.group_status(id).map(|status| status.details.permissions.clone());
         let permissions = chain.map(|chain| self.index.names().permissions(&chain.governance));
         GroupState {
@@ -262,7 +288,7 @@ impl Observation {
             pid: own.and_then(|own| own.pid),
             peers: report.map(|report| report.tls.peers.keys().copied().collect()),
             certificate_not_after: details.and_then(|details| details.certificate_not_after),
-            disk: answer.and_then(|answer| super::DiskForecast::of(&answer.samples)),
+            disk: report.and_then(|report| super::DiskForecast::of(report.disk?)),
             encryption: report.and_then(|report| report.encryption.clone()),
             listeners,
             groups: groups.iter().filter_map(|group| self.member(name, group)).collect(),
@@ -277,7 +303,6 @@ impl Observation {
         let report = answer.and_then(|answer| answer.report.as_ref().ok());
         let reported = report.and_then(|report| report.groups.get(&id));
         let open = reported.filter(|reported| reported.role.is_some());
-        let gauge = |name| answer.map_or(0.0, |answer| answer.gauge(name, id));
         let is_among = |list: &[NodeId]| self.index.nodes.get(name).is_some_and(|node| list.contains(node));
         let role = match open.and_then(|open| open.role) {
             _ if is_among(&group.sealers) => ChainRole::Sealer,
@@ -298,11 +323,9 @@ impl Observation {
             health: MemberHealth::Unknown,
             height: open.map(|open| open.height),
             view: open.map(|open| open.view),
-            lag: open.map(|open| behind(open).max(gauge(BEHIND) as u64)),
-            // The report also describes a group that an administrator has stopped as halted, whereas the gauge does
-            // not.
-            halted: gauge(HALTED) > 0.0 || open.is_some_and(|open| open.halted.is_some()),
-            abstains: gauge(ABSTAINING) > 0.0,
+            lag: open.map(|open| behind(open).max(open.blocks_behind)),
+            halted: reported.is_some_and(GroupStatus::has_failed),
+            abstains: open.is_some_and(GroupStatus::abstains),
             stalled: open.is_some_and(|open| open.stalled),
             forked: open.is_some_and(|open| open.forked_at.is_some()),
             loading: open.and_then(|open| open.loading.clone()),
@@ -339,31 +362,10 @@ impl Observation {
         let id = group.id;
         let report = |node: &NodeState| self.answers.get(&node.name)?.report.as_ref().ok()?.groups.get(&id);
         let members = || nodes.iter().filter_map(|node| Some((node, node.member(id)?)));
-        // Peers go on counting a hung node as live for a few seconds, so the result of querying it directly takes
-        // precedence.
-        let down = members().filter(|(node, member)| {
-            let was_asked = node.is_own && !node.is_hidden();
-            was_asked && member.role == ChainRole::Sealer && !member.can_vote()
-        });
-        let down: BTreeSet<NodeId> = down.filter_map(|(node, _)| node.node_id).collect();
-        // Prefer the report of a voting sealer, because an observer may reach two sealers that cannot reach each other.
-        let views = members()
-            .filter(|(_, member)| member.height.is_some())
-            .filter_map(|(node, member)| {
-                let live = report(node)?.live.iter().copied();
-                let live: Vec<_> = live
-                    .filter(|it| group.sealers.contains(it) && !down.contains(it))
-                    .collect();
-                Some((member.role == ChainRole::Sealer && member.can_vote(), live))
-            });
-        let (is_sealers_view, live) = views
-            .max_by_key(|(is_sealer, live)| (*is_sealer, live.len()))
-            .unwrap_or_default();
-        group.possible_voters = if is_sealers_view {
-            live.len()
-        } else {
-            group.sealers.len().saturating_sub(down.len())
-        };
+        let evidence = self.group_evidence(group, nodes);
+        let count = liveness(&self.node_evidence(), id, &evidence);
+        group.possible_voters = count.possible;
+        let live = count.live;
         let is_unknown = group.height.is_none() && members().any(|(node, it)| it.is_hosted() && node.is_hidden());
         group.live_sealers = (!is_unknown).then_some(live.len());
         group.live = live;
@@ -374,7 +376,13 @@ impl Observation {
         // Take the leader and the view from a sealer if possible, because observers take no part in consensus rounds.
         let voter = serving().min_by_key(|(_, it)| (it.role != ChainRole::Sealer, Reverse((it.height, it.view))));
         let round = voter.and_then(|(node, _)| report(node));
-        let leader = round.and_then(|it| it.leader).filter(|it| !down.contains(it));
+        let is_down = |id: &NodeId| {
+            let is_unable = |(node, it): (&NodeState, &MemberState)| {
+                node.node_id == Some(*id) && it.height.is_some() && !it.can_vote()
+            };
+            evidence.absent.contains(id) || members().any(is_unable)
+        };
+        let leader = round.and_then(|it| it.leader).filter(|it| !is_down(it));
         group.leader = leader;
         group.view = round.map(|it| it.view);
         let rpc = serving().find_map(|(node, _)| node.listeners.rpc.as_ref());

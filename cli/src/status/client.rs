@@ -1,6 +1,7 @@
 //! The client that fetches a namespace's status through a backend, reads from its chains and submits governance
 //! transactions.
 
+use althing_planner::health::status::Reason;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -16,7 +17,7 @@ use super::model::{ChainRole, MemberHealth, NamespaceStatus, Verdict};
 use super::observation::{Gap, NodeHealth, Observation};
 use crate::backend::{Access, Backend};
 use crate::describe_error;
-use crate::doctor::{self, Finding, Symptom};
+use crate::doctor::{self, Finding};
 
 /// How long the findings of `doctor` are cached while the namespace's health is unchanged. The checks are expensive,
 /// because they write to disks and read logs.
@@ -97,7 +98,7 @@ impl StatusClient {
             None => {
                 let mut findings = doctor::examine(self.backend(), &observation, &status).await?;
                 // The group's verdict already shows that it cannot lose a sealer.
-                findings.retain(|finding| finding.symptom != Symptom::NoSpareSealer);
+                findings.retain(|finding| finding.reason != Reason::NoFaultTolerated);
                 *diagnosis() = Some(Diagnosis {
                     at: Instant::now(),
                     of: states,

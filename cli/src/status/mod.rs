@@ -6,7 +6,7 @@
 //!    The raw result is an `Observation` (module `observation`).
 //! 2. `StatusClient` (module `client`) adds the governance state of each group.
 //! 3. `NamespaceStatus::of` (module `build`) derives roles, live sealers and verdicts, without I/O. The resulting types
-//!    are in `model`, `approval`, `bridge`, `certificate`, `disk` and `object`.
+//!    are in `model`, `approval`, `bridge`, `certificate`, and `object`.
 //! 4. If the caller uses `StatusClient::diagnose`, the findings of `doctor` are added.
 //!
 //! `render` formats the result as tables or as JSON.
@@ -17,7 +17,6 @@ mod bridge_table;
 mod build;
 mod certificate;
 mod client;
-mod disk;
 mod index;
 mod key;
 mod model;
@@ -28,11 +27,11 @@ mod restrict;
 #[cfg(test)]
 mod tests;
 
+pub use althing_planner::disk::DiskForecast;
 pub use approval::Approval;
 pub use bridge::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 pub use certificate::Certificate;
 pub use client::StatusClient;
-pub use disk::DiskForecast;
 pub use index::NamespaceIndex;
 pub use key::KeyPlace;
 pub use model::{

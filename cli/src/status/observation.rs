@@ -10,54 +10,13 @@ use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, AgentName, GroupName, NodeName};
 use althing_planner::plan::IdentityKind;
+pub use althing_planner::plan::Platform;
 use althing_types::genesis::{ConsensusKind, Cryptography};
 use althing_types::status::NodeStatus;
 use althing_types::{Genesis, GroupId};
 use serde::Serialize;
 
 use super::index::NamespaceIndex;
-use crate::metrics::{Sample, named};
-
-/// Where a namespace's nodes run: as processes on this machine, or as pods on a Kubernetes cluster.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Platform {
-    Machine,
-    Cluster,
-}
-
-impl Platform {
-    /// Returns the command that applies changed manifests.
-    pub const fn apply_command(self) -> &'static str {
-        match self {
-            Self::Machine => "althing up",
-            Self::Cluster => "kubectl apply",
-        }
-    }
-
-    /// Describes how a changed Secret reaches a node, for use in advice.
-    pub const fn secret_delivery(self) -> &'static str {
-        match self {
-            Self::Machine => "run althing up to pass a changed Secret on to the node",
-            Self::Cluster => "a changed Secret takes up to two minutes to reach the pod",
-        }
-    }
-
-    /// Returns the name of the command-line program for this platform, for use in suggested commands.
-    pub const fn program(self) -> &'static str {
-        match self {
-            Self::Machine => "althing",
-            Self::Cluster => "kubectl althing",
-        }
-    }
-
-    /// Returns the command line that runs this platform's program with `words` on `namespace`.
-    pub fn command(self, namespace: &althing_planner::name::Namespace, words: &str) -> String {
-        match self {
-            Self::Machine => format!("althing {words}"),
-            Self::Cluster => format!("kubectl althing {words} -n {namespace}"),
-        }
-    }
-}
 
 /// The raw data that a backend has read from one namespace: its manifests, their recorded statuses, and the responses
 /// of its nodes and bridge agents (relayers).
@@ -124,29 +83,19 @@ pub struct Listeners {
 /// The results of querying a namespace's nodes, by node name.
 pub type Answers = BTreeMap<NodeName, Answer>;
 
-/// The result of querying one node: its status report, or the reason why there is none, and its metrics.
+/// The result of querying one node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answer {
+    /// The node's status report, or the reason why there is none.
     pub report: Result<NodeStatus, Unreachable>,
-    /// The node's metrics. They are served on a separate port, so they may be available even if the status report is
-    /// not.
-    pub samples: Vec<Sample>,
 }
 
 impl Answer {
-    /// Creates the result for a node that supplied neither a status report nor metrics.
+    /// Creates the result for a node that supplied no status report.
     pub const fn silent(unreachable: Unreachable) -> Self {
         Self {
             report: Err(unreachable),
-            samples: vec![],
         }
-    }
-
-    /// Returns the value of the node's gauge `name` for `group`, or 0 if the node reported no such gauge.
-    pub fn gauge(&self, name: &str, group: GroupId) -> f64 {
-        let mut all = named(&self.samples, name);
-        let found = all.find(|sample| sample.label("group").parse() == Ok(group.get()));
-        found.map_or(0.0, |sample| sample.value)
     }
 }
 

@@ -559,7 +559,6 @@ fn qualified(statuses: &[NamespaceStatus], namespace: &Namespace, name: &str) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metrics::sample;
     use crate::testing::status::{node, observation, status_of};
 
     #[test]
@@ -574,11 +573,12 @@ mod tests {
         });
         let keeper = keeper.with(|report| report.past.insert(Default::default()).oldest.receipt = 801);
         let mut seen = observation(vec![pruned, keeper]);
-        let metrics = [
-            "althing_data_free_bytes 10737418240",
-            "althing_data_growth_bytes_per_second 50000",
-        ];
-        seen.answers.values_mut().last().unwrap().samples = metrics.into_iter().filter_map(sample).collect();
+        let disk = althing_types::status::DiskStatus {
+            size_bytes: 20 << 30,
+            free_bytes: 10 << 30,
+            growth_bytes_per_day: 50_000 * 86_400,
+        };
+        seen.answers.values_mut().last().unwrap().report.as_mut().unwrap().disk = Some(disk);
         let text = tables(&[NamespaceStatus::of(&seen)], false, Painter::OFF);
         let lines = "
 a: group 1 has blocks from block 7001; all blocks are on b

@@ -3,6 +3,7 @@
 //! Messages about a node or an object are free text, which can quote any group. They are therefore left out, unless they
 //! are about one of the remaining groups or have a fixed text.
 
+use althing_planner::health::status::Reason;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -16,7 +17,7 @@ use super::certificate::Certificate;
 use super::index::NamespaceIndex;
 use super::model::{AgencyState, NamespaceStatus, NodeState};
 use super::observation::Gap;
-use crate::doctor::{Finding, Subject, Symptom};
+use crate::doctor::{Finding, Subject};
 
 /// The groups to keep, and the nodes that are members of one.
 struct Visible<'a> {
@@ -132,15 +133,19 @@ impl Visible<'_> {
 
     fn has_finding(&self, finding: &Finding, bridges: &[BridgeState]) -> bool {
         let has_fixed_text = matches!(
-            finding.symptom,
-            Symptom::NotRunning | Symptom::Silent { .. } | Symptom::NoPeers
+            finding.reason,
+            Reason::NotRunning | Reason::Unresponsive | Reason::NoPeers
         );
         match &finding.location.subject {
             Subject::Group(id) => self.ids.contains(id),
             Subject::Member { group, .. } => self.ids.iter().any(|id| id.to_string() == *group),
             Subject::Agents { bridge, .. } => bridges.iter().any(|it| it.name == *bridge),
             Subject::Node(node) => has_fixed_text && self.has_node(node),
-            Subject::Namespace(_) | Subject::Object(_) | Subject::File { .. } | Subject::Port { .. } => false,
+            Subject::Namespace(_)
+            | Subject::Machine
+            | Subject::Object(_)
+            | Subject::File { .. }
+            | Subject::Port { .. } => false,
         }
     }
 
@@ -198,9 +203,7 @@ mod tests {
 
         let mut status = NamespaceStatus::of(&seen);
         let subjects = [Subject::node("a"), Subject::Group(hidden), Subject::member("a", 31_337)];
-        status.findings = subjects
-            .map(|it| Finding::problem(it, Symptom::NotReady, SECRET, ""))
-            .into();
+        status.findings = subjects.map(|it| Finding::new(it, Reason::NotInSync, SECRET)).into();
         let mut consortium = examples::consortium();
         let grants = serde_json::json!([{"claim": "sub", "value": "x", "groups": [SECRET]}]);
         let console = serde_json::json!({"url": "", "provider": {"url": "", "clientId": ""}, "grants": grants});

@@ -90,12 +90,7 @@ impl Backend for FakeBackend {
         Box::pin(async move { bail!("no node runs") })
     }
 
-    fn examine<'a>(
-        &'a self,
-        _: &'a Observation,
-        _: &'a NamespaceStatus,
-        _: &'a [Finding],
-    ) -> Pending<'a, Vec<Finding>> {
+    fn examine<'a>(&'a self, _: &'a Observation, _: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>> {
         Box::pin(async move { Ok(vec![]) })
     }
 

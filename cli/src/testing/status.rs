@@ -110,7 +110,6 @@ pub(crate) fn observation(nodes: Vec<TestNode>) -> Observation {
         });
         Answer {
             report: report.ok_or_else(|| Unreachable::Stopped(String::new())),
-            samples: vec![],
         }
     };
     let group = KnownGroup {

@@ -59,10 +59,7 @@ pub async fn show(client: &StatusClient, format: Format) -> anyhow::Result<bool>
     match format {
         Format::Json => output::json(&status.approvals)?,
         Format::Table if read > 0 && status.approvals.is_empty() => {
-            output::line_to_stderr(&format!(
-                "nothing is voted on in the {read} groups of {}",
-                status.namespace
-            ));
+            output::line_to_stderr("No change is waiting for votes.");
         }
         Format::Table => output::text(&render::text(&status, Painter::for_stdout()))?,
     }
@@ -77,10 +74,7 @@ fn warn_of_gaps(status: &NamespaceStatus) -> usize {
     }
     let read = status.groups.iter().filter(|group| group.chain.is_some()).count();
     if read == 0 && !status.gaps.contains(&Gap::PortForward) {
-        output::line_to_stderr(&format!(
-            "no node of {} answers; {}",
-            status.namespace, status.index.remedy
-        ));
+        output::line_to_stderr(&format!("none of your nodes answers; {}", status.index.remedy));
     }
     read
 }

@@ -36,5 +36,5 @@ async fn account_funded_in_the_genesis_pays_another() {
     assert!(said.contains("73 has a well-known private key"), "{said}");
     assert_eq!(said.matches(block(&import, "text", 0).trim()).count(), 1, "{said}");
     let said = run("althing doctor || true").await;
-    assert!(said.contains("it has a well-known key"), "{said}");
+    assert!(said.contains("because their keys are public"), "{said}");
 }

@@ -286,6 +286,7 @@ async fn bridge_is_paused_while_a_vote_lets_one_agency_fork_the_group() {
 async fn owners_follow_the_emergency_page() {
     let _room = room::enter().await;
     let bridged = Bridged::start(WIDE_LIMITS).await.unwrap();
+    bridged.consortium.suspend_supervisor().unwrap();
     let agents = LocalView::new(&bridged.consortium.state()).agents(&Namespace::new("default").unwrap());
     for agent in agents.unwrap() {
         run(

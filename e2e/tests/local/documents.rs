@@ -177,6 +177,7 @@ async fn a_group_that_lost_its_quorum_goes_on_as_the_page_says() {
     reader.run_commands("althing up -f trade\nalthing status\n").await;
 
     let status: Value = serde_json::from_str(&reader.run_commands("althing status -o json\n").await).unwrap();
+    reader.desk.suspend_supervisors().unwrap();
     for node in status["nodes"].as_array().unwrap() {
         if ["node-2", "node-3"].contains(&node["name"].as_str().unwrap()) {
             reader.run_commands(&format!("kill -9 {}\n", node["pid"])).await;
@@ -184,7 +185,8 @@ async fn a_group_that_lost_its_quorum_goes_on_as_the_page_says() {
     }
     let stands = until_some("the doctor says that it stands", CARRIED_OUT, || async {
         let said = reader.run_commands("althing doctor || true\n").await;
-        said.contains("makes no blocks: too few sealers live").then_some(())
+        said.contains("it cannot make blocks, because too few sealers are live")
+            .then_some(())
     });
     stands.await.unwrap();
 

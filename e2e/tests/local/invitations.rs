@@ -39,7 +39,7 @@ async fn has_tolerance_without_a_warning(desk: &Shell, company: &str, words: &st
     let commands = format!("{company} status || true\n{company} doctor -o json || true\n");
     let said = desk.run_commands(&commands, PATIENCE).await.unwrap();
     assert!(said.contains(&format!("group 1: {words}")), "{said}");
-    assert!(!said.contains("powerConcentrated"), "{said}");
+    assert!(!said.contains("PowerConcentrated"), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

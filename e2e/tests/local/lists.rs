@@ -23,6 +23,7 @@ async fn peer_is_disconnected_when_it_is_blacklisted() {
         &format!("[certificate_blacklist]\ncrl.0={}\n", id.trim()),
     );
     assert_ne!(listed, text, "{} has the section", file.display());
+    consortium.suspend_supervisor().unwrap();
     let since = Instant::now();
     std::fs::write(&file, listed).unwrap();
     let gone = || async { strict.metric("althing_network_peers").await == Some(2.0) };

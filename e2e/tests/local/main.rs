@@ -57,6 +57,7 @@ mod socket;
 mod sql;
 mod store_verify;
 mod stores;
+mod supervisor;
 mod tokens;
 mod torture;
 mod undeclared;

@@ -24,7 +24,7 @@ async fn the_sample_is_healthy_and_takes_a_transaction_and_a_second_group() {
     let status = run("althing status").await;
     assert!(status.contains("group 1: no agency alone can stop"), "{status}");
     let findings = run("althing doctor -o json || true").await;
-    assert!(!findings.contains("powerConcentrated"), "{findings}");
+    assert!(!findings.contains("PowerConcentrated"), "{findings}");
 
     // The sample runs on other ports here, so the URL comes from the output of `up`.
     let url = summary.split_whitespace().find(|word| word.ends_with("/group/1"));

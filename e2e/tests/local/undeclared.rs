@@ -64,7 +64,7 @@ async fn generated_group_stays_when_a_new_group_names_its_number() -> anyhow::Re
     assert!(refused.contains("Node node-0 has a group 2 already"), "{refused}");
     consortium.ready(&consortium.member(0)?, PATIENCE).await?;
     let doctor = said(&consortium, "doctor").await;
-    assert!(doctor.contains("its manifest was refused"), "{doctor}");
+    assert!(doctor.contains("its manifest is refused"), "{doctor}");
     Ok(())
 }
 
@@ -219,6 +219,8 @@ async fn doctor_and_status_name_a_member_when_only_the_chain_has_it() -> anyhow:
     let consortium = Consortium::start(&manifests).await?;
     let sealer = consortium.member(0)?;
     let joiner = consortium.member(1)?;
+    // The supervisor would give the node the group as soon as it is a member.
+    consortium.suspend_supervisor()?;
     let vote = ["console", "--as", "agency-a", "addObserver", "node-1"];
     run(consortium.althing()?.args(vote), PATIENCE).await?;
     let doctor = said(&consortium, "doctor").await;
@@ -232,9 +234,6 @@ async fn doctor_and_status_name_a_member_when_only_the_chain_has_it() -> anyhow:
     })
     .await?;
     let doctor = said(&consortium, "doctor").await;
-    assert!(
-        doctor.contains("runs on node-1, but the manifests do not declare it there"),
-        "{doctor}"
-    );
+    assert!(doctor.contains("it runs on node-1. The group was made"), "{doctor}");
     Ok(())
 }

@@ -41,6 +41,8 @@ pub struct BackendInputs {
     pub key: Arc<dyn SigningKey>,
     pub disk_key: Arc<DiskKey>,
     pub metrics: NodeMetrics,
+    /// The reason why the last change of the node's files was not applied, if it was not.
+    pub reload_failure: Arc<parking_lot::Mutex<Option<String>>>,
     /// The time at which the node started, in seconds since 1970.
     pub started_at: u64,
     /// The handler for requests to create, start and stop groups, or `None` if they are disabled.
@@ -160,18 +162,20 @@ impl NodeBackend for NodeRpc {
 
     fn status(&self) -> NodeStatus {
         let inactive = self.inputs.groups.inactive().into_iter();
-        let inactive = inactive.map(|(id, decided)| (id, describe_inactive(id, decided)));
+        let inactive = inactive.map(|(id, decided)| (id, describe_inactive(id, decided), None));
         let failed = self
             .inputs
             .groups
             .failures()
             .into_iter()
-            .map(|(id, reason)| (id, reason.message))
+            .map(|(id, reason)| (id, reason.message, Some(reason.cause)))
             .chain(inactive)
-            .map(|(id, why)| {
+            .map(|(id, why, halt_cause)| {
                 let status = GroupStatus {
                     not_ready: Some(why.clone()),
                     halted: Some(why),
+                    halt_cause,
+                    stopped: halt_cause.is_none(),
                     ..GroupStatus::default()
                 };
                 (id, status)
@@ -196,7 +200,14 @@ impl NodeBackend for NodeRpc {
             .iter()
             .filter_map(|group| Some((group.id(), group.backups()?.status(&group.ledger().head()))));
         let backups = failed_restores.chain(backups).collect();
-        let running = running.iter().map(|group| (group.id(), group.status()));
+        let running = running
+            .iter()
+            .map(|group| (group.id(), self.inputs.metrics.complete(group.id(), group.status())));
+        let network = &self.inputs.network;
+        let refused_peers = althing_network::RefusalReason::ALL
+            .into_iter()
+            .map(|reason| (reason.as_str().to_owned(), network.refused(reason)))
+            .filter(|(_, count)| *count > 0);
         NodeStatus {
             version: VERSION.to_owned(),
             protocol_version: crate::release::Release::running().versions.newest(),
@@ -213,6 +224,9 @@ impl NodeBackend for NodeRpc {
             encryption: self.inputs.disk_key.status(),
             signer_problem: self.inputs.key.fault().map(|fault| fault.to_string()),
             disk: self.inputs.metrics.disk(),
+            reload_failure: self.inputs.reload_failure.lock().clone(),
+            refused_peers: refused_peers.collect(),
+            was_refused: network.refusals().iter().any(|it| it.by_peer),
         }
     }
 

@@ -143,6 +143,7 @@ impl Group {
                 })
                 .or(abstains),
             halted,
+            halt_cause: self.halted().map(|reason| reason.cause),
             forked_at: self.forked_at(),
             loading: self
                 .loading()
@@ -159,6 +160,10 @@ impl Group {
             live: live.into_iter().collect(),
             silent: self.silent_sealers().into_iter().collect(),
             peers: consensus.connected.len() as u64,
+            blocks_behind: sync.highest.map_or(0, |it| it.height.saturating_sub(head.height)),
+            block_time_ms: head.unix_ms(),
+            // The node's backend adds what the group's tasks have recorded (`NodeMetrics::complete`).
+            ..GroupStatus::default()
         }
     }
 }
@@ -223,17 +228,14 @@ fn missing_quorum(own: &NodeId, consensus: &ConsensusStatus) -> String {
         names.push(format!("and {} more", missing.len() - MISSING_MAX));
     }
     let (itself, or_through) = if consensus.sealing {
-        (", counting this node", "")
+        (" (including itself)", "")
     } else {
-        (
-            "",
-            ", and no member that follows the chain and could pass on its blocks",
-        )
+        ("", ", or another member that passes on the blocks")
     };
     format!(
-        "reaches no quorum of its {} sealers{or_through}: {} of the {} needed{itself}; not connected: {}",
-        sealers.len(),
+        "is missing sealers: this node reaches {} of the {} sealers{itself}, and needs {}{or_through}; not connected: {}",
         reached.len(),
+        sealers.len(),
         consensus.quorum(),
         names.join(", ")
     )
@@ -435,7 +437,7 @@ mod tests {
         };
         assert_eq!(
             unreadiness(&node(1), 10, &SyncView::default(), &among_observers).unwrap(),
-            "reaches no quorum of its 4 sealers: 2 of the 3 needed, counting this node; not connected: 03030303, 04040404"
+            "is missing sealers: this node reaches 2 of the 4 sealers (including itself), and needs 3; not connected: 03030303, 04040404"
         );
     }
 

@@ -6,6 +6,7 @@
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
+use althing_types::status::FaultyTransaction;
 use althing_types::{Address, B256};
 use parking_lot::Mutex;
 use prometheus_client::encoding::EncodeLabelSet;
@@ -77,6 +78,20 @@ impl FaultyTransactions {
         }
         named.push_back(label.clone());
         self.found_at.get_or_create(&label).set(unix_seconds);
+    }
+
+    /// Returns the transactions that the gauge names for a group, oldest first.
+    pub(super) fn latest(&self, group: u32) -> Vec<FaultyTransaction> {
+        let latest = self.latest.lock();
+        let described = latest.get(&group).into_iter().flatten().filter_map(|label| {
+            Some(FaultyTransaction {
+                hash: label.transaction.parse().ok()?,
+                sender: label.sender.parse().ok()?,
+                cause: label.cause.to_owned(),
+                found_at: self.found_at.get(label)?.get(),
+            })
+        });
+        described.collect()
     }
 }
 

@@ -154,6 +154,19 @@ impl NodeMetrics {
         self.0.data_growth.set(bytes_per_second);
     }
 
+    /// Adds to a group's status what its tasks report only as metrics.
+    pub fn complete(&self, group: GroupId, status: GroupStatus) -> GroupStatus {
+        let label = self.group(group).label();
+        let value = |family: &ByGroup<Gauge>| family.get(&label).map_or(0, |gauge| gauge.get());
+        GroupStatus {
+            clock_offset_ms: value(&self.0.clock_offset),
+            recovery_refused: value(&self.0.recovery_refused) > 0,
+            genesis_file_differs: value(&self.0.genesis_differs) > 0,
+            faulty_transactions: self.0.faulty.latest(group.get()),
+            ..status
+        }
+    }
+
     /// Returns a handle that records metrics with this group's label.
     pub fn group(&self, group: GroupId) -> Metrics {
         Metrics {

@@ -1,9 +1,10 @@
 //! Stable identifiers for the causes that halt a group or keep it from starting. The node logs one as the field `cause`.
 
-use std::str::FromStr;
+use serde::{Deserialize, Serialize};
 
 /// The kind of fault that has halted a group on a node or keeps it from starting. It determines the remedy.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum HaltCause {
     /// The disk or its quota is full (ENOSPC or EDQUOT). The data are intact, and the node retries.
     DiskFull,
@@ -34,29 +35,12 @@ pub enum HaltCause {
     Checkpoint,
     /// Executing a certified block on this node gave a different result than its header states.
     Divergence,
-    /// A bug, such as a panic.
+    /// A bug, such as a panic. A cause that only a newer version knows is read as this one.
+    #[serde(other)]
     Internal,
 }
 
 impl HaltCause {
-    pub const ALL: [Self; 15] = [
-        Self::DiskFull,
-        Self::DiskReadOnly,
-        Self::TooManyOpenFiles,
-        Self::Locked,
-        Self::Storage,
-        Self::StoreUnavailable,
-        Self::StoreRefused,
-        Self::Fenced,
-        Self::KeyUnavailable,
-        Self::Format,
-        Self::ProtocolVersion,
-        Self::Configuration,
-        Self::Checkpoint,
-        Self::Divergence,
-        Self::Internal,
-    ];
-
     /// Returns the stable identifier of this cause, as it appears in logs.
     pub const fn name(self) -> &'static str {
         match self {
@@ -76,13 +60,5 @@ impl HaltCause {
             Self::Divergence => "divergence",
             Self::Internal => "internal",
         }
-    }
-}
-
-impl FromStr for HaltCause {
-    type Err = ();
-
-    fn from_str(name: &str) -> Result<Self, ()> {
-        Self::ALL.into_iter().find(|cause| cause.name() == name).ok_or(())
     }
 }

@@ -12,7 +12,7 @@ use crate::available_range::{HistoryStatus, PastStatus};
 use crate::backup::BackupStatus;
 use crate::encryption::EncryptionStatus;
 use crate::store::StoreStatus;
-use crate::{B256, GroupId, NodeId};
+use crate::{Address, B256, GroupId, HaltCause, NodeId};
 
 /// The status that a node reports about itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +50,16 @@ pub struct NodeStatus {
     /// The space for the node's data, or `None` until the node has measured it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub disk: Option<DiskStatus>,
+    /// The reason why the node could not apply the last change of its certificates, lists or peer addresses. It then
+    /// goes on with the earlier ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reload_failure: Option<String>,
+    /// How often the node has refused a peer since its start, by the reason's name, such as `expired`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub refused_peers: BTreeMap<String, u64>,
+    /// Whether a peer has refused this node since its start.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub was_refused: bool,
 }
 
 /// The space in the file system of a node's data folder.
@@ -92,7 +102,7 @@ pub struct CertificateStatus {
 
 /// The status of one group, as one node sees it.
 ///
-/// For a group that could not be opened, only `halted` and `not_ready` are set.
+/// For a group that is not open, only `halted`, `halt_cause`, `stopped` and `not_ready` are set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct GroupStatus {
@@ -120,6 +130,12 @@ pub struct GroupStatus {
     pub not_ready: Option<String>,
     /// The reason why the group has halted on this node, for people to read.
     pub halted: Option<String>,
+    /// The kind of fault that has halted the group, which determines the remedy.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub halt_cause: Option<HaltCause>,
+    /// Whether an administrator has stopped or removed the group on this node. `halted` is then set too.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stopped: bool,
     /// The height at which two different blocks are certified, until the fork is resolved.
     pub forked_at: Option<u64>,
     /// How far the snapshot that the genesis names is loaded, as a sentence. It is `None` once the group serves its users.
@@ -146,6 +162,35 @@ pub struct GroupStatus {
     pub silent: BTreeSet<NodeId>,
     /// The number of other members of the group that the node is connected to.
     pub peers: u64,
+    /// The number of blocks by which the node is behind the highest one that a peer has announced.
+    pub blocks_behind: u64,
+    /// The time of the last committed block, in milliseconds since 1970.
+    pub block_time_ms: u64,
+    /// How far the median of the sealers' clocks is ahead of the node's clock, in milliseconds. It is negative if the
+    /// node's clock is ahead.
+    pub clock_offset_ms: i64,
+    /// Whether the node refuses a quorum-recovery document, either in its file `group.N.recovery` or in a peer's block.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub recovery_refused: bool,
+    /// Whether the file `group.N.genesis` differed from block 0 when the group started.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub genesis_file_differs: bool,
+    /// The latest transactions that have made the execution of a block fail on this node, oldest first (ADR 0120).
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub faulty_transactions: Vec<FaultyTransaction>,
+}
+
+/// A transaction that a node has left out of its block, because executing it has failed in a way that the ledger's rules
+/// do not provide for.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct FaultyTransaction {
+    pub hash: B256,
+    pub sender: Address,
+    /// The kind of failure: `panic`, `mismatch`, `data` or `error`.
+    pub cause: String,
+    /// The time at which the node found it, in seconds since 1970.
+    pub found_at: i64,
 }
 
 impl GroupStatus {
@@ -154,6 +199,16 @@ impl GroupStatus {
     /// `in_sync` alone is also true of a node that has just started and has no peers.
     pub const fn takes_part(&self) -> bool {
         self.in_sync && self.not_ready.is_none() && self.halted.is_none()
+    }
+
+    /// Returns whether the group has halted on this node because of a fault, and not because it was stopped.
+    pub const fn has_failed(&self) -> bool {
+        self.halted.is_some() && !self.stopped
+    }
+
+    /// Returns whether the node is a sealer that casts no votes, because it may have lost the record of earlier ones.
+    pub const fn abstains(&self) -> bool {
+        self.incarnation.is_some()
     }
 
     /// Returns whether the node is still opening the group, for example while it restores a backup.

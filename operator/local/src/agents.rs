@@ -8,9 +8,10 @@ use std::path::PathBuf;
 use althing_bridge_types::{CONFIG_FILE, PROGRAM, STATUS_BYTES_MAX, STATUS_PATH, Status};
 use althing_types::config::ADMIN_TOKEN_FILE;
 
+use super::children::Children;
+use super::nodes::Runner;
 use super::process::{ProcessId, health};
 use super::stateless::{Record, Stateless};
-use super::supervise::{Children, Supervisor};
 use super::{LocalError, apply, durable, user_secrets};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{AgentName, Namespace};
@@ -30,7 +31,7 @@ pub struct LocalAgent {
     pub output: PathBuf,
 }
 
-impl Supervisor {
+impl Runner {
     fn agent_process(&self, namespace: &Namespace, name: &AgentName) -> Stateless {
         Stateless {
             program: PROGRAM,

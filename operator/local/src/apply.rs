@@ -3,20 +3,21 @@
 
 use zeroize::Zeroizing;
 
+use super::children::Children;
 use super::durable::{self, Mode};
-use super::supervise::{Children, Supervisor};
+use super::nodes::Runner;
 use super::{LocalError, certificates, keys};
 use althing_planner::name::Namespace;
 use althing_planner::plan::{File, FileContent, GenesisRecord, Identity, KeyOrder, KeyReplacement, Step};
 
 /// Applies one step of a plan. A process that it starts is added to `children`.
 pub(super) fn apply(
-    supervisor: &Supervisor,
+    runner: &Runner,
     children: &mut Children,
     namespace: &Namespace,
     step: &Step,
 ) -> Result<(), LocalError> {
-    let layout = &supervisor.layout;
+    let layout = &runner.layout;
     if let Step::StartProcess(process) | Step::RestartProcess(process) | Step::AmendProcess(process) = step {
         for group in &process.groups {
             durable::remove(&layout.unstarted(namespace, &group.name))?;
@@ -24,10 +25,10 @@ pub(super) fn apply(
     }
     match step {
         Step::CreateKey(order) => match &order.hsm {
-            Some(hsm) => supervisor.obtain_key(namespace, order, hsm),
-            None => make_key(supervisor, namespace, order),
+            Some(hsm) => runner.obtain_key(namespace, order, hsm),
+            None => make_key(runner, namespace, order),
         },
-        Step::ReplaceKey(order) => replace_key(supervisor, namespace, order),
+        Step::ReplaceKey(order) => replace_key(runner, namespace, order),
         Step::CreateRequest(order) => {
             let request = certificates::request(layout, namespace, order)?;
             durable::replace(
@@ -57,22 +58,22 @@ pub(super) fn apply(
                 Mode::Public,
             )
         }
-        Step::RecordGenesis(record) => record_genesis(supervisor, namespace, record),
-        Step::WriteFile(file) => write_file(supervisor, namespace, file),
-        Step::StartProcess(process) => supervisor.start(process, children),
+        Step::RecordGenesis(record) => record_genesis(runner, namespace, record),
+        Step::WriteFile(file) => write_file(runner, namespace, file),
+        Step::StartProcess(process) => runner.start(process, children),
         Step::RestartProcess(process) => {
-            supervisor.stop(namespace, &process.node)?;
-            supervisor.start(process, children)
+            runner.stop(namespace, &process.node)?;
+            runner.start(process, children)
         }
-        Step::AmendProcess(process) => supervisor.amend(process),
-        Step::StopProcess(node) => supervisor.stop(namespace, node).map(drop),
+        Step::AmendProcess(process) => runner.amend(process),
+        Step::StopProcess(node) => runner.stop(namespace, node).map(drop),
     }
 }
 
 /// Generates and stores a private key, unless its file already exists. The next observation reads an existing key back
 /// (spec/safety.md 1).
-fn make_key(supervisor: &Supervisor, namespace: &Namespace, order: &KeyOrder) -> Result<(), LocalError> {
-    let path = supervisor.layout.key(namespace, &order.identity);
+fn make_key(runner: &Runner, namespace: &Namespace, order: &KeyOrder) -> Result<(), LocalError> {
+    let path = runner.layout.key(namespace, &order.identity);
     if path.exists() {
         return Ok(());
     }
@@ -81,14 +82,14 @@ fn make_key(supervisor: &Supervisor, namespace: &Namespace, order: &KeyOrder) ->
 }
 
 /// Overwrites a revoked private key with a new one, unless another key has already taken its place.
-fn replace_key(supervisor: &Supervisor, namespace: &Namespace, order: &KeyReplacement) -> Result<(), LocalError> {
-    let stored = private_key(&supervisor.layout, namespace, &order.identity)?;
+fn replace_key(runner: &Runner, namespace: &Namespace, order: &KeyReplacement) -> Result<(), LocalError> {
+    let stored = private_key(&runner.layout, namespace, &order.identity)?;
     if keys::public_key(order.identity.purpose(), &stored) != Ok(order.old) {
         return Ok(());
     }
     let pem = keys::make(&format!("replace the key of {}", order.identity), order.old.kind())?;
     durable::replace(
-        &supervisor.layout.key(namespace, &order.identity),
+        &runner.layout.key(namespace, &order.identity),
         pem.as_bytes(),
         Mode::Private,
     )
@@ -111,14 +112,10 @@ pub(super) fn private_key(
     }
 }
 
-fn record_genesis(supervisor: &Supervisor, namespace: &Namespace, record: &GenesisRecord) -> Result<(), LocalError> {
-    let path = supervisor.layout.genesis(namespace, &record.group);
+fn record_genesis(runner: &Runner, namespace: &Namespace, record: &GenesisRecord) -> Result<(), LocalError> {
+    let path = runner.layout.genesis(namespace, &record.group);
     if !path.exists() {
-        durable::replace(
-            &supervisor.layout.unstarted(namespace, &record.group),
-            b"",
-            Mode::Public,
-        )?;
+        durable::replace(&runner.layout.unstarted(namespace, &record.group), b"", Mode::Public)?;
     }
     if durable::create_once(&path, record.document.as_bytes(), Mode::Public)? {
         return Ok(());
@@ -130,12 +127,12 @@ fn record_genesis(supervisor: &Supervisor, namespace: &Namespace, record: &Genes
     }
 }
 
-fn write_file(supervisor: &Supervisor, namespace: &Namespace, file: &File) -> Result<(), LocalError> {
-    let path = supervisor.layout.file(namespace, &file.at);
+fn write_file(runner: &Runner, namespace: &Namespace, file: &File) -> Result<(), LocalError> {
+    let path = runner.layout.file(namespace, &file.at);
     match &file.content {
         FileContent::Text(text) => durable::replace(&path, text.as_bytes(), Mode::Public),
         FileContent::PrivateKey(identity) => {
-            let pem = private_key(&supervisor.layout, namespace, identity)?;
+            let pem = private_key(&runner.layout, namespace, identity)?;
             durable::replace(&path, &pem, Mode::Private)
         }
     }

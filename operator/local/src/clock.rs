@@ -12,6 +12,9 @@ use super::ProcessId;
 /// harm no certificate.
 const JUMP_MIN: SignedDuration = SignedDuration::from_hours(1);
 
+/// How often the stored reading is replaced. It is the earliest time that is believed after a reboot.
+const RENEWAL_INTERVAL: SignedDuration = SignedDuration::from_mins(10);
+
 /// A simultaneous reading of the wall clock and the system's uptime, with the id of the current boot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -32,6 +35,11 @@ impl ClockSnapshot {
             boot: ProcessId::of(std::process::id())?.boot,
             uptime_seconds: uptime.split('.').next()?.parse().ok()?,
         })
+    }
+
+    /// Returns whether `earlier` is recent enough to stand for this reading, so that it need not be replaced.
+    pub(super) fn is_close_to(&self, earlier: &Self) -> bool {
+        self.boot == earlier.boot && self.now.duration_since(earlier.now).abs() < RENEWAL_INTERVAL
     }
 
     /// Returns how far the wall clock has jumped since `earlier`, or `None` if by less than an hour. A negative value

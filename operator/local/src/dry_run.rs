@@ -43,6 +43,7 @@ pub fn dry_run(
     reports: LocalReports,
 ) -> Result<DryRun, LocalError> {
     let state = &settings.state;
+    super::LocalView::new(state).require_original()?;
     // The copy has private keys, so it stays on the file system that the user has chosen for them.
     let parent = if state.is_dir() {
         state.clone()
@@ -55,10 +56,11 @@ pub fn dry_run(
         .tempdir_in(&parent)
         .map_err(|error| LocalError::file("make a folder in", &parent, error))?;
     copy_folder(state, copy.path(), Path::new(""))?;
-    let mut edge = LocalEdge::open(LocalSettings {
+    let mut edge = LocalEdge::open_even_a_copy(LocalSettings {
         state: copy.path().to_owned(),
         ..settings.clone()
     })?;
+    edge.runner.is_dry_run = true;
     let namespace = &manifests.namespace;
     edge.set_reports(namespace, reports);
     let folder = edge.layout().namespace(namespace);

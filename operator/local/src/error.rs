@@ -39,6 +39,42 @@ pub enum LocalError {
         /// The process id of the lock's holder, as read from the lock file.
         holder: String,
     },
+    /// The state directory is a copy, and nobody has declared that its original is stopped.
+    #[error(
+        "{} is a copy of a state directory: {why}. Nothing starts or signs here, because two copies of a node can fork the ledger. \
+         If the original is stopped for good, run althing adopt --original-is-stopped; otherwise delete this copy",
+        path.display()
+    )]
+    Copy {
+        /// The path of the state directory.
+        path: PathBuf,
+        /// What shows that it is a copy.
+        why: &'static str,
+    },
+    /// A node of the state directory from which this one was copied is running.
+    #[error(
+        "the original still runs on this machine: {node} is process {pid}. Nothing was changed; stop it with althing down first"
+    )]
+    OriginalRuns { node: NodeName, pid: u32 },
+    /// Another supervisor runs on the state directory.
+    #[error("{} already has a supervisor (process {holder}); stop its service first, or use it with althing up", path.display())]
+    Supervised {
+        /// The path of the state directory.
+        path: PathBuf,
+        /// The process id of that supervisor.
+        holder: String,
+    },
+    /// The supervisor does not finish its round.
+    #[error(
+        "the supervisor (process {holder}) has not finished its work for two minutes; end it with kill -KILL, and run the command again"
+    )]
+    SupervisorHangs {
+        /// The process id of the supervisor.
+        holder: String,
+    },
+    /// A new supervisor has ended, or has not registered itself in time.
+    #[error("the supervisor does not start; {} ends with: {last_line}", log.display())]
+    SupervisorDoesNotStart { log: PathBuf, last_line: String },
     /// The state directory has a format version that this program cannot read.
     #[error("{} has state format {found}; this version reads {accepted}. Use the version of althing that wrote it", path.display())]
     Format {

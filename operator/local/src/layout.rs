@@ -3,7 +3,12 @@
 //! ```text
 //! <state>/
 //!   lock                          locked by the running command; contains its pid
+//!   turn                          locked by commands and by the supervisor while they change anything
 //!   format                        the version of this layout
+//!   origin.json                   the machine and the file system, by which a copy is recognised
+//!   settings.json                 the options of the last `althing up`
+//!   down                          an empty marker that exists from `althing down` to the next `althing up`
+//!   supervisor.{lock,json,log}    the supervisor's lock, its status, and its log if it runs in the background
 //!   placement.json                the ports assigned to each node
 //!   clock.json                    the wall clock and uptime at the last run
 //!   <namespace>/                  `althing up` accepts only one
@@ -21,6 +26,7 @@
 //!     bundles.json                the newest gossiped bundle of each agency
 //!     source                      the path of the manifests that `althing up` was given last
 //!     applied.json                their documents at that time, including Secrets (0600)
+//!     requests.json               the nodes that `althing stop` has stopped, and the pending restarts
 //!     statuses.json               the statuses written last
 //! ```
 //!
@@ -69,6 +75,46 @@ impl Layout {
     /// Returns the path of the file with the last trusted clock reading, which is used to detect clock jumps.
     pub fn clock(&self) -> PathBuf {
         self.root.join("clock.json")
+    }
+
+    /// Returns the path of the lock file with which commands and the supervisor take turns.
+    pub fn turn(&self) -> PathBuf {
+        self.root.join("turn")
+    }
+
+    /// Returns the path of the file that tells the state directory from its copies.
+    pub fn origin(&self) -> PathBuf {
+        self.root.join("origin.json")
+    }
+
+    /// Returns the path of the file with the options of the last `althing up`.
+    pub fn settings(&self) -> PathBuf {
+        self.root.join("settings.json")
+    }
+
+    /// Returns the path of the marker file that `althing down` leaves.
+    pub fn down(&self) -> PathBuf {
+        self.root.join("down")
+    }
+
+    /// Returns the path of the file that the supervisor keeps locked.
+    pub fn supervisor_lock(&self) -> PathBuf {
+        self.root.join("supervisor.lock")
+    }
+
+    /// Returns the path of the file with the supervisor's status.
+    pub fn supervisor_status(&self) -> PathBuf {
+        self.root.join("supervisor.json")
+    }
+
+    /// Returns the path of the log of a supervisor that runs in the background.
+    pub fn supervisor_log(&self) -> PathBuf {
+        self.root.join("supervisor.log")
+    }
+
+    /// Returns the path of the file with the requests of `althing stop` and `althing restart`.
+    pub fn requests(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("requests.json")
     }
 
     /// Returns the folder with all state of a namespace.

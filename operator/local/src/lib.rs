@@ -22,8 +22,11 @@
 //! - `place` and `ports` assign addresses and ports to nodes.
 //! - `apply` executes a plan's steps, using `keys` and `certificates`.
 //! - `brought` imports private keys from Secrets, and `user_secrets` writes other Secrets as files.
-//! - `supervise` starts and stops nodes, and `agents` does so for bridge agents. They build on `process` (operating
+//! - `nodes` starts and stops nodes, and `agents` does so for bridge agents. They build on `process` (operating
 //!   system calls), `record` (pid files) and `program` (digests of executables).
+//! - `supervisor` has the record of the process that reconciles in the background, `requests` what commands ask of it,
+//!   and `children` the back-off with which it restarts processes.
+//! - `origin` tells the state directory from its copies.
 //! - `dry_run` plans on a copy of the state directory.
 //! - `clock` detects jumps of the wall clock, and `error` has the error type.
 
@@ -31,6 +34,7 @@ mod agents;
 mod apply;
 mod brought;
 mod certificates;
+mod children;
 mod clock;
 mod dry_run;
 mod durable;
@@ -38,23 +42,26 @@ mod error;
 mod keys;
 mod layout;
 mod lock;
+mod nodes;
 mod observe;
+mod origin;
 mod place;
 mod ports;
 mod process;
 mod program;
 mod record;
+mod requests;
 mod signers;
 mod stateless;
-mod supervise;
+mod supervisor;
 #[cfg(test)]
 mod tests;
 mod user_secrets;
 mod view;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use althing_types::status::NodeStatus;
@@ -64,7 +71,11 @@ pub use agents::LocalAgent;
 pub use dry_run::{DryRun, dry_run};
 pub use error::LocalError;
 pub use layout::Layout;
+pub use lock::Turn;
+pub use origin::CONTAINER_VARIABLE;
 pub use process::ProcessId;
+pub use requests::NodeRequests;
+pub use supervisor::{Registration, SupervisorStatus};
 pub use view::{LocalNode, LocalView};
 
 use althing_planner::edge::{Apply, Observe, PlaceNodes, WriteStatus};
@@ -75,13 +86,19 @@ use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_planner::plan::{NamespacePlan, Observed, Placement, Ports, SecretFaults, Step};
 use althing_planner::restarts::CANARY_SECONDS;
 use althing_planner::restarts::DisruptionReason;
+use children::Children;
 use durable::Mode;
-use supervise::{Children, Supervisor};
+use nodes::Runner;
+use program::Executable;
+use requests::RecordedSettings;
 
 /// The file name of the node's binary.
 pub const NODE_BINARY: &str = "althing-node";
 /// The interval between checks whether exited processes have been reaped.
 const REAP_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// How long a supervisor waits before it tries again what an HSM has prevented.
+const HSM_RETRY_INTERVAL: Duration = Duration::from_secs(30);
+
 /// The default address on which the nodes of one machine listen and connect to each other.
 const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
@@ -152,42 +169,102 @@ pub struct LocalReports {
 /// directory's lock until it is dropped.
 #[derive(Debug)]
 pub struct LocalEdge {
-    supervisor: Supervisor,
+    runner: Runner,
     first: Ports,
     canary_period: SignedDuration,
-    /// The identifier of the node's executable, derived from its digest. It is computed once, when first needed.
-    program: Option<String>,
+    port_offset: u16,
+    /// The node's executable, as it was when it was last examined.
+    executable: Option<Executable>,
+    /// For a supervisor, the name of the executable that the last `althing up` has accepted. It is `None` for a command.
+    accepted_program: Option<String>,
+    /// For a supervisor, why each node could not be started the last time.
+    start_failures: BTreeMap<NodeName, String>,
     /// The SHA-256 digest of the bridge agent's executable. It is computed once, when first needed.
     agent_program: Option<String>,
     signers: signers::Signers,
     children: Children,
     reap_timeout: Duration,
     reports: BTreeMap<Namespace, LocalReports>,
+    /// The nodes that ran, and did not answer, in the latest and in the previous request for their status.
+    silent: [BTreeSet<NodeName>; 2],
     /// The problems with Secrets that manifests name. `place` finds them and keeps them here for `observe`, which has
     /// no access to the manifests.
     secret_faults: SecretFaults,
-    /// The only node whose process may be started or stopped, if [`Self::restrict_to`] has named one.
-    only: Option<NodeName>,
-    /// The nodes for which [`Self::request_restart`] has asked, and that have not been started since.
-    restarts: BTreeMap<NodeName, DisruptionReason>,
-    _lock: lock::Lock,
+    /// The only nodes whose processes may be started or stopped, if [`Self::restrict_to`] has named some.
+    only: Option<BTreeSet<NodeName>>,
+    /// A node whose restart is planned on trial, without a stored request.
+    trial_restart: Option<NodeName>,
+    /// The locks of a command. A supervisor takes a [`Turn`] for each round instead.
+    locks: Option<(lock::Lock, Option<Turn>)>,
 }
 
 impl LocalEdge {
-    /// Locks the state directory, creating it if needed, and removes the temporary files of an interrupted run.
+    /// Locks the state directory for a command, creating it if needed, and removes the temporary files of an interrupted run.
     ///
     /// # Errors
     ///
-    /// Fails if the directory is locked, inaccessible or of another format version, or if the port offset is too large.
+    /// Fails if the directory is locked, inaccessible, a copy or of another format version, or if the port offset is too
+    /// large.
     pub fn open(settings: LocalSettings) -> Result<Self, LocalError> {
-        let layout = Layout::new(settings.state);
-        let lock = lock::Lock::take(&layout)?;
+        let edge = Self::open_even_a_copy(settings)?;
+        origin::require_original(edge.layout())?;
+        if !edge.layout().origin().exists() {
+            origin::record(edge.layout())?;
+        }
+        Ok(edge)
+    }
+
+    /// Does the same as [`Self::open`], and accepts a copy too. The caller must start nothing in it.
+    ///
+    /// # Errors
+    ///
+    /// Fails for the other reasons of [`Self::open`].
+    pub fn open_even_a_copy(settings: LocalSettings) -> Result<Self, LocalError> {
+        let layout = Layout::new(&settings.state);
+        let locks = Some((lock::Lock::take(&layout)?, Some(Turn::of_command(&layout)?)));
         durable::remove_copies(layout.root())?;
         durable::remove_temporaries(layout.root())?;
-        let supervisor = Supervisor {
-            layout,
+        Ok(Self {
+            locks,
+            ..Self::new(settings)?
+        })
+    }
+
+    /// Creates the edge of a supervisor, with the settings of the last `althing up`. Returns `None` if there was none. The new
+    /// edge takes over the child processes of `former`.
+    ///
+    /// It takes no lock, so each round needs a [`Turn`]. It starts a crashed process again only after a delay, and goes on
+    /// with a plan if a node cannot be started.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the settings cannot be read.
+    pub fn supervising(state: &Path, former: Option<Self>) -> Result<Option<Self>, LocalError> {
+        let Some(recorded) = durable::read_json::<RecordedSettings>(&Layout::new(state).settings())? else {
+            return Ok(None);
+        };
+        let mut children = former.map(|it| it.children).unwrap_or_default();
+        children.backs_off = true;
+        children.forget_starts();
+        let edge = Self::new(LocalSettings {
+            port_offset: recorded.port_offset,
+            canary_period: recorded.canary_period,
+            ..LocalSettings::new(state, recorded.node_binary)
+        })?;
+        Ok(Some(Self {
+            accepted_program: Some(recorded.executable.name.clone()),
+            executable: Some(recorded.executable),
+            children,
+            ..edge
+        }))
+    }
+
+    fn new(settings: LocalSettings) -> Result<Self, LocalError> {
+        let runner = Runner {
+            layout: Layout::new(settings.state),
             binary: settings.node_binary,
             listen: LOOPBACK,
+            is_dry_run: false,
             start_timeout: settings.start_timeout,
             stop_timeout: settings.stop_timeout,
         };
@@ -195,25 +272,117 @@ impl LocalEdge {
             found: settings.port_offset,
         })?;
         Ok(Self {
-            supervisor,
+            runner,
             first,
             canary_period: settings.canary_period,
-            program: None,
+            port_offset: settings.port_offset,
+            executable: None,
+            accepted_program: None,
+            start_failures: BTreeMap::new(),
             agent_program: None,
             signers: signers::Signers::default(),
-            children: Children::new(),
+            children: Children::default(),
             reap_timeout: settings.reap_timeout,
             reports: BTreeMap::new(),
+            silent: Default::default(),
             secret_faults: BTreeMap::new(),
             only: None,
-            restarts: BTreeMap::new(),
-            _lock: lock,
+            trial_restart: None,
+            locks: None,
         })
+    }
+
+    /// Prepares a supervisor's edge for its next round. Fails if a newer program has changed the directory's format.
+    pub fn begin_round(&mut self) -> Result<(), LocalError> {
+        self.children.reap();
+        let signers = &mut self.signers;
+        if signers.forgotten_at.is_none_or(|at| at.elapsed() > HSM_RETRY_INTERVAL) {
+            signers.forgotten_at = Some(Instant::now());
+            signers.problems.clear();
+            signers.failed_steps.clear();
+        }
+        lock::check_format(self.layout())
+    }
+
+    /// Stores the settings with which this edge was opened, for the supervisor. Fails if the node's executable cannot be read.
+    pub fn record_settings(&mut self) -> Result<(), LocalError> {
+        let settings = RecordedSettings {
+            executable: self.examine_executable()?,
+            node_binary: self.runner.binary.clone(),
+            port_offset: self.port_offset,
+            canary_period: self.canary_period,
+        };
+        durable::write_json(&self.layout().settings(), &settings, Mode::Public)
+    }
+
+    fn examine_executable(&mut self) -> Result<Executable, LocalError> {
+        let found = Executable::at(&self.runner.binary, self.executable.as_ref())?;
+        Ok(self.executable.insert(found).clone())
+    }
+
+    /// Returns whether this is a supervisor's edge, and the node's executable has changed since the last `althing up`.
+    pub fn has_other_program(&self) -> bool {
+        let both = self.accepted_program.as_ref().zip(self.executable.as_ref());
+        both.is_some_and(|(accepted, found)| *accepted != found.name)
+    }
+
+    /// Ends a supervisor that runs in the background, and starts `program` with `arguments` as the new one.
+    pub fn replace_supervisor(&self, program: &Path, arguments: &[String]) -> Result<(), LocalError> {
+        supervisor::end_background(self.layout())?;
+        supervisor::start(self.layout(), program, arguments)
+    }
+
+    /// Lets the supervisor run its rounds for `time`. Fails if its last round does not end.
+    pub fn yield_to_supervisor(&mut self, time: Duration) -> Result<(), LocalError> {
+        if let Some((_, turn)) = &mut self.locks {
+            *turn = None;
+            std::thread::sleep(time);
+            *turn = Some(Turn::of_command(&self.runner.layout)?);
+        }
+        Ok(())
+    }
+
+    /// Records whether everything is to stay stopped. Fails if the marker file cannot be changed.
+    pub fn set_down(&self, is_down: bool) -> Result<(), LocalError> {
+        let marker = self.layout().down();
+        if is_down {
+            durable::replace(&marker, b"", Mode::Public)
+        } else {
+            durable::remove(&marker)
+        }
+    }
+
+    /// Changes the stored requests for the nodes of a namespace. Fails if their file cannot be read or written.
+    pub fn update_requests(
+        &mut self,
+        namespace: &Namespace,
+        change: impl FnOnce(&mut NodeRequests),
+    ) -> Result<(), LocalError> {
+        self.trial_restart = None;
+        NodeRequests::update(self.layout(), namespace, change)
+    }
+
+    /// Makes a copy of a state directory the original. Its nodes stay stopped until the next `althing up`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a node of the original runs on this machine.
+    pub fn adopt(&self) -> Result<(), LocalError> {
+        for namespace in LocalView::new(self.layout().root()).namespaces()? {
+            for record in record::all(self.layout(), &namespace)? {
+                if let Some(id) = record.id.filter(ProcessId::is_alive) {
+                    let node = record.process.node;
+                    return Err(LocalError::OriginalRuns { node, pid: id.pid });
+                }
+            }
+        }
+        self.set_down(true)?;
+        origin::record(self.layout())
     }
 
     /// Returns the paths within the state directory.
     pub const fn layout(&self) -> &Layout {
-        &self.supervisor.layout
+        &self.runner.layout
     }
 
     /// Returns how long one node must run a new executable before a second node is upgraded to it.
@@ -224,6 +393,15 @@ impl LocalEdge {
     /// Stores the data that the caller has fetched from running nodes, as input for the next plan. `LocalEdge` makes no
     /// RPC calls itself.
     pub fn set_reports(&mut self, namespace: &Namespace, reports: LocalReports) {
+        let running = LocalView::new(self.layout().root())
+            .processes(namespace)
+            .unwrap_or_default();
+        let running = running
+            .into_iter()
+            .filter(|it| it.pid.is_some())
+            .map(|it| it.process.node);
+        self.silent.swap(0, 1);
+        self.silent[0] = running.filter(|node| !reports.nodes.contains_key(node)).collect();
         self.reports.insert(namespace.clone(), reports);
     }
 
@@ -237,18 +415,28 @@ impl LocalEdge {
     /// Records `now` as the correct time, against which later clock jumps are detected. Fails if the file cannot be
     /// written.
     pub fn trust_clock(&self, now: Timestamp) -> Result<(), LocalError> {
-        let write = |reading| durable::write_json(&self.layout().clock(), &reading, Mode::Public);
-        clock::ClockSnapshot::take(now).map_or(Ok(()), write)
+        let path = self.layout().clock();
+        let stored: Option<clock::ClockSnapshot> = durable::read_json(&path).unwrap_or_default();
+        match clock::ClockSnapshot::take(now) {
+            Some(reading)
+                if !stored.is_some_and(|it| reading.is_close_to(&it) && reading.jump_since(&it).is_none()) =>
+            {
+                durable::write_json(&path, &reading, Mode::Public)
+            }
+            _ => Ok(()),
+        }
     }
 
-    /// Leaves the processes of all nodes but `node` as they are, whatever a plan says.
-    pub fn restrict_to(&mut self, node: NodeName) {
-        self.only = Some(node);
+    /// Leaves the processes of all nodes but these as they are, whatever a plan says. Without any, no bridge agent is
+    /// started either.
+    pub fn restrict_to(&mut self, nodes: impl IntoIterator<Item = NodeName>) {
+        self.only = Some(nodes.into_iter().collect());
     }
 
-    /// Makes the following plans restart `node` once, under the rules of a rolling restart.
-    pub fn request_restart(&mut self, node: NodeName) {
-        self.restarts.insert(node, DisruptionReason::RestartRequested);
+    /// Makes the following plans show whether the rules of a rolling restart allow a restart of `node`. The next call of
+    /// [`Self::update_requests`] ends that.
+    pub fn try_restart(&mut self, node: NodeName) {
+        self.trial_restart = Some(node);
     }
 
     /// Returns whether an HSM has prevented this step. Such a step is skipped from then on, and is no error of the round.
@@ -258,34 +446,37 @@ impl LocalEdge {
         self.signers.failed_steps.iter().any(is_same)
     }
 
-    /// Returns a message for each signer that does not work, and for each step that an HSM has prevented.
-    pub fn signer_problems(&self) -> impl Iterator<Item = &str> {
-        self.signers.problems.iter().map(String::as_str)
+    /// Returns a message for each signer that does not work, for each step that an HSM has prevented, and for each node
+    /// that a supervisor could not start.
+    pub fn problems(&self) -> impl Iterator<Item = &str> {
+        let all = self.signers.problems.iter().chain(self.start_failures.values());
+        all.map(String::as_str)
     }
 
-    /// Stops all bridge agents, then all nodes in parallel, and then the signers of HSMs. Keys, files and data are kept. Waits until the
+    /// Stops a supervisor in the background and all bridge agents, then all nodes in parallel, and then the signers of HSMs. Keys, files and data are kept. Waits until the
     /// processes are reaped, or until the reap timeout.
     ///
     /// # Errors
     ///
     /// Fails if the process records are inaccessible, or if a process survives SIGKILL.
     pub fn stop_all(&mut self) -> Result<StopReport, LocalError> {
+        let supervisor = supervisor::end_background(self.layout())?;
         let view = LocalView::new(self.layout().root());
         let nodes: Vec<_> = view
             .nodes()?
             .into_iter()
             .map(|node| (node.process.namespace, node.process.node))
             .collect();
-        let supervisor = &self.supervisor;
+        let runner = &self.runner;
         let mut of_agents = vec![];
         for namespace in view.namespaces()? {
-            of_agents.extend(supervisor.stop_agents(&namespace, |_| true)?);
+            of_agents.extend(runner.stop_agents(&namespace, |_| true)?);
         }
         let agents = of_agents.len();
         let ended = std::thread::scope(|scope| {
             let stops: Vec<_> = nodes
                 .iter()
-                .map(|(namespace, node)| scope.spawn(move || supervisor.stop(namespace, node)))
+                .map(|(namespace, node)| scope.spawn(move || runner.stop(namespace, node)))
                 .collect();
             // The result of a thread that panicked is skipped.
             stops
@@ -293,9 +484,9 @@ impl LocalEdge {
                 .filter_map(|stop| stop.join().ok())
                 .collect::<Result<Vec<_>, _>>()
         })?;
-        let mut ended: Vec<_> = ended.into_iter().flatten().chain(of_agents).collect();
+        let mut ended: Vec<_> = ended.into_iter().flatten().chain(of_agents).chain(supervisor).collect();
         for namespace in view.namespaces()? {
-            ended.extend(supervisor.stop_signers(&namespace, |_| true)?);
+            ended.extend(runner.stop_signers(&namespace, |_| true)?);
         }
         let unreaped = self.wait_until_unlisted(ended);
         Ok(StopReport {
@@ -310,17 +501,13 @@ impl LocalEdge {
     fn wait_until_unlisted(&mut self, mut ended: Vec<ProcessId>) -> Vec<u32> {
         let started = Instant::now();
         loop {
-            self.reap_children();
+            self.children.reap();
             ended.retain(ProcessId::is_listed);
             if ended.is_empty() || started.elapsed() >= self.reap_timeout {
                 return ended.into_iter().map(|id| id.pid).collect();
             }
             std::thread::sleep(REAP_POLL_INTERVAL);
         }
-    }
-
-    fn reap_children(&mut self) {
-        self.children.retain_mut(|child| matches!(child.try_wait(), Ok(None)));
     }
 }
 
@@ -337,65 +524,42 @@ impl Observe for LocalEdge {
     type Error = LocalError;
 
     fn observe(&mut self, namespace: &Namespace) -> Result<Observed, LocalError> {
-        self.reap_children();
+        self.children.reap();
         let LocalReports {
             chains,
             nodes,
             received,
         } = self.reports.get(namespace).cloned().unwrap_or_default();
-        Ok(Observed {
+        let requested = NodeRequests::read(self.layout(), namespace)?.restarts.into_iter();
+        let restarts = requested.chain(self.trial_restart.clone());
+        let observed = Observed {
             canary_period: self.canary_period,
             chains,
             received,
-            live_sealers: nodes
-                .values()
-                .flat_map(|report| &report.groups)
-                .filter(|(_, group)| group.takes_part())
-                .flat_map(|(id, group)| group.live.iter().map(|sealer| (*id, *sealer)))
-                .collect(),
-            opening: nodes
-                .iter()
-                .flat_map(|(node, report)| report.groups.iter().map(move |group| (node, group)))
-                .filter(|(_, (_, group))| group.is_opening())
-                .map(|(node, (id, _))| (node.clone(), *id))
-                .collect(),
-            checkpoint_reports: nodes
-                .iter()
-                .map(|(node, report)| (node.clone(), report.groups.clone()))
-                .collect(),
-            encryption: nodes
-                .iter()
-                .filter_map(|(node, report)| Some((node.clone(), report.encryption.clone()?)))
-                .collect(),
-            signer_problems: nodes
-                .iter()
-                .filter_map(|(node, report)| Some((node.clone(), report.signer_problem.clone()?)))
-                .collect(),
-            protocol_versions: nodes
-                .iter()
-                .map(|(node, report)| (node.clone(), report.protocol_version))
-                .collect(),
-            stores: nodes
-                .iter()
-                .map(|(node, report)| (node.clone(), report.stores.clone()))
-                .collect(),
             secret_faults: self.secret_faults.clone(),
-            restarts: self.restarts.clone(),
-            tls: nodes.into_iter().map(|(node, report)| (node, report.tls)).collect(),
-            ..observe::observe(&self.supervisor, namespace)?
-        })
+            restarts: restarts
+                .map(|node| (node, DisruptionReason::RestartRequested))
+                .collect(),
+            unresponsive: &self.silent[0] & &self.silent[1],
+            ..observe::observe(&self.runner, namespace)?
+        };
+        Ok(observed.with_reports(nodes))
     }
 }
 
 impl PlaceNodes for LocalEdge {
     fn place(&mut self, all: &Manifests, namespace: &Namespace) -> Result<Placement, LocalError> {
         self.secret_faults = user_secrets::faults(all, namespace);
-        let mut placement = place::place(&self.supervisor.layout, self.first, all, namespace)?;
-        for endpoint in placement.values_mut() {
-            if self.program.is_none() {
-                self.program = Some(program::name(&self.supervisor.binary)?);
+        let mut placement = place::place(&self.runner.layout, self.first, all, namespace)?;
+        for (node, endpoint) in &mut placement {
+            endpoint.program = Some(self.examine_executable()?.name);
+            // Only a command begins an upgrade. A node that is not running cannot keep its program.
+            if self.has_other_program()
+                && let Some(found) = record::read(self.layout(), namespace, node)?
+                && self.runner.live(&found).is_some()
+            {
+                endpoint.program = found.process.image().cloned();
             }
-            endpoint.program.clone_from(&self.program);
         }
         Ok(placement)
     }
@@ -407,13 +571,22 @@ impl Apply for LocalEdge {
             return Ok(());
         }
         if let Step::StartProcess(process) | Step::RestartProcess(process) = step {
-            self.restarts.remove(&process.node);
+            self.start_failures.remove(&process.node);
+            NodeRequests::update(self.layout(), namespace, |it| {
+                it.restarts.retain(|node| *node != process.node)
+            })?;
         }
-        match apply::apply(&self.supervisor, &mut self.children, namespace, step) {
+        match apply::apply(&self.runner, &mut self.children, namespace, step) {
             // No other step of the plan needs the result, and one agency's HSM must not hold up the others.
             Err(error @ LocalError::Signer { .. }) => {
                 self.signers.problems.insert(error.to_string());
                 self.signers.failed_steps.push(step.clone());
+                Ok(())
+            }
+            Err(ref error @ (LocalError::PortTaken { ref node, .. } | LocalError::EndedAtOnce { ref node, .. }))
+                if self.children.backs_off =>
+            {
+                self.start_failures.insert(node.clone(), error.to_string());
                 Ok(())
             }
             result => result,
@@ -421,10 +594,15 @@ impl Apply for LocalEdge {
     }
 
     fn is_wanted(&self, step: &Step) -> bool {
-        self.only
-            .as_ref()
-            .zip(step.process())
-            .is_none_or(|(only, node)| only == node)
+        let is_due = match step {
+            Step::StartProcess(it) => {
+                let folder = self.layout().node(&it.namespace, &it.node);
+                self.children.may_start(&folder, Instant::now())
+            }
+            _ => true,
+        };
+        let allowed = self.only.as_ref().zip(step.process());
+        is_due && allowed.is_none_or(|(only, node)| only.contains(node))
     }
 
     fn take_keys(
@@ -441,19 +619,22 @@ impl Apply for LocalEdge {
 
     fn run_signers(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<bool, LocalError> {
         if self.signers.program.is_none() && !plan.desired.signers.is_empty() {
-            let binary = self.supervisor.binary.with_file_name(althing_signer_types::PROGRAM);
+            let binary = self.runner.binary.with_file_name(althing_signer_types::PROGRAM);
             self.signers.program = program::sha256(&binary).ok();
         }
-        self.supervisor
+        self.runner
             .run_signers(all, plan, &mut self.signers, &mut self.children)
     }
 
     fn run_agents(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
+        if self.only.as_ref().is_some_and(BTreeSet::is_empty) {
+            return Ok(());
+        }
         if self.agent_program.is_none() && !plan.desired.agents.is_empty() {
-            self.agent_program = program::sha256(&self.supervisor.agent_binary()).ok();
+            self.agent_program = program::sha256(&self.runner.agent_binary()).ok();
         }
         let program = self.agent_program.as_deref();
-        self.supervisor.run_agents(all, plan, program, &mut self.children)
+        self.runner.run_agents(all, plan, program, &mut self.children)
     }
 
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), LocalError> {

@@ -11,7 +11,7 @@ use althing_types::{CheckpointFile, GroupId};
 use zeroize::Zeroizing;
 
 use super::layout::Layout;
-use super::supervise::Supervisor;
+use super::nodes::Runner;
 use super::{LocalError, durable, keys, record};
 use althing_crds::v1alpha1::AccessRecord;
 use althing_planner::health::status::{ObjectRef, ObjectStatus};
@@ -24,15 +24,15 @@ use althing_planner::plan::{
 
 /// Reads a namespace's keys, records, files and process states from the state directory. The caller adds the nodes' RPC
 /// reports.
-pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<Observed, LocalError> {
-    let layout = &supervisor.layout;
+pub(super) fn observe(runner: &Runner, namespace: &Namespace) -> Result<Observed, LocalError> {
+    let layout = &runner.layout;
     let mut processes = BTreeMap::new();
     let mut runs = BTreeMap::new();
     for record in record::all(layout, namespace)? {
-        let found = supervisor.observe(&record);
+        let found = runner.observe(&record);
         let run = match found.state {
             ProcessState::Stopped => record.ended(),
-            ProcessState::Running | ProcessState::Ready => record.run,
+            ProcessState::Running | ProcessState::Ready => record.running(),
         };
         runs.insert(record.process.node.clone(), run);
         processes.insert(record.process.node, found);
@@ -46,7 +46,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
     Ok(Observed {
         started: genesis.keys().filter(is_started).cloned().collect(),
         identities,
-        keeps_group_files: true,
+        platform: althing_planner::plan::Platform::Machine,
         orphaned_ledgers: orphaned_ledgers(layout, namespace)?,
         // The numbers of groups whose manifests are gone stay used.
         ended: genesis.keys().cloned().collect(),
@@ -56,7 +56,7 @@ pub(super) fn observe(supervisor: &Supervisor, namespace: &Namespace) -> Result<
         files,
         data: data(layout, namespace)?,
         processes,
-        agents: supervisor.observe_agents(namespace)?,
+        agents: runner.observe_agents(namespace)?,
         bundles: bundles(layout, namespace)?,
         runs,
         accepted: accepted(layout, namespace)?,

@@ -3,9 +3,11 @@
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader};
+use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
 use ring::digest::{Context, SHA256};
+use serde::{Deserialize, Serialize};
 
 use super::{LocalError, NODE_BINARY};
 
@@ -13,13 +15,30 @@ use super::{LocalError, NODE_BINARY};
 /// for a table.
 const DIGITS: usize = 12;
 
-/// Returns the identifier of a node executable: `althing-node@` followed by the first digits of its SHA-256 digest.
-pub(super) fn name(binary: &Path) -> Result<String, LocalError> {
-    let digest = sha256(binary).map_err(|source| LocalError::Binary {
-        path: binary.to_owned(),
-        source,
-    })?;
-    Ok(format!("{NODE_BINARY}@{digest:.DIGITS$}"))
+/// A node's executable at one moment.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Executable {
+    /// Its identifier: `althing-node@` followed by the first digits of its SHA-256 digest.
+    pub name: String,
+    /// The file's length, inode and time of last change, which show cheaply that it is still the same.
+    stamp: (u64, u64, i64, i64),
+}
+
+impl Executable {
+    /// Identifies the file at `binary`. It is read only if it is not the one that `known` describes.
+    pub(super) fn at(binary: &Path, known: Option<&Self>) -> Result<Self, LocalError> {
+        let failed = |source| LocalError::Binary {
+            path: binary.to_owned(),
+            source,
+        };
+        let file = binary.metadata().map_err(failed)?;
+        let stamp = (file.len(), file.ino(), file.ctime(), file.ctime_nsec());
+        let name = match known.filter(|it| it.stamp == stamp) {
+            Some(known) => known.name.clone(),
+            None => format!("{NODE_BINARY}@{:.DIGITS$}", sha256(binary).map_err(failed)?),
+        };
+        Ok(Self { name, stamp })
+    }
 }
 
 pub(super) fn sha256(path: &Path) -> io::Result<String> {

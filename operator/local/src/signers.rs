@@ -6,10 +6,11 @@ use std::net::SocketAddr;
 use althing_signer_client::{RemoteKey, probe};
 use althing_signer_types::{KEY_FILE, KeyReference, PROGRAM, SignerKey};
 
+use super::children::Children;
 use super::durable::{self, Mode};
+use super::nodes::Runner;
 use super::process::ProcessId;
 use super::stateless::Stateless;
-use super::supervise::{Children, Supervisor};
 use super::{LocalError, apply, keys, user_secrets};
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{Namespace, SignerName};
@@ -31,9 +32,11 @@ pub(super) struct Signers {
     pub problems: BTreeSet<String>,
     /// The steps that an HSM has prevented. They are not tried again.
     pub failed_steps: Vec<Step>,
+    /// When a supervisor last forgot the problems and the failed steps, in order to try again.
+    pub forgotten_at: Option<std::time::Instant>,
 }
 
-impl Supervisor {
+impl Runner {
     fn signer_process(&self, namespace: &Namespace, name: &SignerName) -> Stateless {
         Stateless {
             program: PROGRAM,

@@ -8,9 +8,10 @@ use std::time::Instant;
 use serde::{Deserialize, Serialize};
 
 use super::LocalError;
+use super::children::Children;
 use super::durable::{self, Mode};
+use super::nodes::{POLL_INTERVAL, Runner};
 use super::process::{ProcessId, health, pid, port, start, stop};
-use super::supervise::{Children, POLL_INTERVAL, Supervisor};
 
 const RECORD_FILE: &str = "process.json";
 const OUTPUT_FILE: &str = "log/output.log";
@@ -51,14 +52,14 @@ impl Stateless {
 
     /// Returns the process if it is running.
     pub(super) fn live(&self) -> Option<ProcessId> {
-        let recorded = self.record().and_then(|it| it.id).filter(ProcessId::is_alive);
+        let recorded = self.record().and_then(|it| it.id).filter(|id| id.runs_in(&self.folder));
         recorded.or_else(|| pid::find_in(&self.folder, Path::new(self.program)))
     }
 
     /// Ends the process, and returns it if it was running. The record is kept, so that the next start uses the same port.
-    pub(super) fn end(&self, supervisor: &Supervisor) -> Result<Option<ProcessId>, LocalError> {
+    pub(super) fn end(&self, runner: &Runner) -> Result<Option<ProcessId>, LocalError> {
         match self.live() {
-            Some(id) if !stop::stop(&id, supervisor.stop_timeout) => Err(LocalError::ProgramWillNotEnd {
+            Some(id) if !stop::stop(&id, runner.stop_timeout) => Err(LocalError::ProgramWillNotEnd {
                 program: self.program,
                 folder: self.folder.clone(),
                 pid: id.pid,
@@ -68,8 +69,8 @@ impl Stateless {
     }
 
     /// Ends the process like [`Self::end`], and removes its record. The folder is kept.
-    pub(super) fn stop(&self, supervisor: &Supervisor) -> Result<Option<ProcessId>, LocalError> {
-        let ended = self.end(supervisor)?;
+    pub(super) fn stop(&self, runner: &Runner) -> Result<Option<ProcessId>, LocalError> {
+        let ended = self.end(runner)?;
         durable::remove(&self.folder.join(RECORD_FILE))?;
         Ok(ended)
     }
@@ -81,7 +82,7 @@ impl Stateless {
     /// The record is written before and after a start, so a crash in between leaves no untracked process.
     pub(super) fn run(
         &self,
-        supervisor: &Supervisor,
+        runner: &Runner,
         have_files_changed: bool,
         digest: Option<&str>,
         arguments: impl FnOnce(SocketAddr) -> Vec<String>,
@@ -89,12 +90,13 @@ impl Stateless {
     ) -> Result<(), LocalError> {
         let record = self.record().unwrap_or_default();
         if have_files_changed || (digest.is_some() && digest != record.program.as_deref()) {
-            self.end(supervisor)?;
+            self.end(runner)?;
         }
-        if self.live().is_some() {
+        if self.live().is_some() || !(have_files_changed || children.may_start(&self.folder, Instant::now())) {
             return Ok(());
         }
-        let listen = supervisor.listen;
+        children.note_start(&self.folder, Instant::now());
+        let listen = runner.listen;
         let any_port = || {
             TcpListener::bind((listen, 0))
                 .and_then(|it| it.local_addr())
@@ -112,7 +114,7 @@ impl Stateless {
             };
             durable::write_json(&self.folder.join(RECORD_FILE), &record, Mode::Private)
         };
-        let binary = supervisor.binary.with_file_name(self.program);
+        let binary = runner.binary.with_file_name(self.program);
         if !binary.is_file() {
             let why = format!(
                 "{} is missing; copy it there from the release archive, or build it (cargo build -p {})",
@@ -128,7 +130,7 @@ impl Stateless {
             Err(error) => return write(None, Some(error.to_string())),
         };
         let started = Instant::now();
-        while started.elapsed() < supervisor.start_timeout
+        while started.elapsed() < runner.start_timeout
             && matches!(child.try_wait(), Ok(None))
             && !health::is_listening(listen, port)
         {

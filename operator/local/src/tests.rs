@@ -314,6 +314,7 @@ fn unrecorded_process_is_found_by_its_folder() {
         process: process.clone(),
         id: None,
         run: Default::default(),
+        crashes: 0,
     };
     record::write(edge.layout(), &half).unwrap();
     assert_eq!(fixture.pid(), Some(pid));

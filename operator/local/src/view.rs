@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use super::agents::LocalAgent;
 use super::layout::Layout;
-use super::supervise::Supervisor;
-use super::{LOOPBACK, LocalError, certificates, durable, record};
+use super::nodes::Runner;
+use super::{LOOPBACK, LocalError, NodeRequests, ProcessId, SupervisorStatus, certificates, durable, record};
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::kinds::PlanError;
@@ -19,7 +20,7 @@ use althing_planner::plan::{Identity, IdentityKind, Process};
 /// or malformed.
 #[derive(Clone, Debug)]
 pub struct LocalView {
-    supervisor: Supervisor,
+    runner: Runner,
 }
 
 /// A node that was started from this state directory and has not been deliberately stopped. It may have crashed.
@@ -29,6 +30,8 @@ pub struct LocalNode {
     pub process: Process,
     /// The node's process id, or `None` if it is not running.
     pub pid: Option<u32>,
+    /// Whether the node has ended soon after each of its last starts.
+    pub is_crashing: bool,
     /// The node's working directory.
     pub folder: PathBuf,
     /// The file that captures standard output and error.
@@ -42,10 +45,11 @@ impl LocalView {
         let layout = Layout::new(root);
         let binary = PathBuf::from(super::NODE_BINARY);
         Self {
-            supervisor: Supervisor {
+            runner: Runner {
                 layout,
                 binary,
                 listen: LOOPBACK,
+                is_dry_run: false,
                 start_timeout: none,
                 stop_timeout: none,
             },
@@ -54,7 +58,48 @@ impl LocalView {
 
     /// Returns the paths within the state directory.
     pub const fn layout(&self) -> &Layout {
-        &self.supervisor.layout
+        &self.runner.layout
+    }
+
+    /// Fails with [`LocalError::Copy`] if the state directory is a copy whose original nobody has declared stopped.
+    pub fn require_original(&self) -> Result<(), LocalError> {
+        super::origin::require_original(self.layout())
+    }
+
+    /// Returns the status of the supervisor, or `None` if none runs.
+    pub fn supervisor(&self) -> Option<SupervisorStatus> {
+        super::supervisor::running(self.layout())
+    }
+
+    /// Returns whether `althing down` has stopped everything since the last `althing up`.
+    pub fn is_down(&self) -> bool {
+        self.layout().down().exists()
+    }
+
+    /// Returns what `althing stop` and `althing restart` have asked for.
+    pub fn requests(&self, namespace: &Namespace) -> Result<NodeRequests, LocalError> {
+        NodeRequests::read(self.layout(), namespace)
+    }
+
+    /// Returns the modification times of the files through which commands direct the supervisor.
+    pub fn request_times(&self) -> Vec<Option<SystemTime>> {
+        let layout = self.layout();
+        let namespaces = self.namespaces().unwrap_or_default();
+        let of_namespaces = namespaces
+            .iter()
+            .flat_map(|it| [layout.applied(it), layout.requests(it)]);
+        let files = [layout.settings(), layout.down(), layout.origin()]
+            .into_iter()
+            .chain(of_namespaces);
+        files
+            .map(|it| it.metadata().and_then(|file| file.modified()).ok())
+            .collect()
+    }
+
+    /// Returns the processes of the nodes that are running. Those whose records are unreadable are left out.
+    pub fn live_processes(&self) -> Vec<ProcessId> {
+        let pids = self.nodes().unwrap_or_default().into_iter().filter_map(|it| it.pid);
+        pids.filter_map(ProcessId::of).collect()
     }
 
     /// Returns the namespaces that have a folder in the state directory.
@@ -80,7 +125,8 @@ impl LocalView {
     /// Returns the nodes of one namespace that were started and not deliberately stopped.
     pub fn processes(&self, namespace: &Namespace) -> Result<Vec<LocalNode>, LocalError> {
         let node = |found: record::ProcessRecord| LocalNode {
-            pid: self.supervisor.pid(&found),
+            pid: self.runner.pid(&found),
+            is_crashing: found.ended().is_looping,
             folder: self.layout().node(namespace, &found.process.node),
             output: self.layout().output(namespace, &found.process.node),
             process: found.process,
@@ -90,7 +136,7 @@ impl LocalView {
 
     /// Returns the bridge agents of a namespace that were started and not deliberately stopped, sorted by name.
     pub fn agents(&self, namespace: &Namespace) -> Result<Vec<LocalAgent>, LocalError> {
-        self.supervisor.agents(namespace)
+        self.runner.agents(namespace)
     }
 
     /// Returns the agencies of a namespace whose governance (voting) key is in the state directory.
@@ -125,6 +171,7 @@ impl LocalView {
 
     /// Reads the private key of an identity, such as an agency's governance account. Fails if it is missing or malformed.
     pub fn private_key(&self, namespace: &Namespace, identity: &Identity) -> Result<PrivateKey, LocalError> {
+        self.require_original()?;
         certificates::key(self.layout(), namespace, identity)
     }
 

@@ -71,6 +71,8 @@ pub(super) fn limit_report(
             *text = truncate(text);
             bytes += text.len();
         }
+        // Only `doctor` shows these.
+        group.faulty_transactions = vec![];
         total += bytes * groups.get(id).unwrap_or(&1);
     }
     if let Some(it) = &mut report.encryption {
@@ -85,6 +87,9 @@ pub(super) fn limit_report(
     report.signer_problem = report.signer_problem.as_deref().map(truncate);
     // It is kept in the report, in the observation and in two conditions.
     total += 4 * report.signer_problem.as_ref().map_or(0, String::len);
+    report.reload_failure = report.reload_failure.as_deref().map(truncate);
+    total += 2 * report.reload_failure.as_ref().map_or(0, String::len);
+    report.refused_peers.clear();
     for backup in report.backups.values_mut() {
         backup.error = backup.error.as_deref().map(truncate);
         total += 2 * (size_of_val(backup) + backup.error.as_ref().map_or(0, String::len));

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use althing_governance::logs::Removals;
 use althing_planner::disk::is_short;
 use althing_planner::governance::ChainView;
+use althing_planner::health::diagnosis::is_clock_skewed;
 use althing_planner::name::{GroupName, NodeName};
 use althing_types::available_range::HistoryStatus;
 use althing_types::backup::BackupStatus;
@@ -161,6 +162,9 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         encryption,
         disk,
         signer_problem,
+        reload_failure,
+        refused_peers: _,
+        was_refused: _,
     } = new;
     let stable = |group: &GroupStatus| GroupStatus {
         // Only the change from height 0 matters: the first block is recorded, so that the group never starts without
@@ -171,6 +175,10 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         view: 0,
         leader: None,
         past: None,
+        blocks_behind: 0,
+        block_time_ms: 0,
+        clock_offset_ms: i64::from(is_clock_skewed(group)),
+        faulty_transactions: vec![],
         // New sealers or recoveries need a new checkpoint at once. The periodic reconciliation is enough for the hourly one.
         history: HistoryStatus {
             latest_checkpoint: group.history.latest_checkpoint.clone().map(|it| Checkpoint {
@@ -194,6 +202,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         && is_equal_by(&old.backups, backups, |old, new| health(old) == health(new))
         && old.encryption == *encryption
         && old.signer_problem == *signer_problem
+        && old.reload_failure == *reload_failure
         // The free space changes with every write, and on some file systems so does the size.
         && old.disk.map(is_short) == disk.map(is_short)
         && is_equal_by(&old.groups, groups, |old, new| stable(old) == stable(new))

@@ -21,7 +21,6 @@ use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::plan::{Identity, KeyState, Observed, ObservedIdentity};
 use althing_types::GroupId;
 use althing_types::genesis::parse_canonical;
-use althing_types::status::TlsStatus;
 use serde_json::Value;
 
 pub(crate) use agents::{agents, running_agents};
@@ -54,12 +53,6 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         checkpoints: found.checkpoints,
         data: data(input.objects),
         superseded: superseded(input.objects),
-        stores: input
-            .poll
-            .reports
-            .iter()
-            .map(|(node, report)| (node.clone(), report.stores.clone()))
-            .collect(),
         // The driver fills this in after reading the Secrets' labels.
         secret_faults: BTreeMap::new(),
         account_faults: BTreeMap::new(),
@@ -67,46 +60,28 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         // The driver fills this in from the agents' responses.
         agents: BTreeMap::new(),
         signers: signers::signers(input),
-        // The driver fills this in from the operator's settings.
-        signer_problems: input
-            .poll
-            .reports
-            .iter()
-            .filter_map(|(node, report)| Some((node.clone(), report.signer_problem.clone()?)))
-            .collect(),
         console_problem: stateless::problem(input.objects, althing_planner::plan::console::NAME),
         processes: pods.processes(),
         runs: pods.runs(),
         // The driver fills this in from the operator's settings.
         canary_period: jiff::SignedDuration::ZERO,
         stopping: pods.stopping(),
-        reports: input.poll.reports.clone(),
-        tls: shown(input),
-        live_sealers: BTreeSet::new(),
-        protocol_versions: input
-            .poll
-            .reports
-            .iter()
-            .map(|(node, report)| (node.clone(), report.protocol_version))
-            .collect(),
+        reports: BTreeMap::new(),
+        unanswered: BTreeSet::new(),
         chains: input.poll.chains.clone(),
         removals: input.poll.removals.clone(),
         evictions: pods.evictions(),
         evictable: opened(input.objects),
         restart_blockers: pods.restart_blockers(),
         restarts: pods.restarts(),
-        queries_nodes: true,
+        platform: althing_planner::plan::Platform::Cluster,
         machines: pods.machines(),
         unresponsive: input.poll.unresponsive.clone(),
         unconfirmed: pods.unconfirmed(),
         ended: annotated_groups(input.objects, names::annotation::ENDED),
-        keeps_group_files: false,
         orphaned_ledgers: BTreeSet::new(),
         started: annotated_groups(input.objects, names::annotation::STARTED),
         restore: child(input.objects, ChildKind::ConfigMap, restore_record::NAME).map(|it| restore_record::read(&it)),
-        opening: BTreeSet::new(),
-        checkpoint_reports: BTreeMap::new(),
-        encryption: BTreeMap::new(),
         accepted: accepted(input),
         bundles: bundles(input.objects),
         received: input.poll.received.clone(),
@@ -114,13 +89,7 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
         statuses: status::read_all(input.manifests),
         genesis,
     }
-}
-
-fn shown(input: &ObservationInput<'_>) -> BTreeMap<NodeName, TlsStatus> {
-    let reports = input.poll.reports.iter();
-    reports
-        .map(|(node, report)| (node.clone(), report.tls.clone()))
-        .collect()
+    .with_reports(input.poll.reports.clone())
 }
 
 fn identities(input: &ObservationInput<'_>) -> BTreeMap<Identity, ObservedIdentity> {

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use althing_cli::metrics::RECOVERY_REFUSED;
-use althing_cli::status::{Answers, ObjectState, Phase, object_state};
+use althing_cli::status::{Answer, Answers, ObjectState, Phase, Platform, object_state};
 use althing_crds::Kind;
 use althing_crds::v1alpha1::Group;
 use althing_planner::health::severity::Severity;
@@ -22,11 +21,11 @@ use crate::warnings::unhealthy_conditions;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Explanation {
     /// The machine-readable reason of the status condition that makes the object unhealthy.
-    pub reason: Option<Reason>,
+    pub reason: Reason,
     /// The message of that condition.
     pub what: String,
     pub evidence: Vec<String>,
-    pub remedy: &'static str,
+    pub remedy: String,
 }
 
 /// Explains the problem of `subject`, with evidence from the nodes' `reports` and the `related` resources. Returns `None` if
@@ -43,11 +42,15 @@ pub(super) fn explain(
         reports,
         related,
     };
+    let reason = match state.reason.as_deref() {
+        Some(name) if state.state != Phase::NotSeen => Reason::named(name).unwrap_or(Reason::NotObserved),
+        _ => Reason::NotReconciled,
+    };
     Some(Explanation {
-        reason: state.reason.as_deref().and_then(advice::known),
+        reason,
         what: state.message.clone().unwrap_or_default(),
         evidence: found.of(subject, &state),
-        remedy: remedy(&state, blocking_rule(&snapshot.manifests, subject)),
+        remedy: remedy(reason, blocking_rule(&snapshot.manifests, subject)),
     })
 }
 
@@ -79,15 +82,11 @@ fn blocking_rule(manifests: &NamespaceManifests, subject: &ObjectRef) -> Option<
     Rule::ALL.into_iter().find(|rule| rule.id() == id)
 }
 
-fn remedy(state: &ObjectState, rule: Option<Rule>) -> &'static str {
-    match (state.reason.as_deref(), rule) {
-        _ if state.state == Phase::NotSeen => {
-            "check that an operator runs and watches this namespace: kubectl get pods -A -l app.kubernetes.io/name=althing-operator"
-        }
-        // A node with a blocked restart may have a graver problem, which is then the one to explain.
-        (Some(reason), Some(rule)) if reason == Reason::DisruptionBlocked.as_str() => advice::rule_remedy(rule),
-        (Some(reason), _) => advice::remedy(reason),
-        (None, _) => "",
+fn remedy(reason: Reason, rule: Option<Rule>) -> String {
+    // A node with a blocked restart may have a graver problem, which is then the one to explain.
+    match rule.filter(|_| reason == Reason::DisruptionBlocked) {
+        Some(rule) => advice::rule_remedy(rule).to_owned(),
+        None => reason.remedy(Platform::Cluster),
     }
 }
 
@@ -128,7 +127,8 @@ impl EvidenceContext<'_> {
             .get(name)
             .and_then(althing_planner::group_id);
         let all = self.reports.iter();
-        let refusing = all.filter(move |(_, answer)| id.is_some_and(|id| answer.gauge(RECOVERY_REFUSED, id) > 0.0));
+        let refuses = move |answer: &Answer| Some(answer.report.as_ref().ok()?.groups.get(&id?)?.recovery_refused);
+        let refusing = all.filter(move |(_, answer)| refuses(answer) == Some(true));
         refusing.map(|(node, _)| {
             format!("{node} has refused a recovery; for the cause: kubectl logs {node}-0 | grep recovery_refused")
         })
@@ -316,7 +316,6 @@ impl EvidenceContext<'_> {
 
 #[cfg(test)]
 mod tests {
-    use althing_cli::metrics::sample;
     use althing_cli::status::{Answer, Unreachable};
     use althing_planner::health::status::{ConditionStatus, ConditionType};
 
@@ -501,8 +500,8 @@ mod tests {
         let (mut snapshot, mut reports) = healthy();
         let group = snapshot.manifests.groups.get_mut("group-1").unwrap();
         group.status.as_mut().unwrap().conditions = vec![condition("Ready", "False", "NoQuorum", "no quorum")];
-        let refused = sample("althing_recovery_refused{group=\"1\"} 1");
-        reports.get_mut("node-2").unwrap().samples.extend(refused);
+        let report = reports.get_mut("node-2").unwrap().report.as_mut().unwrap();
+        report.groups.values_mut().for_each(|it| it.recovery_refused = true);
         let subject = ObjectRef::Group(GroupName::new("group-1").unwrap());
         let [line] = explain(&snapshot, &reports, &RelatedObjects::default(), &subject)
             .unwrap()

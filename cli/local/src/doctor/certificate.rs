@@ -1,9 +1,10 @@
 //! Checks a node's certificate files: their validity periods, their chain of trust, and that they match the node's key.
 
+use althing_planner::health::status::Reason;
 use std::fs;
 use std::path::Path;
 
-use althing_cli::doctor::{Finding, Subject, Symptom, UP};
+use althing_cli::doctor::{Finding, Subject, UP};
 use althing_crypto::verify_signed;
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::KeyPurpose;
@@ -31,9 +32,12 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, now: Timestamp) -> Vec<Findin
         &files,
         now,
     );
-    let with_command = |finding: Finding| match finding.symptom {
-        Symptom::CertificateNotYetValid { .. } | Symptom::ForeignKey => finding,
-        _ => finding.fixed_by(UP),
+    let with_command = |finding: Finding| {
+        if finding.advice.is_empty() || finding.advice.contains(UP) {
+            finding.fixed_by(UP)
+        } else {
+            finding
+        }
     };
     findings.into_iter().map(with_command).collect()
 }
@@ -74,8 +78,7 @@ fn read(node: &str, path: &Path) -> Result<String, Finding> {
     };
     text.map_err(|why| {
         let location = Subject::file(node, path);
-        Finding::problem(location, Symptom::FileUnreadable, why, "althing up writes certificates again and copies the key from the state directory's folder identities/; if the key is missing \
-         there too, restore it from a copy")
+        Finding::new(location, Reason::FileUnreadable, why)
     })
 }
 
@@ -113,42 +116,23 @@ fn examine_dates(node: &str, path: &Path, text: &str, now: Timestamp) -> Vec<Fin
         let from = moment(certificate.validity().not_before);
         let until = moment(certificate.validity().not_after);
         let finding = match () {
-            () if now > until => Finding::problem(
-                location.clone(),
-                Symptom::CertificateExpired { subject },
-                format!("it expired at {until}, now is {}", truncate_to_seconds(now)),
-                "althing up renews what is issued on this machine; an agency certificate from elsewhere must be issued anew there",
-            ),
-            () if now < from => Finding::problem(
-                location.clone(),
-                Symptom::CertificateNotYetValid { subject },
-                format!("it is valid from {from}, now is {}", truncate_to_seconds(now)),
-                "set this machine's clock, or that of the machine that issued it",
-            ),
-            () if until.duration_since(now) < EXPIRY_WARNING => Finding::warning(
-                location.clone(),
-                Symptom::CertificateExpiresSoon { subject },
-                format!("it expires at {until}"),
-                "run althing up, which renews a certificate once two thirds of its lifetime have passed",
-            ),
+            () if now > until => Finding::new(location.clone(), Reason::CertificateExpired, format!("the certificate of {subject} has expired at {until}, and it is now {}", truncate_to_seconds(now))).advising("althing up renews what is issued on this machine; an agency certificate from elsewhere must be issued anew there"),
+            () if now < from => Finding::new(location.clone(), Reason::CertificateInvalid, format!("the certificate of {subject} is not valid yet: it is valid from {from}, and it is now {}", truncate_to_seconds(now))).advising("set this machine's clock, or that of the machine that issued it"),
+            () if until.duration_since(now) < EXPIRY_WARNING => Finding::new(location.clone(), Reason::CertificateExpiresSoon, format!("the certificate of {subject} expires at {until}")),
             () => return,
         };
         findings.push(finding);
     });
     match count {
         Ok(1..) => findings,
-        Ok(0) => vec![Finding::problem(
-            location,
-            Symptom::NoCertificate,
-            "no PEM block is in it",
-            "run althing up: it writes the file again",
-        )],
-        Err(why) => vec![Finding::problem(
-            location,
-            Symptom::NoCertificate,
-            why.to_string(),
-            "run althing up: it writes the file again",
-        )],
+        Ok(0) => vec![
+            Finding::new(location, Reason::CertificateInvalid, "the file holds no certificate")
+                .advising("run althing up: it writes the file again"),
+        ],
+        Err(why) => vec![
+            Finding::new(location, Reason::CertificateInvalid, why.to_string())
+                .advising("run althing up: it writes the file again"),
+        ],
     }
 }
 
@@ -205,20 +189,22 @@ fn examine_chain(node: &str, (path, bundle): (&Path, &str), (trust, trusted): (&
             None => break,
         }
     }
-    Some(Finding::problem(
-        Subject::file(node, path),
-        Symptom::ForeignChain,
-        format!(
-            "{} is issued by {}, which does not chain to a certificate in {}",
-            current.certificate.subject(),
-            current.certificate.issuer(),
-            trust.display()
-        ),
-        format!(
+    Some(
+        Finding::new(
+            Subject::file(node, path),
+            Reason::CertificateInvalid,
+            format!(
+                "the certificate is of another chain: {} is issued by {}, which does not chain to a certificate in {}",
+                current.certificate.subject(),
+                current.certificate.issuer(),
+                trust.display()
+            ),
+        )
+        .advising(format!(
             "put the certificate of this chain in place (althing up writes it), or the right chain certificate into {}",
             trust.display()
-        ),
-    ))
+        )),
+    )
 }
 
 /// Checks that the node's private key is readable, matches its certificate, and corresponds to its recorded `node_id`.
@@ -235,15 +221,12 @@ fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret
             .map(NodeId::to_string)
             .unwrap_or_default(),
         Err(error) => {
-            return vec![Finding::problem(
-                location(secret),
-                Symptom::KeyUnreadable,
-                error.to_string(),
-                format!(
+            return vec![
+                Finding::new(location(secret), Reason::KeyUnreadable, error.to_string()).advising(format!(
                     "restore {}: althing up copies it from the state directory's folder identities/",
                     file(secret)
-                ),
-            )];
+                )),
+            ];
         }
     };
     let mut leaf_id = None;
@@ -252,30 +235,20 @@ fn examine_key(node: &str, node_id: &str, (path, bundle): (&Path, &str), (secret
         leaf_id.get_or_insert_with(|| hex(point.get(1..).unwrap_or_default()));
     });
     if leaf_id.as_ref().is_some_and(|leaf| *leaf != key_id) {
-        findings.push(Finding::problem(
-            location(path),
-            Symptom::KeyMismatch,
-            format!(
-                "{} belongs to the nodeID {}…, but {} to {}…",
+        findings.push(Finding::new(location(path), Reason::KeyMismatch, format!(
+                "the key does not match the certificate: {} belongs to the nodeID {}…, but {} to {}…",
                 file(secret),
                 short(&key_id),
                 file(path),
                 short(leaf_id.as_deref().unwrap_or_default())
-            ),
-            "use the key and the certificate of the same node: althing up copies both from the state directory's folder identities/",
-        ));
+            )).advising("use the key and the certificate of the same node: althing up copies both from the state directory's folder identities/"));
     }
     if key_id != node_id {
-        findings.push(Finding::problem(
-            location(secret),
-            Symptom::ForeignKey,
-            format!(
-                "the groups know this node as {}…, but the key belongs to the nodeID {}…",
+        findings.push(Finding::new(location(secret), Reason::KeyMismatch, format!(
+                "the key is another node's: the groups know this node as {}…, but the key belongs to the nodeID {}…",
                 short(node_id),
                 short(&key_id)
-            ),
-            "restore the node's own key; with a new key it is a new node, which must be voted into its groups",
-        ));
+            )).advising("restore the node's own key; with a new key it is a new node, which must be voted into its groups"));
     }
     findings
 }
@@ -374,7 +347,12 @@ mod tests {
     fn symptoms(folder: &Folder) -> Vec<String> {
         let now: Timestamp = "2026-06-01T00:00:00Z".parse().unwrap();
         let findings = examine_folder("node-0", &folder.node_id, folder.conf.path(), &folder.files, now);
-        findings.into_iter().map(|finding| finding.what).collect()
+        // Several faults share a reason, and the cause then begins with the fault.
+        let fault = |finding: Finding| match finding.reason {
+            Reason::FileUnreadable | Reason::KeyUnreadable => finding.what.to_owned(),
+            _ => finding.why.split(": ").next().unwrap().to_owned(),
+        };
+        findings.into_iter().map(fault).collect()
     }
 
     #[test]
@@ -391,7 +369,7 @@ mod tests {
                 panic!("one thing is wrong")
             };
             assert!(
-                expired.contains("CN=node-0") && expired.ends_with("has expired"),
+                expired.contains("CN=node-0") && expired.contains("has expired"),
                 "{expired}"
             );
             let [early] = &symptoms(&folder(edition, "chain", (2027, 2030)))[..] else {

@@ -1,10 +1,11 @@
 //! Checks that a node's folders are writable and have enough free space.
 
+use althing_planner::health::status::Reason;
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 
-use althing_cli::doctor::{Finding, Subject, Symptom};
+use althing_cli::doctor::{Finding, Subject};
 use rustix::fs::{StatVfsMountFlags, statvfs};
 
 use super::snapshot::NodeSnapshot;
@@ -30,36 +31,24 @@ fn examine_folder(node: &str, folder: &Path) -> Option<Finding> {
         .as_ref()
         .is_some_and(|space| space.f_flag.contains(StatVfsMountFlags::RDONLY))
     {
-        return Some(Finding::problem(
-            location,
-            Symptom::ReadOnly,
-            "it is mounted read-only",
-            "mount it writable",
-        ));
+        return Some(
+            Finding::new(location, Reason::FolderUnwritable, "it is mounted read-only").advising("mount it writable"),
+        );
     }
     if let Err(error) = try_to_write(folder) {
-        let (what, advice) = match error.kind() {
-            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => (
-                Symptom::DiskFull,
-                "free space on the disk; a group that has halted because the disk was full then resumes by itself",
-            ),
-            io::ErrorKind::PermissionDenied => (
-                Symptom::FolderForbidden,
-                "make the folder writable for the user who runs the nodes: chown and chmod u+rwx",
-            ),
-            _ => (Symptom::FolderUnwritable, "check the disk"),
-        };
-        return Some(Finding::problem(location, what, error.to_string(), advice));
+        let unwritable = || Finding::new(location.clone(), Reason::FolderUnwritable, error.to_string());
+        return Some(match error.kind() {
+            io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => {
+                Finding::new(location.clone(), Reason::DiskFull, error.to_string())
+            }
+            io::ErrorKind::PermissionDenied => {
+                unwritable().advising("make the folder writable for the user who runs the nodes: chown and chmod u+rwx")
+            }
+            _ => unwritable(),
+        });
     }
     let free = space.map(|space| space.f_bavail.saturating_mul(space.f_frsize))?;
-    (free < LOW_BYTES).then(|| {
-        Finding::warning(
-            location,
-            Symptom::DiskFilling,
-            format!("{} MiB are free", free >> 20),
-            "free space before the node has to stop",
-        )
-    })
+    (free < LOW_BYTES).then(|| Finding::new(location, Reason::DiskFilling, format!("{} MiB are free", free >> 20)))
 }
 
 /// Tests whether `folder` is writable and its disk has room, by writing and syncing a small file and then removing it.
@@ -92,13 +81,6 @@ mod tests {
         // sysfs refuses new files to everybody, root included.
         let found = examine_folder("node-0", Path::new("/sys/kernel")).unwrap();
         assert!(found.location.to_string().contains("/sys/kernel"));
-        assert!(
-            [
-                "the file system is read-only",
-                "permission to write to the folder is denied"
-            ]
-            .contains(&found.what.as_str()),
-            "{found}"
-        );
+        assert_eq!(found.reason, Reason::FolderUnwritable);
     }
 }

@@ -1,51 +1,27 @@
 //! Checks `conf/group.N.genesis` against the recorded genesis.
 
+use althing_planner::health::status::Reason;
 use std::fs;
 
 use althing_cli::describe_error;
-use althing_cli::doctor::{Finding, Subject, Symptom, UP};
+use althing_cli::doctor::{Finding, Subject, UP};
 use althing_planner::plan::ProcessGroup;
 use althing_types::genesis::{GenesisDifference, differences, parse_canonical, parse_genesis};
 use anyhow::Context;
 
 use super::snapshot::NodeSnapshot;
 
-/// The name of the gauge that is non-zero if a group's genesis file differed from block 0 when the node started.
-const DIFFERS: &str = "althing_genesis_differs";
-
-/// Reports a problem if the node's genesis file for `group` differs from the recorded genesis. Warns if the file is
-/// correct now, but the node's metrics show that it differed from block 0 at startup.
+/// Reports a problem if the node's genesis file for `group` differs from the recorded genesis.
 pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Option<Finding> {
-    let id = group.id.to_string();
-    let location = Subject::member(snapshot.name(), group.id);
-    let file = snapshot.node.folder.join(format!("conf/group.{id}.genesis"));
-    let what = Symptom::GenesisDiffers { group: group.id.get() };
-    let why = match compare(snapshot, group, &file) {
-        Ok(differing) if differing.is_empty() => {
-            let was_edited = snapshot
-                .samples(DIFFERS)
-                .any(|sample| sample.label("group") == id && sample.value > 0.0);
-            return was_edited.then(|| {
-                Finding::warning(
-                    location,
-                    Symptom::GenesisDiffered,
-                    "the genesis file is correct now, but differed from block 0 when the node started; the node uses the genesis in block \
-                     0, and the alarm stays until its next start",
-                    "restart the node. If the alarm remains, the node holds a different ledger under this groupId: declare a Group with \
-                     another name and groupId",
-                )
-            });
-        }
+    let name = format!("conf/group.{}.genesis", group.id);
+    let why = match compare(snapshot, group, &snapshot.node.folder.join(&name)) {
+        Ok(differing) if differing.is_empty() => return None,
         Ok(differing) => describe_differences(&differing),
         Err(error) => describe_error(&error),
     };
-    Some(Finding::problem(
-        location,
-        what,
-        why,
-        "restore the file (althing up writes the recorded one); the node uses the genesis in block 0, so the ledger is unaffected. A \
-         genesis cannot be changed; for a different one, declare a new group",
-    ).fixed_by(UP))
+    let location = Subject::member(snapshot.name(), group.id);
+    let why = format!("{name} differs from block 0:\n{why}");
+    Some(Finding::new(location, Reason::GenesisFileDiffers, why).fixed_by(UP))
 }
 
 /// Returns the fields in which the genesis `file` differs from the group's recorded genesis. Fails if either cannot be

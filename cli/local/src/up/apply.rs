@@ -10,7 +10,9 @@ use anyhow::Context;
 use serde_json::Value;
 
 use super::manifests::Declaration;
-use super::{clock, converge, engines, source, wait};
+use super::{clock, converge, engines, hand_over, hold_supervisor, source, wait};
+
+const CATCH_UP_ROUNDS: usize = 3;
 
 /// Applies the manifests at `path` and, if `until_blocks` is set, waits for each group's first blocks. Callers leave it
 /// unset when a group's quorum may depend on an agency that has not joined yet.
@@ -21,7 +23,39 @@ pub(crate) async fn apply(
     timeout: Duration,
 ) -> anyhow::Result<()> {
     let view = LocalView::new(&settings.state);
-    apply_declaration(settings, Declaration::read(path, &view)?, until_blocks, timeout).await
+    let scope = Scope::Everything { until_blocks };
+    apply_declaration(settings, Declaration::read(path, &view)?, scope, timeout).await
+}
+
+/// How much of an `up` is done.
+#[derive(Clone, Copy)]
+enum Scope {
+    Everything {
+        until_blocks: bool,
+    },
+    /// The program and the settings stay as the last `up` has left them, and so does a state directory that is down.
+    OnlyManifests,
+}
+
+/// Takes in what the nodes have received since the supervisor's last round, so that the statuses are current. No process is
+/// started or stopped.
+pub(crate) async fn catch_up(settings: &LocalSettings) -> anyhow::Result<()> {
+    let view = LocalView::new(&settings.state);
+    let Some(mut declaration) = Declaration::applied(&view)? else {
+        return Ok(());
+    };
+    declaration.keep_stopped(&view)?;
+    let mut edge = LocalEdge::open(settings.clone())?;
+    clock::check(&mut edge, &declaration.all, false)?;
+    edge.restrict_to([]);
+    let mut memory = super::round::Memory::default();
+    // The first round stores the bundles, and the next ones put them in force.
+    for _ in 0..CATCH_UP_ROUNDS {
+        memory.observe(&mut edge, declaration.manifests(), &mut |_| ()).await?;
+        let now = jiff::Timestamp::now();
+        althing_planner::edge::round(&mut edge, &declaration.all, declaration.manifests(), now, |_| ())?;
+    }
+    Ok(())
 }
 
 /// Applies the manifests that were applied last, with a JSON merge patch for one Agency.
@@ -42,13 +76,13 @@ pub(crate) async fn patch_agency(
     json_patch::merge(applied, patch);
     let path = crate::state::required_source(&view)?;
     let declaration = Declaration::of(&path, source::as_files(&documents), &view)?;
-    apply_declaration(settings, declaration, false, timeout).await
+    apply_declaration(settings, declaration, Scope::OnlyManifests, timeout).await
 }
 
 async fn apply_declaration(
     settings: &LocalSettings,
     mut declaration: Declaration,
-    until_blocks: bool,
+    scope: Scope,
     timeout: Duration,
 ) -> anyhow::Result<()> {
     let view = LocalView::new(&settings.state);
@@ -58,13 +92,19 @@ async fn apply_declaration(
     let mut progress = Progress::new();
     let mut remaining = converge::Remaining::default();
     let applied = async {
+        let _turn = hold_supervisor(&view)?;
         let mut edge = LocalEdge::open(settings.clone())?;
         clock::check(&mut edge, manifests, false)?;
-        let converged = converge::converge(&mut edge, manifests, false, timeout, &mut progress, &mut remaining).await;
-        let recorded = source::record(&view, &declaration);
-        converged.and(recorded)?;
+        match scope {
+            Scope::Everything { .. } => hand_over(&mut edge, &declaration)?,
+            Scope::OnlyManifests => source::record(&view, &declaration)?,
+        }
+        if view.is_down() {
+            edge.restrict_to([]);
+        }
+        converge::converge(&mut edge, manifests, false, timeout, &mut progress, &mut remaining).await?;
         drop(edge);
-        if until_blocks {
+        if let Scope::Everything { until_blocks: true } = scope {
             wait::for_first_blocks(&view, manifests, timeout, &mut progress).await?;
         }
         anyhow::Ok(())

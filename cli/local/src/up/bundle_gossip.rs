@@ -3,7 +3,6 @@
 
 use std::collections::BTreeSet;
 
-use althing_cli::terminal::progress::Progress;
 use althing_local_edge::LocalView;
 use althing_planner::exchange::bundle_gossip::{Answer, Exchange, Received};
 use althing_planner::health::status::{ConditionType, ObjectRef, Reason};
@@ -11,6 +10,9 @@ use althing_planner::manifest::NamespaceManifests;
 use althing_planner::plan::{NamespacePlan, Step};
 
 use crate::rpc::NodeClient;
+
+/// The number of different refusals that are shown. A partner chooses their causes, and a supervisor runs for months.
+const REFUSALS_MAX: usize = 1_000;
 
 /// Sends the stored bundles (agencies' signed certificates and addresses) to each running node of a namespace, and
 /// returns the bundles that the nodes have received from peers. `before` is the result of the previous call, and `said`
@@ -22,7 +24,7 @@ pub(super) async fn exchange(
     manifests: &NamespaceManifests,
     before: &Received,
     said: &mut BTreeSet<String>,
-    progress: &mut Progress,
+    say: &mut dyn FnMut(&str),
 ) -> anyhow::Result<Received> {
     let Some(exchange) = Exchange::new(manifests, &view.bundles(&manifests.namespace)?, before) else {
         return Ok(Received::new());
@@ -42,8 +44,8 @@ pub(super) async fn exchange(
         {
             for why in second.refusals(&answer) {
                 let line = format!("Node/{} refuses a bundle: {why}", node.process.node);
-                if said.insert(line.clone()) {
-                    progress.done(&line);
+                if said.len() < REFUSALS_MAX && said.insert(line.clone()) {
+                    say(&line);
                 }
             }
         }

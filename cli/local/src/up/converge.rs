@@ -3,14 +3,16 @@
 //! Each round exchanges bundles with the nodes, reads their state, computes a plan and applies its steps. When no step
 //! is left, the loop submits the planned votes. It then either returns, or waits for pending work such as a rolling
 //! restart.
+//!
+//! If the supervisor is a service, it runs the rounds, so that the nodes are its processes. The loop then only plans, to
+//! see what is left.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use althing_cli::terminal::progress::Progress;
-use althing_local_edge::{LocalEdge, LocalReports, LocalView};
+use althing_local_edge::{LocalEdge, LocalView};
 use althing_planner::edge;
-use althing_planner::exchange::bundle_gossip::Received;
 use althing_planner::governance::Stage;
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, Reason};
 use althing_planner::manifest::Manifests;
@@ -22,8 +24,9 @@ use anyhow::{bail, ensure};
 use jiff::Timestamp;
 
 use super::bundle_gossip;
+use super::round::Memory;
 use super::routine::Routine;
-use crate::chain;
+use crate::supervisor;
 
 /// The pause between two reconciliation rounds while `up` is waiting, for example during a rolling restart.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -68,7 +71,10 @@ impl Remaining {
     pub(super) fn of(plans: &[NamespacePlan]) -> Self {
         let notes = plans.iter().flat_map(|plan| {
             let statuses = plan.statuses.iter();
-            statuses.filter_map(|status| Some((status.object.clone(), status.notes()?.to_owned())))
+            statuses.filter_map(|status| {
+                let notes = status.notes().or_else(|| status.notes_while_waiting())?;
+                Some((status.object.clone(), notes.to_owned()))
+            })
         });
         Self {
             stalled: objects(plans, ConditionType::Stalled, ConditionStatus::True),
@@ -103,27 +109,30 @@ pub(super) async fn converge(
     let mut starts = BTreeMap::new();
     let mut last_step = Instant::now();
     let mut rounds_with_steps = 0;
-    let mut voted = BTreeSet::new();
-    let mut refused = BTreeSet::new();
+    let mut memory = Memory::default();
+    let mut awaited = vec![];
     let mut copies = vec![];
     let mut routine = Routine::default();
-    let mut received = BTreeMap::<_, Received>::new();
     let mut founded = vec![];
     let mut repeats = 0;
     let mut is_upgrade = false;
     let mut canary_time = Duration::ZERO;
     loop {
+        let follows = !view.is_down() && supervisor::is_service(&view)?;
+        if follows {
+            edge.yield_to_supervisor(POLL_INTERVAL)?;
+        }
         let mut plans = Vec::new();
         let mut has_new_records = false;
         for namespace in manifests.namespaces.values() {
             let stored = view.bundles(&namespace.namespace)?;
-            let received = received.entry(&namespace.namespace).or_default();
-            *received = bundle_gossip::exchange(&view, namespace, received, &mut refused, progress).await?;
-            let reports = LocalReports {
-                received: received.clone(),
-                ..chain::fetch_all(&view, &namespace.namespace).await?
-            };
-            edge.set_reports(&namespace.namespace, reports);
+            memory.observe(edge, namespace, &mut |line| progress.done(line)).await?;
+            if follows {
+                let plan = edge::plan_once(edge, manifests, namespace, Timestamp::now())?;
+                founded.extend(bundle_gossip::founded(&plan));
+                plans.push(plan);
+                continue;
+            }
             let mut crashing = None;
             let round = edge::round(edge, manifests, namespace, Timestamp::now(), |step| {
                 routine.add(step, progress);
@@ -168,6 +177,19 @@ pub(super) async fn converge(
             .iter()
             .find_map(|plan| plan.steps.iter().rfind(|it| !edge.is_prevented(it)))
         {
+            if follows {
+                let steps: Vec<_> = plans.iter().flat_map(|it| &it.steps).map(ToString::to_string).collect();
+                if std::mem::replace(&mut awaited, steps) != awaited {
+                    last_step = Instant::now();
+                }
+                ensure!(
+                    last_step.elapsed() < timeout,
+                    "the supervisor has not done this within {} s: {step}; althing doctor says why",
+                    timeout.as_secs()
+                );
+                progress.waiting_since(last_step, &format!("the supervisor is to {step}"));
+                continue;
+            }
             rounds_with_steps += 1;
             if rounds_with_steps > ROUNDS_MAX {
                 bail!("the plan does not converge; althing up keeps repeating this step: {step}");
@@ -182,12 +204,21 @@ pub(super) async fn converge(
             continue;
         }
         routine.report(progress);
-        let problems = edge.signer_problems().collect::<Vec<_>>().join("\n");
+        let problems = edge.problems().collect::<Vec<_>>().join("\n");
         ensure!(
             problems.is_empty(),
             "{problems}\nRepair this (docs/guides/hsm.md), and run althing up again"
         );
-        let unsent = vote(&view, &plans, &mut voted, progress).await;
+        let mut unsent = vec![];
+        for plan in &plans {
+            unsent.extend(plan.transactions.iter().map(ToString::to_string));
+            if follows {
+                memory.announce(plan, &mut |line| progress.done(line));
+            } else {
+                // A failed submission is retried; its error is reported on timeout.
+                unsent.extend(memory.vote(&view, plan, &mut |line| progress.done(line)).await);
+            }
+        }
         let changes = in_progress(&plans);
         // A pending change on the chain may yet give the group enough sealers to restart one without a pause.
         let needs_person = needs_pause && changes.is_empty();
@@ -239,7 +270,7 @@ pub(super) async fn converge(
         let timeout = timeout + canary_time;
         if last_step.elapsed() > timeout {
             bail!(
-                "timed out after {} s while waiting for:\n{}\nRun the command again to continue",
+                "timed out after {} s while waiting for:\n{}\nThe supervisor goes on with this; althing status shows how far it is",
                 timeout.as_secs(),
                 waits.join("\n")
             );
@@ -263,30 +294,6 @@ fn untried_starts(plan: &NamespacePlan) -> Option<String> {
     let nodes = nodes.collect::<Vec<_>>().join(", ");
     (!nodes.is_empty())
         .then(|| format!("warning: the node's program has changed, and was started without a canary period on {nodes}"))
-}
-
-/// Submits the governance transactions that the plans call for, and returns descriptions of those that are not
-/// committed yet. `voted` holds the transactions already announced to the user.
-async fn vote(
-    view: &LocalView,
-    plans: &[NamespacePlan],
-    voted: &mut BTreeSet<String>,
-    progress: &mut Progress,
-) -> Vec<String> {
-    let mut waits = vec![];
-    for plan in plans {
-        for transaction in &plan.transactions {
-            if voted.insert(transaction.to_string()) {
-                progress.done(&transaction.to_string());
-            }
-        }
-        waits.extend(plan.transactions.iter().map(ToString::to_string));
-        // A failed submission is retried; its error is reported on timeout.
-        if let Err(error) = chain::submit(view, &plan.namespace, &plan.transactions).await {
-            waits.push(format!("{error:#}"));
-        }
-    }
-    waits
 }
 
 /// Returns a message for each object whose `Reconciling` condition has one of `reasons`.
@@ -340,13 +347,13 @@ fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
 }
 
 /// Returns a message for each restart lease (a group's permission to take one node down) that a local agency holds.
-/// Other agencies wait for these leases, and nothing releases them after this program exits.
+/// Other agencies wait for these leases.
 fn held_leases(plans: &[NamespacePlan]) -> Vec<String> {
     let leases = plans.iter().flat_map(|plan| &plan.leases);
     leases
         .map(|lease| {
             format!(
-                "{} still has the lease of {}, which keeps the group's other sealers from restarting",
+                "{} is being restarted, and the other sealers of {} may not restart until it is back (it holds the restart lease)",
                 lease.node, lease.group
             )
         })

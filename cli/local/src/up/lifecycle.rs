@@ -1,5 +1,5 @@
 //! `althing restart` and `althing stop`. They run the loop of `up` with a request for one node, so that the planner applies the
-//! rules of a rolling restart. A stop is a `spec.suspend` that is set only in memory, and therefore ends with the next `up`.
+//! rules of a rolling restart. A stop is recorded in the state directory, and acts as `spec.suspend` until the next `up`.
 
 use std::time::{Duration, Instant};
 
@@ -70,11 +70,19 @@ pub(crate) async fn run(global: &GlobalArgs, request: Request, options: &Options
     clock::check(&mut edge, &declaration.all, false)?;
     declaration.keep_stopped(&view)?;
     declaration.set_suspended(&node, request == Request::Stop);
-    edge.restrict_to(node.clone());
+    edge.restrict_to([node.clone()]);
     if request == Request::Restart {
-        edge.request_restart(node.clone());
+        edge.try_restart(node.clone());
     }
     check_allowed(&mut edge, &view, &declaration, &node).await?;
+    edge.update_requests(&declaration.namespace, |requests| {
+        let (added, removed) = match request {
+            Request::Restart => (&mut requests.restarts, &mut requests.stopped),
+            Request::Stop => (&mut requests.stopped, &mut requests.restarts),
+        };
+        added.insert(node.clone());
+        removed.remove(&node);
+    })?;
 
     let timeout = Duration::from_secs(options.args.timeout);
     let mut progress = Progress::new();
@@ -99,7 +107,7 @@ pub(crate) async fn run(global: &GlobalArgs, request: Request, options: &Options
             progress.waiting_since(started, &format!("waiting: {reason}"));
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        // Other agencies wait for the node's lease, and nothing returns it after this program has ended.
+        // Other agencies wait for the node's lease, and there may be no supervisor to return it.
         let returns_lease = request == Request::Restart && !remaining.leases.is_empty();
         converge(
             &mut edge,

@@ -19,11 +19,11 @@ use crate::state;
 pub(crate) const DEFAULT_NAMESPACE: &str = "default";
 
 /// The complete manifests of a consortium, with the files that they were read from.
-pub(super) struct Declaration {
+pub(crate) struct Declaration {
     pub(super) path: PathBuf,
     pub(super) files: Vec<SourceFile>,
     pub(super) namespace: Namespace,
-    pub(super) all: Manifests,
+    pub(crate) all: Manifests,
 }
 
 /// Reads and validates the manifests in the file `path`, or in all manifest files directly in that folder, in the order
@@ -88,7 +88,29 @@ impl Declaration {
         Self::of(path, read_files(path)?, view)
     }
 
-    /// Does the same for `files` that have been read from `path` already.
+    /// Returns the manifests that were applied last, or `None` before the first `up`. They were checked then.
+    pub(crate) fn applied(view: &LocalView) -> anyhow::Result<Option<Self>> {
+        for namespace in view.namespaces()? {
+            let path = view.layout().applied(&namespace);
+            let files = super::source::as_files(&view.applied(&namespace)?);
+            let all = parse(&path, &files)?;
+            if all
+                .namespaces
+                .get(&namespace)
+                .is_some_and(|it| !it.consortiums.is_empty())
+            {
+                return Ok(Some(Self {
+                    path,
+                    files,
+                    namespace,
+                    all,
+                }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Does the same as [`Self::read`] for `files` that have been read from `path` already.
     pub(super) fn of(path: &Path, files: Vec<SourceFile>, view: &LocalView) -> anyhow::Result<Self> {
         let all = parse(path, &files)?;
         let manifests = all.namespaces.values().find(|it| !it.consortiums.is_empty()).with_context(|| {
@@ -122,18 +144,14 @@ impl Declaration {
     }
 
     /// Returns the objects of the consortium.
-    pub(super) fn manifests(&self) -> &NamespaceManifests {
+    pub(crate) fn manifests(&self) -> &NamespaceManifests {
         &self.all.namespaces[&self.namespace]
     }
 
-    /// Sets `spec.suspend` in memory on the nodes that are suspended now, so that those which `althing stop` has stopped stay so.
-    pub(super) fn keep_stopped(&mut self, view: &LocalView) -> anyhow::Result<()> {
-        for status in view.statuses(&self.namespace)? {
-            if let ObjectRef::Node(node) = &status.object
-                && status.is(althing_planner::health::status::ConditionType::Suspended)
-            {
-                self.set_suspended(node, true);
-            }
+    /// Sets `spec.suspend` in memory on the nodes that `althing stop` has stopped.
+    pub(crate) fn keep_stopped(&mut self, view: &LocalView) -> anyhow::Result<()> {
+        for node in view.requests(&self.namespace)?.stopped {
+            self.set_suspended(&node, true);
         }
         Ok(())
     }

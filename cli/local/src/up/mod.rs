@@ -2,24 +2,28 @@
 //!
 //! 1. `manifests` reads the files, `immutable` refuses forbidden edits, `engines` refuses a database that the node's program
 //!    lacks, and `clock` checks that the system clock has not jumped.
-//! 2. `converge` plans and applies steps until none is left, and `source` records the path of the manifests.
+//! 2. `source` records the manifests, a supervisor is started, and `converge` plans and applies steps until none is left.
+//!    The supervisor shares `round` with it, and begins once `up` has ended.
 //! 3. `wait` waits for the nodes and each group's first blocks, and `agents` waits for the bridge agents.
 //! 4. `converge` runs again if there is work that needs running groups, such as votes.
 //! 5. `backups` checks that the declared backups work.
 //!
 //! `dry_run` shows what these steps would do, and `lifecycle` restarts or stops one node with the same loop.
+//! `foreground` makes this process the supervisor instead.
 
 mod agents;
 mod apply;
 mod backups;
 mod bundle_gossip;
-mod clock;
+pub(crate) mod clock;
 mod converge;
 mod dry_run;
 mod engines;
+mod foreground;
 mod immutable;
 pub(crate) mod lifecycle;
 mod manifests;
+pub(crate) mod round;
 mod routine;
 mod source;
 mod wait;
@@ -32,7 +36,7 @@ use althing_cli::terminal::output::{self, Format};
 use althing_cli::terminal::paint::Painter;
 use althing_cli::terminal::progress::Progress;
 use althing_cli::terminal::wrap::COLUMNS;
-use althing_local_edge::{LocalEdge, LocalView};
+use althing_local_edge::{LocalEdge, LocalView, Turn};
 use althing_planner::manifest::Manifests;
 use althing_planner::restarts::CANARY_SECONDS;
 use clap::Args;
@@ -40,10 +44,10 @@ use jiff::SignedDuration;
 
 use crate::args::GlobalArgs;
 use crate::program::StartOptions;
-use crate::{chain, namespace, state};
+use crate::{chain, namespace, state, supervisor};
 
-pub(crate) use apply::{apply, patch_agency};
-pub(crate) use manifests::{DEFAULT_NAMESPACE, read};
+pub(crate) use apply::{apply, catch_up, patch_agency};
+pub(crate) use manifests::{DEFAULT_NAMESPACE, Declaration, read};
 pub(crate) use source::last_applied;
 
 #[derive(Debug, Args)]
@@ -54,6 +58,9 @@ pub(crate) struct Options {
     /// Show what would be created, restarted, stopped and voted on, and change nothing
     #[arg(long)]
     dry_run: bool,
+    /// Be the supervisor until a signal arrives, for systemd and containers; what stop or down has stopped stays stopped
+    #[arg(long, conflicts_with_all = ["dry_run", "accept_clock"])]
+    foreground: bool,
     #[command(flatten)]
     start: StartOptions,
     /// How long to wait for the groups' first blocks and for each step of a rolling restart, in seconds
@@ -72,12 +79,15 @@ pub(crate) struct Options {
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let mut settings = options.start.settings(global)?;
     settings.canary_period = SignedDuration::from_secs(options.canary_seconds.into());
+    if options.foreground {
+        return foreground::run(&settings, options.manifests.as_deref()).await;
+    }
     let view = LocalView::new(&settings.state);
     let path = options
         .manifests
         .clone()
         .map_or_else(|| state::required_source(&view), Ok)?;
-    let declaration = manifests::Declaration::read(&path, &view)?;
+    let declaration = Declaration::read(&path, &view)?;
     engines::check(&settings, &declaration)?;
     if options.dry_run {
         return dry_run::run(&settings, &declaration, global.output).await;
@@ -89,12 +99,12 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     let mut progress = Progress::new();
     let mut remaining = converge::Remaining::default();
     let applied = async {
+        let _turn = hold_supervisor(&view)?;
         let mut edge = LocalEdge::open(settings.clone())?;
         clock::check(&mut edge, manifests, options.accept_clock)?;
-        let converged = converge::converge(&mut edge, manifests, false, timeout, &mut progress, &mut remaining).await;
-        // Record the path even after a failure, because the remedy is to run `up` again.
-        let recorded = source::record(&view, &declaration);
-        converged.and(recorded)?;
+        edge.update_requests(&declaration.namespace, |it| it.stopped.clear())?;
+        hand_over(&mut edge, &declaration)?;
+        converge::converge(&mut edge, manifests, false, timeout, &mut progress, &mut remaining).await?;
         // Releases the state directory, so that other commands such as `down` can run during the wait.
         drop(edge);
         wait::for_first_blocks(&view, manifests, timeout, &mut progress).await?;
@@ -136,9 +146,27 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     Ok(is_accepted)
 }
 
+/// Keeps a supervisor in the background from working until the result is dropped, so that this command can report every
+/// step and vote. A service goes on, because the command leaves all steps to it.
+fn hold_supervisor(view: &LocalView) -> anyhow::Result<Option<Turn>> {
+    if supervisor::is_service(view)? {
+        return Ok(None);
+    }
+    Ok(Some(Turn::of_command(view.layout())?))
+}
+
+/// Makes `declaration` what the supervisor works on, and makes sure that one runs. That comes before the first step, so that
+/// the supervisor completes a change that is interrupted, instead of undoing it.
+fn hand_over(edge: &mut LocalEdge, declaration: &Declaration) -> anyhow::Result<()> {
+    edge.record_settings()?;
+    source::record(&LocalView::new(edge.layout().root()), declaration)?;
+    edge.set_down(false)?;
+    supervisor::provide(edge)
+}
+
 /// Prints the planner's notes, warnings and errors about the objects, and with `shows_waits` also what they wait for.
 /// Returns false if a manifest must be corrected.
-fn report(declaration: &manifests::Declaration, remaining: &converge::Remaining, shows_waits: bool) -> bool {
+fn report(declaration: &Declaration, remaining: &converge::Remaining, shows_waits: bool) -> bool {
     let describe = |(object, message): &(_, String)| declaration.describe(object, message);
     if shows_waits {
         for it in remaining.waiting.iter().chain(&remaining.undecided) {

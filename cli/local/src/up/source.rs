@@ -11,20 +11,17 @@ use serde_json::Value;
 
 use super::manifests::{Declaration, parse};
 
-/// Records the path and the content of the manifests, if their namespace exists in the state directory.
+/// Records the path and the content of the manifests, with which the supervisor then works.
 pub(super) fn record(view: &LocalView, declaration: &Declaration) -> anyhow::Result<()> {
     let Declaration { path, namespace, .. } = declaration;
     let layout = view.layout();
-    if !layout.namespace(namespace).is_dir() {
-        return Ok(());
+    if !is_applied(view, declaration) {
+        althing_local_edge::store_applied(layout, namespace, &documents(declaration))?;
     }
     let path = std::path::absolute(path).with_context(|| format!("find {}", path.display()))?;
     let file = layout.source(namespace);
     if !fs::read(&file).is_ok_and(|found| found == path.as_os_str().as_bytes()) {
         fs::write(&file, path.as_os_str().as_bytes()).with_context(|| format!("write {}", file.display()))?;
-    }
-    if !is_applied(view, declaration) {
-        althing_local_edge::store_applied(layout, namespace, &documents(declaration))?;
     }
     Ok(())
 }

@@ -64,6 +64,10 @@ impl Sample {
         let arguments = ["--port-offset", &offset_text, "--node-binary", &binary];
         let up = [&["up", "-f", manifests.to_str().unwrap()][..], &arguments].concat();
         let up = althing(&folder.path().join("state"), &up);
+        // The supervisor would repair what the tests break.
+        let layout = althing_local_edge::Layout::new(folder.path().join("state"));
+        let turn = althing_local_edge::Turn::of_command(&layout).unwrap();
+        turn.end_background_supervisor().unwrap();
         Self { folder, offset, up }
     }
 
@@ -99,11 +103,7 @@ fn doctor_quotes_start_error_when_node_did_not_start() {
     let text = sample.doctor();
     assert_says(
         &text,
-        &[
-            "node-0: the process is not running",
-            "config.ini line 7: [rpc]",
-            "althing up",
-        ],
+        &["node-0: it is not running", "config.ini line 7: [rpc]", "althing up"],
     );
     assert!(!text.contains("genesis") && !text.contains("certificate of"), "{text}");
     assert_says(
@@ -172,7 +172,7 @@ fn an_expired_certificate_is_explained_with_its_date() {
         let words = [
             &*file,
             "has expired",
-            "it expired at 2021-01-01T00:00:00Z",
+            "has expired at 2021-01-01T00:00:00Z",
             "althing up renews",
         ];
         assert_says(&sample.doctor(), &words);

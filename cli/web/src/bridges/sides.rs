@@ -2,7 +2,6 @@
 
 use althing_bridge_types::{Finality, Side};
 use althing_cli::bridge::amount;
-use althing_cli::doctor::Symptom;
 use althing_cli::status::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 use maud::{Markup, html};
 
@@ -116,7 +115,7 @@ fn remarks(cx: &Context, signer: &SignerState) -> Markup {
     html! {
         @for it in &signer.problems {
             details data-key=(it.cause.name()) {
-                summary { (findings::headline(cx.language, &Symptom::Agent { cause: it.cause })) }
+                summary { (findings::headline(cx.language, it.cause.into())) }
                 p.muted.wrap lang="en" { (it.message) }
                 p.wrap lang="en" { (it.remedy) }
             }

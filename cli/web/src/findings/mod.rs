@@ -1,12 +1,9 @@
 //! Renders the problems that `doctor` finds, and notices about parts of the namespace's status that could not be read.
 
-mod headlines;
-mod reasons;
-mod remedies;
-
-use althing_cli::doctor::{Finding, RootCause, Subject, Symptom, by_cause};
+use althing_cli::doctor::{Finding, RootCause, Subject, by_cause};
 use althing_cli::status::Gap;
 use althing_planner::health::severity::Severity;
+use althing_planner::health::status::Reason;
 use maud::{Markup, html};
 
 use crate::context::Context;
@@ -29,7 +26,7 @@ struct Alike<'a> {
 
 /// Adds `finding` to those in `list` that it is like, and returns their position.
 fn merge<'a>(list: &mut Vec<Alike<'a>>, finding: &'a Finding) -> usize {
-    let key = |it: &'a Finding| (&it.symptom, &it.why, &it.commands);
+    let key = |it: &'a Finding| (it.reason, &it.why, &it.commands);
     let position = list.iter().position(|it| key(it.first) == key(finding));
     let position = position.unwrap_or_else(|| {
         let subjects = vec![];
@@ -97,13 +94,14 @@ fn title(cx: &Context, alike: &Alike<'_>) -> Markup {
     let subjects: Vec<_> = alike.subjects.iter().map(|it| subject(cx.language, it)).collect();
     html! {
         span.unseen { (severity) }
-        (ui::name(subjects.join(&t!(cx, ", ", "、")))) (t!(cx, ": ", "：")) (headline(cx.language, &alike.first.symptom))
+        (ui::name(subjects.join(&t!(cx, ", ", "、")))) (t!(cx, ": ", "：")) (headline(cx.language, alike.first.reason))
     }
 }
 
 fn subject(language: Language, subject: &Subject) -> String {
     match (language, subject) {
         (Language::Chinese, Subject::Namespace(name)) => format!("命名空间 {name}"),
+        (Language::Chinese, Subject::Machine) => "本机".to_owned(),
         (Language::Chinese, Subject::Group(id)) => format!("群组 {id}"),
         (Language::Chinese, Subject::Member { node, group }) => format!("{node}（群组 {group}）"),
         (Language::Chinese, Subject::Port { node, purpose, port }) => format!("{node}（{purpose} 端口 {port}）"),
@@ -121,7 +119,7 @@ fn subject(language: Language, subject: &Subject) -> String {
 fn explanation(cx: &Context, finding: &Finding) -> Markup {
     let english = html! {
         // The manifest parser's error is not shown, because it may quote a Secret.
-        @if finding.symptom != Symptom::ManifestsUnreadable { p.muted.lines lang="en" { (finding.why) } }
+        @if finding.reason != Reason::ManifestsUnreadable { p.muted.lines lang="en" { (finding.why) } }
         p.lines lang="en" { (finding.advice) }
     };
     html! {
@@ -129,7 +127,7 @@ fn explanation(cx: &Context, finding: &Finding) -> Markup {
             Language::English if finding.why.len() + finding.advice.len() < 400 => (english),
             Language::English => details { summary { "Cause and remedy" } div.stack { (english) } },
             Language::Chinese => {
-                p.remedy { (with_code(remedies::in_chinese(&finding.symptom))) }
+                p.remedy { (with_code(finding.reason.entry().remedy.chinese)) }
                 details { summary { "详细信息（英文原文）" } div.stack { p.strong lang="en" { (finding.what) } (english) } }
             },
         }
@@ -142,10 +140,11 @@ fn with_code(text: &str) -> Markup {
     html! { @for (position, part) in text.split('`').enumerate() { @if position % 2 == 1 { code { (part) } } @else { (part) } } }
 }
 
-pub(crate) fn headline(language: Language, symptom: &Symptom) -> String {
+/// Returns the catalogue's headline for a problem.
+pub(crate) const fn headline(language: Language, reason: Reason) -> &'static str {
     match language {
-        Language::English => symptom.to_string(),
-        Language::Chinese => headlines::headline(symptom),
+        Language::English => reason.entry().headline.english,
+        Language::Chinese => reason.entry().headline.chinese,
     }
 }
 

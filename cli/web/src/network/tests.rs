@@ -52,10 +52,7 @@ pub(crate) fn observation(size: usize) -> Observation {
         let report = is_up(&node)
             .then_some(report)
             .ok_or(Unreachable::Stopped(String::new()));
-        Answer {
-            report,
-            samples: vec![],
-        }
+        Answer { report }
     };
     let own = |node: usize| OwnNode {
         agency: AgencyName::new(format!("bank-{:02}", node / 10)).ok(),

@@ -90,7 +90,7 @@ pub(crate) async fn company_is_told_when_it_is_voted_out(case: Case) -> anyhow::
     let denied = json!({"spec": {"p2p": {"deny": [node_id(&b.case, "node-2").await?]}}});
     a.case.patch("ledgernode/node-0", &denied).await?;
     doctor_says(a, "(blacklisted)").await?;
-    doctor_says(b, " node-2: was refused by a peer").await
+    doctor_says(b, " node-2: another node has refused its connection").await
 }
 
 async fn doctor_says(home: &Home, words: &str) -> anyhow::Result<()> {

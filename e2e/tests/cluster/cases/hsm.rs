@@ -175,7 +175,7 @@ pub(crate) async fn a_consortium_in_hsms_works_and_its_keys_are_found_nowhere(ca
     ensure!(status.contains("pkcs11:object=trade.node.bank-0"), "{status}");
     let findings = reader.types("kubectl althing doctor -n trade -o json || true").await?;
     ensure!(
-        !findings.contains("cannotSign") && !findings.contains("keyUntested"),
+        !findings.contains("SignerUnavailable") && !findings.contains("KeyUntested"),
         "{findings}"
     );
 

@@ -70,7 +70,7 @@ async fn all_is_well(plugin: &Plugin) -> anyhow::Result<()> {
     ensure!(doctor.code == Some(0) && !doctor.out.contains("PROBLEM"), "{doctor:?}");
     let doctor = plugin.run(&["doctor", "group/group-1"]).await?;
     ensure!(
-        doctor.code == Some(0) && doctor.out.contains("tolerates no fault"),
+        doctor.code == Some(0) && doctor.out.contains("it stops if any one sealer fails"),
         "{doctor:?}"
     );
     let doctor = plugin.run(&["doctor", "node/node-9"]).await?;
@@ -256,7 +256,8 @@ async fn a_blocked_restart_is_explained(case: &Case, plugin: &Plugin) -> anyhow:
         let doctor = plugin.run(&["doctor", "node/node-0"]).await?;
         ensure!(doctor.code == Some(1), "{doctor:?}");
         for words in [
-            "Node/node-0: a restart for its image or resources waits",
+            "Node/node-0: a restart has to wait",
+            "a restart for its image or resources waits",
             "only in an announced pause",
             "do     set spec.local.pauseUntil on the Group",
         ] {
@@ -287,11 +288,7 @@ async fn a_missing_key_is_explained(case: &Case, plugin: &Plugin) -> anyhow::Res
         .await?;
     let doctor = plugin.run(&["doctor"]).await?;
     ensure!(doctor.code == Some(1), "{doctor:?}");
-    for words in [
-        "Node/node-1: ",
-        "why    Secret/node-1-key is not there",
-        "from a backup",
-    ] {
+    for words in ["Node/node-1: ", "Secret/node-1-key is not there", "from a backup"] {
         ensure!(doctor.out.contains(words), "no {words:?} in\n{}", doctor.out);
     }
     ensure!(

@@ -14,15 +14,13 @@ use super::consortium::{Running, gone, manifests, whole};
 use super::kubectl::Plugin;
 use super::scene::CONVERGED;
 
-/// The kinds of findings that are not compared: those about Kubernetes objects, and those that depend on the test machine's disk.
-const IGNORED: [&str; 7] = [
-    "condition",
-    "namespaceUnprotected",
-    "noOperator",
-    "operatorUnknown",
-    "diskFilling",
-    "diskRunsOut",
-    "volumeFilling",
+/// The reasons that are not compared: those about Kubernetes, and those that depend on the test machine's disk.
+const IGNORED: [&str; 5] = [
+    "NamespaceUnprotected",
+    "NoOperator",
+    "OperatorUnknown",
+    "DiskFilling",
+    "DiskRunsOut",
 ];
 
 /// In a group of four sealers, node-3 is stopped and the backups of node-0 fail.
@@ -45,7 +43,11 @@ pub(crate) async fn both_programs_report_the_same_faults(case: Case) -> anyhow::
         ensure!(on_cluster["nodes"][3]["state"] == "stopped", "{on_cluster:#}");
         ensure!(on_cluster["nodes"][0]["backupFails"] == true, "{on_cluster:#}");
 
-        let expected = ["problem backupFailed node-0, group 1", "problem notRunning node-3"];
+        let expected = [
+            "problem BackupFailed node-0, group 1",
+            "problem NotRunning node-3",
+            "problem SealersDown group 1",
+        ];
         for program in [local.althing()?, plugin.command(&[])] {
             let found = findings(program, case.namespace()).await?;
             ensure!(found.iter().eq(expected), "{found:?}");
@@ -138,14 +140,15 @@ fn select(object: &Value, fields: &[&str]) -> anyhow::Result<Value> {
     fields.iter().map(entry).collect()
 }
 
-/// Returns the severity, kind and location of each finding of `doctor`, without the namespace.
+/// Returns the severity, reason and location of each finding of `doctor`, without the namespace.
 async fn findings(program: Command, namespace: &str) -> anyhow::Result<BTreeSet<String>> {
     let findings = report(program, "doctor").await?;
     let lines = findings.as_array().context("no findings")?.iter().filter_map(|it| {
         let [severity, kind, location] =
-            ["severity", "kind", "where"].map(|field| it[field].as_str().unwrap_or_default());
+            ["severity", "reason", "where"].map(|field| it[field].as_str().unwrap_or_default());
         let location = location.trim_start_matches(namespace).trim_start();
-        (!IGNORED.contains(&kind)).then(|| format!("{severity} {kind} {location}"))
+        // Conditions are about an object, written as KIND/NAME.
+        (!IGNORED.contains(&kind) && !location.contains('/')).then(|| format!("{severity} {kind} {location}"))
     });
     Ok(lines.collect())
 }

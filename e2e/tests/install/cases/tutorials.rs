@@ -36,7 +36,7 @@ find "$HOME" "${ALTHING_STATE%/*}" -type d -name identities
 "#;
 /// Stops the nodes of the further state directories that a failed tutorial has left. `Shell` stops only those of its own.
 const STOP_NODES: &str =
-    r#"for keys in $(find "$HOME" -type d -name identities); do althing down --state "${keys%/*/*}"; done"#;
+    r#"for keys in $(find "$HOME" -type d -name identities); do althing down --yes --state "${keys%/*/*}"; done"#;
 
 /// The parts of an output that differ between runs, each as a pattern and its replacement.
 const VARYING: [(&str, &str); 3] = [

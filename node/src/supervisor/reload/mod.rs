@@ -69,6 +69,8 @@ pub(crate) struct Watcher {
     /// restart.
     static_config: NodeConfig,
     failed: Gauge,
+    /// The reason why the last change was not applied, if it was not.
+    pub(crate) failure: Arc<parking_lot::Mutex<Option<String>>>,
 }
 
 impl Watcher {
@@ -84,6 +86,7 @@ impl Watcher {
             has_left: false,
             static_config: static_config(config),
             failed: Gauge::default(),
+            failure: Arc::default(),
         }
     }
 
@@ -141,6 +144,7 @@ impl Watcher {
             self.seen = now;
             let outcome = self.reload(reloaded);
             self.failed.set(i64::from(outcome.is_err()));
+            *self.failure.lock() = outcome.as_ref().err().map(one_line);
             if let Err(why) = outcome {
                 let why = one_line(&why);
                 error!(alarm = "reload_failed", "the changed files are not all applied: {why}");

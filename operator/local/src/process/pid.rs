@@ -32,6 +32,15 @@ impl ProcessId {
         Self::of(self.pid).as_ref() == Some(self)
     }
 
+    /// Returns whether the process is still running, and belongs to `folder`. A copy of a state directory has the records of
+    /// the original's processes, whose working directories are elsewhere.
+    pub(crate) fn runs_in(&self, folder: &Path) -> bool {
+        let directories = fs::canonicalize(format!("/proc/{}/cwd", self.pid))
+            .ok()
+            .zip(fs::canonicalize(folder).ok());
+        self.is_alive() && directories.is_none_or(|(found, own)| found == own)
+    }
+
     /// Returns whether the process is still in the process table. An exited process stays there as a zombie until its
     /// parent reaps it.
     pub fn is_listed(&self) -> bool {

@@ -29,17 +29,13 @@ impl Condition {
     /// Returns the severity of the condition, or `None` if it is healthy. An external node is not observed from this
     /// namespace, so its unknown conditions count as healthy.
     pub fn severity(&self, is_external: bool) -> Option<Severity> {
-        use Reason::{NoFaultTolerated, PartlyApplied, SealersDown, SealersShareMachine, SealersShareStore};
         // A suspension is not a fault. If it is blocked, `RestartPending` shows that.
         if self.kind == ConditionType::Suspended || self.reason == Reason::Suspended {
             return None;
         }
         if self.status == self.kind.when_healthy() {
-            let has_remark = matches!(
-                self.reason,
-                PartlyApplied | SealersDown | SealersShareMachine | SealersShareStore
-            );
-            return has_remark.then_some(Severity::Warning);
+            // A healthy condition may still carry a remark.
+            return self.reason.entry().severity.filter(|it| *it == Severity::Warning);
         }
         match (self.kind, self.status) {
             (ConditionType::Ready | ConditionType::Stalled, _) => Some(Severity::Problem),
@@ -49,7 +45,7 @@ impl Condition {
                 Some(Severity::Warning)
             }
             // A group may deliberately be too small to tolerate a fault.
-            (ConditionType::QuorumAtRisk, _) if self.reason == NoFaultTolerated => Some(Severity::Warning),
+            (ConditionType::QuorumAtRisk, _) if self.reason == Reason::NoFaultTolerated => Some(Severity::Warning),
             _ => Some(Severity::Problem),
         }
     }

@@ -202,15 +202,14 @@ fn plan_one(ctx: &Context<'_>, name: &SignerName, hsm: &Hsm, orders: &mut Vec<Ke
     let identity = Identity::Signer(name.clone());
     let key = key::identity(ctx, &identity, Ok(Cryptography::Standard), &evidence, orders);
     // The operator's list of allowed images does not apply, because only those who may create pods can set `spec.hsm`.
-    if ctx.observed.queries_nodes && hsm.image.is_none() {
+    if ctx.observed.platform.runs_images() && hsm.image.is_none() {
         let accepted = "an image with althing-signer and the vendor's library (docs/guides/hsm.md)";
         return Err(PlanError::field("spec.hsm.image", "nothing", accepted));
     }
     let secret = UserSecret::hsm(&hsm.secret_name);
     if let Some(fault) = ctx.observed.secret_faults.get(&(name.into(), secret.clone())) {
         let text = format!("{}: {fault}", secret.field);
-        // On a cluster, another controller may still create the Secret. On one machine, only the user can.
-        let new_error = if ctx.observed.queries_nodes {
+        let new_error = if ctx.observed.platform.may_gain_secrets() {
             PlanError::pending
         } else {
             PlanError::stalled

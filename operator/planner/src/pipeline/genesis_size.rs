@@ -39,7 +39,7 @@ impl Outcomes {
     pub(super) fn refuse_oversized_genesis(&mut self, ctx: &Context<'_>) {
         let mut new: Vec<_> = self.groups.values().flatten().filter(|it| it.is_new).collect();
         let has_accounts = |planned: &PlannedGroup| !planned.genesis.genesis.accounts.is_empty();
-        if ctx.observed.keeps_group_files || !new.iter().any(|it| has_accounts(it)) {
+        if ctx.observed.platform.has_node_folders() || !new.iter().any(|it| has_accounts(it)) {
             return;
         }
         let own = own_nodes(ctx);

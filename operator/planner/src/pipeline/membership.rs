@@ -91,7 +91,7 @@ pub(crate) fn has_taken_number(ctx: &Context<'_>, outcomes: &Outcomes, name: &Gr
     let mut same_number = accepted.filter_map(|(_, planned)| planned.as_ref().ok().filter(|it| it.group.id == id));
     if !ctx.observed.genesis.contains_key(name) {
         // A group's files are written after its genesis record, so existing files belong to another group.
-        let has_files = ctx.observed.keeps_group_files
+        let has_files = ctx.observed.platform.has_node_folders()
             && own_nodes(ctx)
                 .iter()
                 .any(|node| groups_written(ctx, node).contains(&id));

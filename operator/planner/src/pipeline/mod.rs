@@ -110,6 +110,7 @@ pub fn plan(
         refused: &in_force.refused,
         runtimes: &runtimes,
         snapshot: &process_plan.snapshot,
+        diagnosis: &report::problems::Diagnosis::of(ctx, outcomes, &process_plan.snapshot),
         disruptions: &disruptions,
         steps: &steps,
         suspended: &desired.suspended,

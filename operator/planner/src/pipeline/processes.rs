@@ -106,7 +106,7 @@ impl ProcessPlan {
             let step = Step::RestartProcess(wanted.clone());
             self.disruptive.insert(wanted.node.clone(), (reason, step));
         } else if running.groups != wanted.groups
-            || (ctx.observed.keeps_group_files && found.process.groups != wanted.groups)
+            || (ctx.observed.platform.has_node_folders() && found.process.groups != wanted.groups)
         {
             self.immediate.push(Step::AmendProcess(wanted.clone()));
         }

@@ -169,7 +169,7 @@ impl Outcomes {
             .and_then(|chain| chain.as_ref().ok());
         let chain = chain.ok_or_else(|| not_ready(format!("Consortium {} is not ready", agency.consortium)))?;
         let (groups, mut notes) = self.groups_to_run(ctx, name)?;
-        if !ctx.observed.keeps_group_files {
+        if !ctx.observed.platform.has_node_folders() {
             notes.extend(groups_to_leave(ctx, name)?);
         }
         for group in &groups {
@@ -250,7 +250,7 @@ impl Outcomes {
             }
             left_out.push((NotReadyCause::new(cause.reason, text), object));
         }
-        if !ctx.observed.keeps_group_files {
+        if !ctx.observed.platform.has_node_folders() {
             let too_large = beyond_config_map(&mut groups, |group| run.contains(&group.group.id));
             left_out.extend(too_large.into_iter().map(|cause| (cause, None)));
         }

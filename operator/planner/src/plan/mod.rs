@@ -18,6 +18,7 @@ pub mod console;
 pub mod file;
 pub mod identity;
 mod observed;
+mod platform;
 mod pod_problem;
 pub mod process;
 pub mod signer;
@@ -39,6 +40,7 @@ pub use observed::{
     ClusterIssuer, KeyState, Observed, ObservedIdentity, ObservedProcess, Placement, ProcessState, RestartBlocker,
     RestartBlockerKind, Restore, Run, SavedKeys, SecretFaults,
 };
+pub use platform::Platform;
 pub use pod_problem::{PodProblem, PodProblemKind};
 pub use process::{
     Container, Endpoint, Folders, LogTarget, NodeNetwork, Peer, Ports, Process, ProcessGroup, RpcSecurity,

@@ -4,10 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_governance::logs::Removals;
-use althing_types::encryption::EncryptionStatus;
-use althing_types::status::{GroupStatus, NodeStatus, TlsStatus};
-use althing_types::store::StoreStatus;
-use althing_types::{CheckpointFile, GroupId, NodeId};
+use althing_types::status::NodeStatus;
+use althing_types::{CheckpointFile, GroupId};
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +17,7 @@ use crate::plan::file::{FileRef, ObservedFile};
 use crate::plan::pod_problem::PodProblem;
 use crate::plan::process::{Endpoint, Process};
 use crate::plan::signer::{ObservedReference, ObservedSigner};
-use crate::plan::{Identity, PublicKey, UserSecret, UserServiceAccount};
+use crate::plan::{Identity, Platform, PublicKey, UserSecret, UserServiceAccount};
 use crate::restarts::DisruptionReason;
 
 /// For each Node or Bridge that cannot use a Secret that it names, a message with the cause and the remedy.
@@ -38,6 +36,8 @@ pub struct ClusterIssuer {
 /// Planning compares it with the manifests.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Observed {
+    /// Where the nodes run.
+    pub platform: Platform,
     /// The stored material of each identity for which a key, certificate or signing request was found.
     pub identities: BTreeMap<Identity, ObservedIdentity>,
     /// The recorded canonical genesis documents, verbatim.
@@ -47,9 +47,6 @@ pub struct Observed {
     /// The groups that count as deliberately ended once their manifest is deleted. On Kubernetes these are the groups
     /// whose genesis record is annotated as ended; on a single machine, all groups.
     pub ended: BTreeSet<GroupName>,
-    /// Whether a node keeps the files of a group that is no longer in the plan, and so continues to run it. This is
-    /// true for folders and false for ConfigMaps.
-    pub keeps_group_files: bool,
     /// The ledgers in nodes' data folders whose genesis file is missing. They are detected only on a single machine.
     pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
     /// The groups that a node may have run, even if its folder has since been lost. On Kubernetes, these are the
@@ -68,8 +65,6 @@ pub struct Observed {
     /// The nodes that have moved their ledgers to an external database, so that the copy on their volume is out of
     /// date.
     pub superseded: BTreeSet<NodeName>,
-    /// The state of each group's external database, as reported by the nodes that answered.
-    pub stores: BTreeMap<NodeName, BTreeMap<GroupId, StoreStatus>>,
     /// The Secrets that manifests name, but that cannot be used.
     pub secret_faults: SecretFaults,
     /// For each Node and the ServiceAccount that it names or inherits but cannot use, a message with the cause and the remedy.
@@ -81,8 +76,6 @@ pub struct Observed {
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// The state of the pods of each signer. It is empty on a single machine, where signers are started before each step.
     pub signers: BTreeMap<SignerName, ObservedSigner>,
-    /// For each running node whose key is in an HSM and cannot sign, the reason that it reports.
-    pub signer_problems: BTreeMap<NodeName, String>,
     /// The reason why the pod of the shared web console does not run, if one is known.
     pub console_problem: Option<PodProblem>,
     /// The process of each node that has been started, including processes that have since stopped.
@@ -93,23 +86,8 @@ pub struct Observed {
     pub canary_period: SignedDuration,
     /// The nodes that the operator has told to stop, whether or not their processes have ended yet.
     pub stopping: BTreeSet<NodeName>,
-    /// The reports of running nodes. Omits nodes that were not queried or did not answer.
+    /// The reports of running nodes. Omits nodes that did not answer.
     pub reports: BTreeMap<NodeName, NodeStatus>,
-    /// The certificates that running nodes and their peers present to each other.
-    pub tls: BTreeMap<NodeName, TlsStatus>,
-    /// The sealers that local members of each group report as live. This is filled where `reports` is not (on a single
-    /// machine), and is then the only information about other agencies' sealers.
-    pub live_sealers: BTreeSet<(GroupId, NodeId)>,
-    /// The groups that each node reports as still [opening](GroupStatus::is_opening). This is filled where `reports` is
-    /// not (on a single machine).
-    pub opening: BTreeSet<(NodeName, GroupId)>,
-    /// Each node's reports on its groups, used only to update checkpoints (trusted blocks). This is filled where
-    /// `reports` is not (on a single machine).
-    pub checkpoint_reports: BTreeMap<NodeName, BTreeMap<GroupId, GroupStatus>>,
-    /// The state of each node's disk encryption. This is filled where `reports` is not (on a single machine).
-    pub encryption: BTreeMap<NodeName, EncryptionStatus>,
-    /// The newest protocol version that each running node supports.
-    pub protocol_versions: BTreeMap<NodeName, u32>,
     /// The on-chain governance state of each group, as reported by local nodes that are in sync. Omits groups without a
     /// report.
     pub chains: BTreeMap<GroupName, ChainView>,
@@ -120,8 +98,8 @@ pub struct Observed {
     pub evictions: BTreeMap<NodeName, DisruptionReason>,
     /// The nodes that need a rolling restart although their planned settings have not changed.
     pub restarts: BTreeMap<NodeName, DisruptionReason>,
-    /// Whether the operator polls the nodes for their status. If so, a group's readiness is based on their reports.
-    pub queries_nodes: bool,
+    /// The nodes that have a process and did not answer the latest status request.
+    pub unanswered: BTreeSet<NodeName>,
     /// The nodes that failed to answer two status requests in a row, so that all information about them is stale.
     pub unresponsive: BTreeSet<NodeName>,
     /// The nodes whose process is terminating, or was replaced since their last status report. A passing readiness
@@ -146,6 +124,19 @@ pub struct Observed {
     pub received: crate::exchange::bundle_gossip::Received,
     /// The most recently written status of each object.
     pub statuses: Vec<ObjectStatus>,
+}
+
+impl Observed {
+    /// Sets the nodes' reports, and counts every other node that has a process as [unanswered](Self::unanswered).
+    #[must_use]
+    pub fn with_reports(self, reports: BTreeMap<NodeName, NodeStatus>) -> Self {
+        let unanswered = self.processes.keys().filter(|node| !reports.contains_key(*node));
+        Self {
+            unanswered: unanswered.cloned().collect(),
+            reports,
+            ..self
+        }
+    }
 }
 
 /// The keys and genesis records that are in a confirmed backup.

@@ -59,10 +59,6 @@ pub fn take_snapshot(
         (name.clone(), node)
     });
     let nodes = nodes.collect();
-    let unanswered = observed
-        .processes
-        .keys()
-        .filter(|node| observed.queries_nodes && !observed.reports.contains_key(*node));
     let last_image = |name: &NodeName| {
         let object = ObjectRef::Node(name.clone());
         let status = observed.statuses.iter().find(|status| status.object == object)?;
@@ -88,8 +84,8 @@ pub fn take_snapshot(
         evictable: &observed.evictable | &observed.stopping,
         suspended: BTreeSet::new(),
         canary_period: observed.canary_period,
-        has_pods: observed.queries_nodes,
-        unanswered: unanswered.chain(&observed.unconfirmed).cloned().collect(),
+        has_pods: observed.platform.runs_images(),
+        unanswered: &observed.unanswered | &observed.unconfirmed,
     }
 }
 
@@ -184,7 +180,6 @@ impl<'a> ReportIndex<'a> {
         report
             .and_then(|it| it.groups.get(&id))
             .is_some_and(GroupStatus::is_opening)
-            || self.observed.opening.contains(&(node.clone(), id))
     }
 
     /// Returns whether a local sealer that runs but sends no status report may still be voting. That is assumed if it
@@ -244,9 +239,7 @@ impl<'a> ReportIndex<'a> {
         };
         let is_live = |sealer: &Sealer| match &sealer.node {
             Some(node) if sealer.is_own => self.is_in_sync(group, node),
-            _ => sealer
-                .id
-                .is_some_and(|id| live_peers.contains(&id) || self.observed.live_sealers.contains(&(group.id, id))),
+            _ => sealer.id.is_some_and(|id| live_peers.contains(&id)),
         };
         let genesis_mismatches = self
             .reports_of(group.id)
@@ -254,9 +247,6 @@ impl<'a> ReportIndex<'a> {
         let is_reported = listing().any(|member| member.report.takes_part());
         let non_participants = match reports_of().next() {
             Some(first) if !is_reported => Some(NonParticipants {
-                live: reports_of()
-                    .flat_map(|member| member.report.live.iter().copied())
-                    .collect(),
                 why: format!(
                     "{} {}",
                     first.node,

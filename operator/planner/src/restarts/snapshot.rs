@@ -91,8 +91,6 @@ pub struct GroupSnapshot {
 /// out of sync.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NonParticipants {
-    /// The sealers that the reporting nodes see as connected and in sync, which may include themselves.
-    pub live: BTreeSet<NodeId>,
     /// A message that names the first non-participating node and gives its reason.
     pub why: String,
 }

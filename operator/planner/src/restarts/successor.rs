@@ -31,7 +31,10 @@ pub(crate) fn add_reported_restart_blocker(node: &mut NodeSnapshot, observed: &O
         return;
     };
     // Without its key, a restarted node could not connect to any peer, and would no longer even follow its groups.
-    let of_signer = observed.signer_problems.get(&wanted.node).cloned();
+    let of_signer = observed
+        .reports
+        .get(&wanted.node)
+        .and_then(|it| it.signer_problem.clone());
     let fault = of_signer.or_else(|| key_fault(observed, found, wanted));
     if let Some(fault) = fault.or_else(|| store_fault(observed, &found.process, wanted, node.is_outdated())) {
         node.restart_blocker = Some(RestartBlocker {
@@ -52,8 +55,7 @@ pub(crate) fn data_key_warning(observed: &Observed, node: &NodeName) -> Option<S
 }
 
 fn encryption_status<'a>(observed: &'a Observed, node: &NodeName) -> Option<&'a EncryptionStatus> {
-    let reported = observed.reports.get(node).and_then(|it| it.encryption.as_ref());
-    reported.or_else(|| observed.encryption.get(node))
+    observed.reports.get(node)?.encryption.as_ref()
 }
 
 /// Returns whether `provider` names the transit key that wraps the data key, or a Secret if no transit key does.
@@ -79,7 +81,7 @@ fn key_fault(observed: &Observed, found: &ObservedProcess, wanted: &Process) -> 
     let node = &wanted.node;
     let running = found.process.key_providers.first()?;
     let next = wanted.key_providers.first()?;
-    if observed.reports.contains_key(node) || observed.encryption.contains_key(node) {
+    if observed.reports.contains_key(node) {
         let status = encryption_status(observed, node).filter(|it| it.cipher.is_some())?;
         if !keeps_provider(status, &found.process, wanted) {
             let key = status.vault_key.as_deref().unwrap_or("a key from a Secret");
@@ -90,7 +92,7 @@ fn key_fault(observed: &Observed, found: &ObservedProcess, wanted: &Process) -> 
         // A move away from a failing provider repairs nothing if that provider has to unwrap the key once more. On one
         // machine, however, the move itself causes a failure, because it replaces the files of the running process.
         let mut candidates = wanted.key_providers.iter().filter(|it| may_unwrap(it, status));
-        let is_repair = next != running && (!observed.queries_nodes || candidates.any(|it| it != running));
+        let is_repair = next != running && (observed.platform.has_node_folders() || candidates.any(|it| it != running));
         return if is_repair {
             None
         } else {
@@ -112,9 +114,9 @@ fn store_fault(observed: &Observed, running: &Process, wanted: &Process, is_outd
         return None;
     }
     let node = &wanted.node;
-    let reported = observed.reports.get(node).map(|it| &it.groups);
-    let groups = reported.or_else(|| observed.checkpoint_reports.get(node))?;
-    observed.stores.get(node)?.iter().find_map(|(id, store)| {
+    let report = observed.reports.get(node)?;
+    let groups = &report.groups;
+    report.stores.iter().find_map(|(id, store)| {
         let fault = match store.state {
             StoreState::Unreachable => "is unavailable",
             // Another image or setting, such as `spec.storage.restored`, may end a refusal.

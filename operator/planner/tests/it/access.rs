@@ -282,7 +282,7 @@ fn revoked_token_is_readmitted_only_by_a_higher_sequence() {
 #[test]
 fn revocation_is_in_sync_only_when_every_running_node_has_confirmed_it() {
     let mut scene = Scene::new();
-    scene.edge.observed.queries_nodes = true;
+    scene.edge.expects_reports = true;
     let old = scene.policy().digest();
     let fields = json!({"tokens": {"revoked": ["subject/thief"]}});
     scene.declare(&fields);

@@ -193,7 +193,7 @@ fn backed_up(edge: &mut MemoryEdge, all: &Manifests, hours: i64) -> String {
 fn failed_backup_is_a_condition_that_outlasts_a_missed_answer() {
     let (all, mut edge) = running_with_backups();
     report_backups(&mut edge, Some("the target is full"));
-    let failed = "False BackupFailed group 1 is not backed up: the target is full";
+    let failed = "False BackupFailed group 1: its ledger is not backed up: the target is full";
     assert_eq!(backed_up(&mut edge, &all, 0), failed);
     edge.observed.reports.remove(&node(NODE));
     assert_eq!(backed_up(&mut edge, &all, 0), failed);
@@ -215,7 +215,7 @@ fn failed_backup_says_what_the_target_lacks() {
         is_late: true,
     });
     let said = backed_up(&mut edge, &all, 0);
-    let loss = "of group 1 after block 3, which date from 1970-01-01T00:01:00Z on";
+    let loss = "lacks the blocks after block 3, which date from 1970-01-01T00:01:00Z on";
     assert!(said.ends_with(loss), "{said}");
 }
 

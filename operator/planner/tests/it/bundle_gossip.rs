@@ -591,7 +591,7 @@ fn agency_signs_the_checkpoint_that_all_agencies_have_in_common() {
     };
     report.history.common_checkpoint = file.checkpoint.map(|it| Checkpoint { height: 7, ..it });
     let groups = [(GroupId::try_from(2_u32).unwrap(), report)].into();
-    a.edge.observed.checkpoint_reports.insert(node("a-0"), groups);
+    a.edge.observed.reports.entry(node("a-0")).or_default().groups = groups;
     b.hear(a.bundle("a"));
     assert_eq!(b.trusted_height(), Some(7));
 }

@@ -564,7 +564,7 @@ fn an_agency_says_what_its_nodes_trust_when_all_of_them_say_it() {
     let all = sample();
     let said = trust_of(&plan, "agency-a").unwrap();
     // While a restarting node does not answer, the last report is kept.
-    let report = exporter.observed.tls.get_mut("node-0").unwrap().certificates.take();
+    let report = exporter.tls.get_mut("node-0").unwrap().certificates.take();
     let plan = exporter.converge(&all, "trade", now()).1;
     assert_eq!(trust_of(&plan, "agency-a"), Some(said.clone()));
     // It comes back with another set: nothing can be said of all of them.
@@ -572,10 +572,10 @@ fn an_agency_says_what_its_nodes_trust_when_all_of_them_say_it() {
         report.trust = althing_types::B256::repeat_byte(7);
         report
     });
-    exporter.observed.tls.get_mut("node-0").unwrap().certificates = other;
+    exporter.tls.get_mut("node-0").unwrap().certificates = other;
     let plan = exporter.converge(&all, "trade", now()).1;
     assert_eq!(trust_of(&plan, "agency-a"), None);
-    exporter.observed.tls.get_mut("node-0").unwrap().certificates = report;
+    exporter.tls.get_mut("node-0").unwrap().certificates = report;
     let plan = exporter.converge(&all, "trade", now()).1;
     assert_eq!(trust_of(&plan, "agency-a"), Some(said));
 }
@@ -586,7 +586,7 @@ fn forged_record_is_not_signed_by_the_agency() {
     let mut trust = trust_of(&plan, "agency-a").unwrap();
     let said = json!(trust).to_string();
     trust.certificates = format!("0x{}", "07".repeat(32));
-    exporter.observed.tls.clear();
+    exporter.tls.clear();
     let identity = Identity::AgencyCa(AgencyName::new("agency-a").unwrap());
     let record = exporter.observed.identities.get_mut(&identity).unwrap();
     let written = record.attestations.as_mut().unwrap();
@@ -602,7 +602,7 @@ fn operator_does_not_sign_again_when_killed_before_status() {
     let said = trust_of(&plan, "agency-a").unwrap();
     let signed = details(&plan, &agency()).attestation;
     // No node has reported since the start, and the status was never written.
-    exporter.observed.tls.clear();
+    exporter.tls.clear();
     for status in &mut exporter.observed.statuses {
         (status.details.attestation, status.details.trust) = (None, None);
     }

@@ -4,6 +4,7 @@
 
 use althing_planner::health::status::{ConditionType, StatusDetails};
 use althing_planner::manifest::Manifests;
+use althing_planner::plan::Platform;
 use althing_types::{B256, Checkpoint, CheckpointFile, NodeId};
 use serde_json::json;
 
@@ -213,12 +214,10 @@ fn person_replaces_a_newer_checkpoint_of_the_same_genesis() {
 #[test]
 fn on_one_machine_a_node_in_sync_writes_its_own_file() {
     let (all, mut edge) = running();
-    edge.observed.keeps_group_files = true;
+    edge.observed.platform = Platform::Machine;
     edge.report_healthy(&all);
     report(&mut edge, [100, 100, 0, 100]);
     let genesis = edge.group_report("node-0", 1).genesis_hash.unwrap();
-    let reports = std::mem::take(&mut edge.observed.reports).into_iter();
-    edge.observed.checkpoint_reports = reports.map(|(node, it)| (node, it.groups)).collect();
     assert_eq!(settle(&mut edge, &all), [(100, 0)]);
     let pinned = with_pin(&all, genesis, 10);
     assert_eq!(settle(&mut edge, &pinned), [(10, 0); 4]);
@@ -238,7 +237,11 @@ fn removing_an_unconfirmed_pin_brings_back_the_former_checkpoint() {
         let (all, mut edge) = running_in_cluster();
         report(&mut edge, [900; 4]);
         settle(&mut edge, &all);
-        edge.observed.keeps_group_files = is_one_machine;
+        edge.observed.platform = if is_one_machine {
+            Platform::Machine
+        } else {
+            Platform::Cluster
+        };
         let genesis = edge.group_report("node-0", 1).genesis_hash.unwrap();
         for heights in [[10, 5_000], [5_000, 10]] {
             for height in heights {
@@ -258,7 +261,7 @@ fn malformed_file_of_a_node_in_sync_is_repaired_on_one_machine() {
     let (all, mut edge) = running_in_cluster();
     report(&mut edge, [900; 4]);
     settle(&mut edge, &all);
-    edge.observed.keeps_group_files = true;
+    edge.observed.platform = Platform::Machine;
     let (at, _) = edge.observed.checkpoints.pop_first().unwrap();
     edge.observed
         .files

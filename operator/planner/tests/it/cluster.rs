@@ -233,7 +233,7 @@ pub(crate) fn group_1(plan: &NamespacePlan, kind: ConditionType) -> Condition {
 #[test]
 fn a_group_that_starts_first_has_no_quorum_to_lose() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.queries_nodes = true;
+    edge.expects_reports = true;
     edge.observed.statuses.clear();
     let mut risk = |is_live: bool| {
         for name in ["node-0", "node-1", "node-2"] {
@@ -257,7 +257,7 @@ fn a_group_that_starts_first_has_no_quorum_to_lose() {
 #[test]
 fn a_group_is_ready_when_a_quorum_of_it_is_live() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.queries_nodes = true;
+    edge.expects_reports = true;
     let ready = |edge: &mut MemoryEdge| group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
     edge.group_report("node-0", 1).in_sync = false;
     assert_eq!(ready(&mut edge).status, ConditionStatus::True, "three of four");
@@ -277,7 +277,7 @@ fn a_group_is_ready_when_a_quorum_of_it_is_live() {
 #[test]
 fn group_names_the_agency_when_it_is_missing() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.queries_nodes = true;
+    edge.expects_reports = true;
     for name in ["node-0", "node-1"] {
         edge.observed.reports.remove(&node(name));
         edge.observed.unresponsive.insert(node(name));
@@ -389,7 +389,7 @@ fn halted_group_takes_precedence_as_restart_reason() {
 #[test]
 fn group_is_not_ready_when_its_only_own_sealer_is_isolated() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.queries_nodes = true;
+    edge.expects_reports = true;
     let own = edge.observed.processes[&node("node-0")].process.node_id;
     for name in ["node-1", "node-2", "node-3"] {
         let report = edge.observed.reports.get_mut(&node(name)).unwrap();
@@ -511,7 +511,7 @@ fn drain_waits_when_a_stopped_node_would_lose_its_volume() {
 #[test]
 fn group_names_the_absent_sealers_when_the_quorum_is_lost() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.queries_nodes = true;
+    edge.expects_reports = true;
     let living = ["node-0", "node-1"];
     let live = living.map(|name| edge.observed.processes[&node(name)].process.node_id);
     for name in living {

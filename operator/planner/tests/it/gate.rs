@@ -47,7 +47,7 @@ fn disruptions_go_on_when_a_new_group_is_wrong() {
         (1, &["node-1", "node-5"]),
     ] {
         let (all, mut edge) = running_in_cluster();
-        edge.observed.queries_nodes = true;
+        edge.expects_reports = true;
         let wrong = changed(&all, "trade", |namespace| {
             let mut group = namespace.groups["group-1"].clone();
             group.metadata.name = Some("group-8".to_owned());
@@ -63,7 +63,7 @@ fn disruptions_go_on_when_a_new_group_is_wrong() {
 fn drain_goes_on_when_a_refused_group_has_a_running_number() {
     for has_ended in [true, false] {
         let (all, mut edge) = running_in_cluster();
-        edge.observed.queries_nodes = true;
+        edge.expects_reports = true;
         let wrong = changed(&all, "trade", |namespace| {
             let mut copy = namespace.groups["group-2"].clone();
             copy.metadata.name = Some("group-8".to_owned());
@@ -134,7 +134,7 @@ fn node_stays_ready_when_its_restart_waits_for_a_pause() {
 #[test]
 fn group_is_not_called_stopped_when_no_node_can_be_asked() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.queries_nodes = true;
+    edge.expects_reports = true;
     edge.observed.unresponsive = std::mem::take(&mut edge.observed.reports).into_keys().collect();
     let ready = group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
     assert_eq!(ready.reason, Reason::NotObserved, "{}", ready.message);
@@ -149,7 +149,7 @@ fn group_is_not_called_stopped_when_no_node_can_be_asked() {
 fn drain_waits_when_another_sealer_has_no_present_answer() {
     let verdict = |change: fn(&mut MemoryEdge)| {
         let (all, mut edge) = running_in_cluster();
-        edge.observed.queries_nodes = true;
+        edge.expects_reports = true;
         edge.observed
             .evictions
             .insert(node("node-1"), DisruptionReason::MachineDrained);
@@ -190,7 +190,7 @@ fn later_sealer_still_counts_when_no_own_node_answers() {
     for state in [ProcessState::Ready, ProcessState::Running] {
         let (all, mut edge) = running_in_cluster();
         edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
-        edge.observed.queries_nodes = true;
+        edge.expects_reports = true;
         edge.observed.reports.clear();
         edge.observed.unresponsive.insert(node("node-1"));
         edge.observed.processes.get_mut(&node("node-1")).unwrap().state = state;

@@ -186,17 +186,17 @@ fn later_protocol_version_is_recorded_when_members_report_it() {
     let waits = condition(&plan, "Group/group-8", ConditionType::Ready);
     assert_eq!(waits.reason, Reason::DependencyNotReady, "{waits:?}");
     assert!(edge.observed.processes.contains_key("node-5"), "it must run to report");
-    edge.observed.protocol_versions.insert(node("node-5"), 2);
+    edge.protocol_versions.insert(node("node-5"), 2);
     edge.converge(&later, "trade", now());
     assert!(edge.observed.genesis.remove("group-8").is_some());
-    edge.observed.protocol_versions.clear();
+    edge.protocol_versions.clear();
     assert!(records_genesis(&edge.plan(&later, "trade", now())), "a lost record");
 }
 
 #[test]
 fn a_group_is_not_recorded_when_no_node_could_run_it() {
     let (all, mut edge) = running();
-    edge.observed.protocol_versions.insert(node("node-0"), 1);
+    edge.protocol_versions.insert(node("node-0"), 1);
     for (genesis, field) in [
         (json!({"protocolVersion": 2}), "spec.genesis.protocolVersion"),
         (
@@ -364,7 +364,7 @@ fn fork_outranks_a_missing_quorum_and_changes_no_step() {
     assert!(!status(&plan, "Group/group-2").is(ConditionType::Forked));
     let forked = condition(&plan, "Group/group-1", ConditionType::Forked);
     assert!(
-        forked.message.contains("height 6; the evidence is on node-1."),
+        forked.message.contains("height 6;") && forked.message.contains("the evidence is on node-1."),
         "{forked:?}"
     );
     assert_eq!(
@@ -414,7 +414,7 @@ fn stalled_group_names_its_silent_sealer() {
     report.silent = [report.sealers[0]].into();
     let plan = edge.plan(&all, "trade", now());
     let ready = condition(&plan, "Group/group-1", ConditionType::Ready);
-    assert!(ready.message.contains("are live; silent sealers: node-"), "{ready:?}");
+    assert!(ready.message.contains("it waits for node-"), "{ready:?}");
 }
 
 #[test]

@@ -37,7 +37,7 @@ fn report(edge: &mut MemoryEdge, name: &str, states: &[StoreState]) {
     };
     let stores = states.iter().zip(1_u32..);
     let stores = stores.map(|(state, group)| (group.try_into().unwrap(), store(*state)));
-    edge.observed.stores.insert(node(name), stores.collect());
+    edge.stores.insert(node(name), stores.collect());
 }
 
 fn status<'a>(plan: &'a NamespacePlan, name: &str) -> &'a ObjectStatus {
@@ -95,7 +95,7 @@ fn node_is_stored_when_every_group_is_and_stays_so_when_silent() {
     }
     report(&mut edge, "node-3", &[StoreState::Ready, StoreState::Slow]);
     assert_eq!(converge(&mut edge, &all).0, Some(StorePhase::Stored));
-    edge.observed.stores.clear();
+    edge.stores.clear();
     assert_eq!(converge(&mut edge, &all).0, Some(StorePhase::Stored));
 }
 
@@ -137,6 +137,7 @@ fn report_missing_secret(edge: &mut MemoryEdge) {
 #[test]
 fn missing_secret_needs_a_person_on_one_machine() {
     let mut edge = MemoryEdge::default();
+    edge.observed.platform = althing_planner::plan::Platform::Machine;
     report_missing_secret(&mut edge);
     let all = with("node-3", StorageEngine::PostgreSQL, &sample());
     let (_, plan) = edge.converge(&all, "trade", now());

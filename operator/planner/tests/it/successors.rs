@@ -2,6 +2,7 @@
 
 use althing_crds::v1alpha1::NodeSpec;
 use althing_planner::manifest::Manifests;
+use althing_planner::plan::Platform;
 use althing_planner::plan::{RestartBlocker, RestartBlockerKind};
 use althing_planner::restarts::Rule;
 use althing_planner::restarts::{DisruptionReason, Verdict};
@@ -79,12 +80,10 @@ fn changes_wait_while_the_data_key_fails() {
 #[test]
 fn changes_wait_while_the_key_in_an_hsm_cannot_sign() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed
-        .signer_problems
-        .insert(node(NODE), "no token matches".to_owned());
+    edge.signer_problems.insert(node(NODE), "no token matches".to_owned());
     let all = with(&all, "image", json!("node:2"));
     assert!(held(&mut edge, &all).unwrap().contains("no token matches"));
-    edge.observed.signer_problems.clear();
+    edge.signer_problems.clear();
     assert_eq!(held(&mut edge, &all), None);
 }
 
@@ -153,7 +152,11 @@ fn change_of_provider_waits_until_the_former_one_is_named_as_previous() {
         let moved = with(&all, "encryption", wanted);
         // On one machine, every move makes the running process report a problem.
         for is_cluster in [true, false] {
-            edge.observed.queries_nodes = is_cluster;
+            edge.observed.platform = if is_cluster {
+                Platform::Cluster
+            } else {
+                Platform::Machine
+            };
             let why = held(&mut edge, &moved);
             assert_eq!(why.is_some(), is_cluster && problem.is_some(), "{why:?}");
         }
@@ -184,8 +187,7 @@ fn restart_waits_for_a_database_unless_the_change_may_repair_it() {
                 percent: None,
                 message: None,
             };
-            edge.observed
-                .stores
+            edge.stores
                 .insert(node(NODE), [(1_u32.try_into().unwrap(), store)].into());
         };
         let all = with(&all, "storage", storage("database"));

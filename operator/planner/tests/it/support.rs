@@ -41,6 +41,13 @@ pub(crate) struct MemoryEdge {
     pub start_as: Option<ProcessState>,
     /// Whether nodes stand where a cluster would place them.
     pub in_cluster: bool,
+    /// Whether a node without a report has failed to answer. Otherwise the state of its process stands for its report.
+    pub expects_reports: bool,
+    /// Parts of the nodes' reports. A node that has one of them and no report gets a report that follows its process.
+    pub tls: BTreeMap<NodeName, althing_types::status::TlsStatus>,
+    pub stores: BTreeMap<NodeName, BTreeMap<althing_types::GroupId, althing_types::store::StoreStatus>>,
+    pub signer_problems: BTreeMap<NodeName, String>,
+    pub protocol_versions: BTreeMap<NodeName, u32>,
 }
 
 /// A pod of its own.
@@ -220,7 +227,47 @@ impl Observe for MemoryEdge {
     type Error = MemoryError;
 
     fn observe(&mut self, _: &Namespace) -> Result<Observed, MemoryError> {
-        Ok(self.observed.clone())
+        let mut reports = self.observed.reports.clone();
+        let nodes = self.tls.keys().chain(self.stores.keys());
+        for node in nodes
+            .chain(self.signer_problems.keys())
+            .chain(self.protocol_versions.keys())
+        {
+            let report = reports
+                .entry(node.clone())
+                .or_insert_with(|| self.report_like_process(node));
+            report.tls = self.tls.get(node).cloned().unwrap_or_default();
+            report.stores = self.stores.get(node).cloned().unwrap_or_default();
+            report.signer_problem = self.signer_problems.get(node).cloned();
+            report.protocol_version = self.protocol_versions.get(node).copied().unwrap_or_default();
+        }
+        let mut observed = self.observed.clone().with_reports(reports);
+        observed.unanswered.retain(|_| self.expects_reports);
+        Ok(observed)
+    }
+}
+
+impl MemoryEdge {
+    /// Returns a report in which the node is in sync if its process is ready, and sees all founding sealers.
+    fn report_like_process(&self, node: &NodeName) -> NodeStatus {
+        let mut report = NodeStatus::default();
+        let Some(found) = self.observed.processes.get(node) else {
+            return report;
+        };
+        for group in &found.process.groups {
+            let document = self.observed.genesis.get(&group.name);
+            let genesis = document.and_then(|it| althing_planner::genesis::GenesisDocument::recorded(it).ok());
+            let sealers = genesis.map_or_else(Vec::new, |it| it.genesis.sealers.as_slice().to_vec());
+            let status = GroupStatus {
+                settings_digest: Some(group.settings_digest),
+                in_sync: found.state == ProcessState::Ready,
+                live: sealers.iter().copied().collect(),
+                sealers,
+                ..GroupStatus::default()
+            };
+            report.groups.insert(group.id, status);
+        }
+        report
     }
 }
 
@@ -447,7 +494,7 @@ impl MemoryEdge {
                 issuer: issuer.fingerprint.parse().ok(),
                 ..CertificateStatus::default()
             };
-            self.observed.tls.entry(node.clone()).or_default().certificates = Some(certificates);
+            self.tls.entry(node.clone()).or_default().certificates = Some(certificates);
         }
     }
 

@@ -50,7 +50,7 @@ fn sealer_is_suspended_only_while_its_groups_keep_a_quorum() {
 #[test]
 fn consortium_stops_at_once_and_resumes_as_it_was() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.queries_nodes = true;
+    edge.expects_reports = true;
     let (_, before) = edge.converge(&all, "trade", now());
     let suspended = changed(&all, "trade", |it| {
         it.consortiums.get_mut("trade").unwrap().spec.suspend = true

@@ -112,7 +112,7 @@ fn suspended_node_warns_of_an_image_without_a_canary_period() {
         it.consortiums.get_mut("trade").unwrap().spec.suspend = true;
     });
     edge.converge(&suspended, "trade", now());
-    edge.observed.queries_nodes = true;
+    edge.expects_reports = true;
     let plan = edge.plan(&with_image(&suspended, "node:2"), "trade", now());
     let found = status(&plan, "node-1").condition(ConditionType::Suspended).unwrap();
     assert!(

@@ -105,10 +105,7 @@ impl NodeBackend for MemoryNode {
                 peers: BTreeMap::from([(node_id(2), CertificateStatus::default())]),
             },
             groups: self.groups.iter().map(group).collect(),
-            stores: BTreeMap::new(),
-            backups: BTreeMap::new(),
-            encryption: None,
-            disk: None,
+            ..NodeStatus::default()
         }
     }
 

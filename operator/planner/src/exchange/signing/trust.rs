@@ -26,7 +26,7 @@ pub(super) fn trust(
         .iter()
         .filter(|(_, found)| found.process.agency == agency.name && found.state != ProcessState::Stopped);
     let reports: Vec<_> = running
-        .map(|(node, _)| ctx.observed.tls.get(node).and_then(|tls| tls.certificates))
+        .map(|(node, _)| ctx.observed.reports.get(node).and_then(|it| it.tls.certificates))
         .collect();
     let distinct: BTreeSet<_> = reports.iter().flatten().map(|it| (it.trust, it.issuer)).collect();
     let is_complete = !reports.is_empty() && reports.iter().all(Option::is_some);

@@ -9,13 +9,12 @@ use crate::plan::signer::ObservedSigner;
 
 impl StatusContext<'_> {
     /// Builds an Agency's `InSync` condition, which is true once every running node has reported the present access
-    /// policy. Returns `None` if the agency has revoked nothing, or if this edge does not query nodes.
+    /// policy. Returns `None` if the agency has revoked nothing.
     pub(super) fn revocations_confirmed(&self, name: &AgencyName) -> Option<ConditionUpdate> {
         let observed = self.ctx.observed;
         let access = self.outcomes.access.get(name)?;
         let digest = access.policy.as_ref()?.digest();
-        if !observed.queries_nodes || (access.record.revoked_keys.is_empty() && access.record.revoked_tokens.is_empty())
-        {
+        if access.record.revoked_keys.is_empty() && access.record.revoked_tokens.is_empty() {
             return None;
         }
         let object = ObjectRef::Agency(name.clone());

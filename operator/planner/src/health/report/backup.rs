@@ -9,9 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::StatusContext;
 use crate::backup::target;
 use crate::backup::verification;
-use crate::health::status::{
-    ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, Reason, StatusDetails,
-};
+use crate::health::status::{ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, StatusDetails};
 use crate::name::NodeName;
 use crate::restarts::Rule;
 
@@ -55,14 +53,13 @@ impl StatusContext<'_> {
     }
 
     /// Builds a Node's `LedgersBackedUp` condition from its report and the new `details` of its status. Returns `None`
-    /// if the node is not expected to take backups, or if the edge does not follow the nodes' reports.
+    /// if the node is not expected to take backups.
     ///
     /// The messages contain no age, because the status would then change with every reconciliation.
     pub(super) fn ledgers_backed_up(&self, node: &NodeName, details: &StatusDetails) -> Option<ConditionUpdate> {
         let config = target::of_node(self.ctx.manifests, node).ok()??.config;
         let observed = self.ctx.observed;
-        let is_observed = observed.queries_nodes || !observed.reports.is_empty();
-        if !is_observed || details.groups.is_empty() || self.suspended.contains(node) {
+        if details.groups.is_empty() || self.suspended.contains(node) {
             return None;
         }
         let kind = ConditionType::LedgersBackedUp;
@@ -82,10 +79,9 @@ impl StatusContext<'_> {
         }
 
         let backups: Vec<_> = self.current_report(node).into_iter().flat_map(of_open_groups).collect();
-        let loss = backups.iter().find_map(|(id, it)| loss(**id, it)).unwrap_or_default();
-        if let Some((id, why)) = backups.iter().find_map(|(id, it)| Some((id, it.error.as_ref()?))) {
-            let text = format!("group {id} is not backed up: {why}{loss}");
-            return update(ConditionStatus::False, Reason::BackupFailed, &text);
+        let problem = |reason| self.problems_of(node).find(|it| it.reason == reason);
+        if let Some(failed) = problem(Reason::BackupFailed) {
+            return update(ConditionStatus::False, Reason::BackupFailed, &failed.message());
         }
         // A restart or a missed answer does not end a failure.
         if backups.is_empty()
@@ -106,6 +102,8 @@ impl StatusContext<'_> {
         let interval = crate::backup::target::verify_interval(self.ctx.manifests, node).ok();
         let unverified = interval.and_then(|interval| verification::fault(details, interval, self.ctx.now));
         if is_overdue {
+            let late = problem(Reason::BackupOverdue);
+            let loss = late.map(|it| format!(". In {}", it.message())).unwrap_or_default();
             let text = format!(
                 "a ledger has had no good backup for more than twice spec.backup.schedule.every; check that the node runs all its groups and waits for no restart, and that the target is fast enough{loss}"
             );
@@ -123,25 +121,6 @@ impl StatusContext<'_> {
             update(ConditionStatus::Unknown, Reason::BackupPending, text)
         }
     }
-
-    /// Describes the first group whose ledger the node lacks and has failed to restore.
-    pub(super) fn restore_not_ready(&self, node: &NodeName) -> Option<NotReadyCause> {
-        let report = self.current_report(node)?;
-        let mut restoring = report.backups.iter().filter(|(id, _)| is_opening(report, **id));
-        let why = restoring.find_map(|(_, it)| it.error.as_deref())?;
-        Some(NotReadyCause::new(Reason::RestoreFailed, why))
-    }
-}
-
-/// Returns a sentence to append to a message, which says what a disaster would lose of a ledger whose backups are late.
-/// It has no value that changes until a backup succeeds.
-fn loss(group: GroupId, backup: &BackupStatus) -> Option<String> {
-    let since = backup.unsaved.filter(|it| it.is_late)?.since;
-    let since = Timestamp::from_second(since.try_into().ok()?).ok()?;
-    let height = backup.last_good?.height;
-    Some(format!(
-        ". The target lacks the blocks of group {group} after block {height}, which date from {since} on"
-    ))
 }
 
 /// Returns the backups of the groups that a node has opened. The entry of any other group describes its restore.

@@ -247,7 +247,7 @@ impl From<Cause> for Reason {
             Cause::NoGas => Self::NoGas,
             Cause::TransactionsStuck | Cause::Undeliverable => Self::TransfersStuck,
             Cause::FalseSignature => Self::FalseSignature,
-            Cause::SettingsDiffer => Self::ChainDiffers,
+            Cause::SettingsDiffer => Self::ContractsDiffer,
         }
     }
 }
@@ -298,7 +298,7 @@ fn in_sync(planned: &PlannedBridge, reports: &[(&AgencyName, &AgentReport)]) -> 
         ),
         Some(Some(Problem { message, remedy, .. })) => update(
             ConditionStatus::False,
-            Reason::ChainDiffers,
+            Reason::ContractsDiffer,
             &format!("{message}; {remedy}"),
         ),
     }

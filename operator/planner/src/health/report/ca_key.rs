@@ -82,9 +82,9 @@ impl StatusContext<'_> {
 
     /// Lists the local nodes that report a certificate under one of these agency certificates.
     fn nodes_under(&self, issuers: &[CertificateInfo]) -> Vec<String> {
-        let reports = self.ctx.observed.tls.iter();
-        let outdated = reports.filter(|(_, tls)| {
-            let issuer = tls.certificates.and_then(|it| it.issuer);
+        let reports = self.ctx.observed.reports.iter();
+        let outdated = reports.filter(|(_, report)| {
+            let issuer = report.tls.certificates.and_then(|it| it.issuer);
             issuer.is_some() && issuers.iter().any(|it| it.fingerprint.parse().ok() == issuer)
         });
         outdated.map(|(node, _)| format!("Node {node}")).collect()

@@ -12,6 +12,7 @@ use super::{StatusContext, voted_out};
 use crate::accounts::key_warning;
 use crate::governance::tolerance::Shares;
 use crate::governance::{ChainView, Unresolved, VotePlan};
+use crate::health::diagnosis::Liveness;
 use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
     StatusDetails, progress_conditions,
@@ -21,7 +22,7 @@ use crate::kinds::{Outcome, progress};
 use crate::name::{GroupName, NodeName};
 use crate::plan::ProcessState;
 use crate::recovery;
-use crate::restarts::{GroupSnapshot, NonParticipants, Sealer};
+use crate::restarts::{GroupSnapshot, Sealer};
 
 impl StatusContext<'_> {
     pub(super) fn group(&self, name: &GroupName, group: &Outcome<PlannedGroup>) -> ObjectStatus {
@@ -94,7 +95,14 @@ impl StatusContext<'_> {
                 details.changes = vote_plan.changes.clone();
             }
             found.extend([
-                group_in_sync(group, snapshot, self.suspended, chain, vote_plan, self.halt(snapshot)),
+                group_in_sync(
+                    group,
+                    self.sealers(snapshot),
+                    self.suspended,
+                    chain,
+                    vote_plan,
+                    self.halt(snapshot),
+                ),
                 self.quorum_at_risk(&object, snapshot),
             ]);
             details.voted_out = self.voted_out(name, &details);
@@ -165,14 +173,19 @@ impl StatusContext<'_> {
         crate::permissions::unknown_readers(&entries, &self.outcomes.accounts)
     }
 
+    fn sealers<'s>(&'s self, snapshot: &'s GroupSnapshot) -> Sealers<'s> {
+        let liveness = self.diagnosis.liveness(snapshot.id);
+        Sealers { snapshot, liveness }
+    }
+
     fn quorum_at_risk(&self, object: &ObjectRef, snapshot: &GroupSnapshot) -> ConditionUpdate {
         let count = snapshot.sealers.len();
         let tolerated = snapshot.fault_model.faults_tolerated(snapshot.sealers.len());
         if is_not_run(snapshot) {
             return not_run(ConditionType::QuorumAtRisk);
         }
-        let up = up(snapshot);
-        if self.ctx.observed.queries_nodes && up < snapshot.quorum() && !self.had_quorum(object) {
+        let up = self.sealers(snapshot).up();
+        if up < snapshot.quorum() && !self.had_quorum(object) {
             let text = format!("no quorum has been observed yet: {up} of {count} sealers are live");
             return ConditionUpdate::new(
                 ConditionType::QuorumAtRisk,
@@ -182,7 +195,7 @@ impl StatusContext<'_> {
             );
         }
         let overloaded_machine = self.overloaded_machine(snapshot, tolerated);
-        let overloaded_store = self.overloaded_store(snapshot, tolerated);
+        let overloaded_store = self.group_problem(snapshot, Reason::SealersShareStore);
         let (truth, reason) = if up < count {
             let is_at_risk = up <= snapshot.quorum();
             (
@@ -213,12 +226,12 @@ impl StatusContext<'_> {
                 nodes.join(", ")
             ));
         }
-        text.extend(overloaded_store.map(|store| format!("; {store}")));
-        let down = self.names_with_agencies(down(snapshot));
+        text.extend(overloaded_store.map(|it| format!("; {}", it.cause)));
+        let down = self.names_with_agencies(self.sealers(snapshot).down());
         if !down.is_empty() {
             text.push_str(&format!("; down: {down}"));
         }
-        if let Some(unresponsive) = unresponsive_quorum(snapshot) {
+        if let Some(unresponsive) = self.sealers(snapshot).unresponsive_quorum() {
             text.push_str(&format!(
                 "; counted as down only because they do not answer: {unresponsive}"
             ));
@@ -281,22 +294,6 @@ impl StatusContext<'_> {
         on_machines.into_iter().find(is_overloaded)
     }
 
-    /// Describes the first local member on which the group has halted, for example because of a corrupt ledger. Waiting
-    /// for peers does not fix a halt.
-    fn halt(&self, snapshot: &GroupSnapshot) -> Option<NotReadyCause> {
-        let mut members = snapshot
-            .members
-            .iter()
-            .filter(|node| self.store_not_ready(node).is_none());
-        members.find_map(|node| {
-            let why = self.current_report(node)?.groups.get(&snapshot.id)?.halted.as_deref()?;
-            Some(NotReadyCause::new(
-                Reason::Halted,
-                format!("not in sync: {node}, on which the group has halted: {why}"),
-            ))
-        })
-    }
-
     /// Returns advice for a group without a quorum. It lists absent sealers apart from those that answer but are not in
     /// sync, because the latter may only be waiting to connect to a quorum of their peers.
     fn remedy(&self, snapshot: &GroupSnapshot) -> String {
@@ -304,7 +301,10 @@ impl StatusContext<'_> {
             let report = self.ctx.observed.reports.get(sealer.node.as_ref()?)?;
             report.groups.get(&snapshot.id).filter(|group| group.halted.is_none())
         };
-        let (waiting, absent): (Vec<_>, Vec<_>) = down(snapshot).partition(|sealer| answer(sealer).is_some());
+        let (waiting, absent): (Vec<_>, Vec<_>) = self
+            .sealers(snapshot)
+            .down()
+            .partition(|sealer| answer(sealer).is_some());
         match (absent.is_empty(), waiting.is_empty()) {
             (_, true) => format!("bring back {}", self.names_with_agencies(absent)),
             (false, false) => format!(
@@ -321,7 +321,10 @@ impl StatusContext<'_> {
 
     /// Explains why fewer sealers than a quorum appear to be live, distinguishing a real loss from missing reports.
     /// Nodes are queried with their agency's credentials, so a missing report proves nothing when the Agency is gone.
-    fn lack_of_quorum(&self, snapshot: &GroupSnapshot) -> NotReadyCause {
+    fn lack_of_quorum(&self, snapshot: &GroupSnapshot) -> Option<NotReadyCause> {
+        if self.sealers(snapshot).up() >= snapshot.quorum() {
+            return None;
+        }
         let manifests = self.ctx.manifests;
         let missing_agency = |sealer: &Sealer| {
             let node = sealer.node.as_ref()?;
@@ -329,70 +332,66 @@ impl StatusContext<'_> {
             let agency = manifests.nodes.get(node)?.spec.agency.as_str();
             (runs && !manifests.agencies.contains_key(agency)).then_some(agency)
         };
-        let unreachable: Vec<_> = down(snapshot)
+        let unreachable: Vec<_> = self
+            .sealers(snapshot)
+            .down()
             .filter(|sealer| missing_agency(sealer).is_some())
             .collect();
-        if up(snapshot) + unreachable.len() >= snapshot.quorum() {
-            let agencies: BTreeSet<_> = down(snapshot).filter_map(missing_agency).collect();
+        if self.sealers(snapshot).up() + unreachable.len() >= snapshot.quorum() {
+            let agencies: BTreeSet<_> = self.sealers(snapshot).down().filter_map(missing_agency).collect();
             let text = format!(
                 "it is not known whether blocks are made: the operator cannot query {} without the manifest of Agency {}",
                 names(unreachable),
                 Vec::from_iter(agencies).join(", ")
             );
-            return NotReadyCause::new(Reason::ReferenceMissing, text);
+            return Some(NotReadyCause::new(Reason::ReferenceMissing, text));
         }
-        if let Some(unresponsive) = unresponsive_quorum(snapshot) {
+        if let Some(unresponsive) = self.sealers(snapshot).unresponsive_quorum() {
             let text = format!(
-                "it is not known whether blocks are made: the operator gets no answer from {unresponsive}; check the machines, and the network \
-                 between the operator's pod and the RPC ports"
+                "it is not known whether blocks are made: there is no answer from {unresponsive}; check the machines, and the network \
+                 path to the nodes' RPC ports"
             );
-            return NotReadyCause::new(Reason::NotObserved, text);
+            return Some(NotReadyCause::new(Reason::NotObserved, text));
         }
-        let text = format!(
-            "no block can be made: {} sealers must be live and {} are; {}{}",
-            snapshot.quorum(),
-            up(snapshot),
-            self.remedy(snapshot),
-            self.silent_note(snapshot)
-        );
-        NotReadyCause::new(Reason::NoQuorum, text)
+        let sealers = self.sealers(snapshot);
+        let text = match self.group_problem(snapshot, Reason::NoQuorum) {
+            Some(problem) => problem.message(),
+            // The nodes that report do not vote, so they cannot tell whether the other sealers reach each other.
+            None if sealers.liveness.is_some() => return None,
+            None => format!(
+                "{}: {} of its {} sealers can be live, and a block needs {}",
+                Reason::NoQuorum.headline(),
+                sealers.up(),
+                snapshot.sealers.len(),
+                snapshot.quorum()
+            ),
+        };
+        Some(NotReadyCause::new(
+            Reason::NoQuorum,
+            format!("{text}; {}", self.remedy(snapshot)),
+        ))
     }
 
+    /// Returns whether clients can use the group, and otherwise why they cannot.
     fn group_progress(&self, group: &Outcome<PlannedGroup>, snapshot: Option<&GroupSnapshot>) -> Progress {
         let progress = group_progress(group, snapshot);
-        let lacking = snapshot.filter(|snapshot| self.ctx.observed.queries_nodes && up(snapshot) < snapshot.quorum());
-        let is_new = group.as_ref().is_ok_and(|planned| planned.is_new);
-        let loading = snapshot.and_then(|snapshot| self.loading(snapshot));
-        match (progress, lacking) {
-            (
-                Progress::Ready
-                | Progress::Reconciling(NotReadyCause {
-                    reason: Reason::Progressing,
-                    ..
-                }),
-                None,
-            ) if let Some(loading) = loading => Progress::Reconciling(loading),
-            // Ready means that clients can use the group.
-            (
-                Progress::Ready
-                | Progress::Reconciling(NotReadyCause {
-                    reason: Reason::Progressing,
-                    ..
-                }),
-                Some(snapshot),
-            ) if !is_new => Progress::Reconciling(self.lack_of_quorum(snapshot)),
-            (Progress::Ready, None) => match snapshot.and_then(|snapshot| snapshot.non_participants.as_ref()) {
-                Some(non_participants) if self.ctx.observed.queries_nodes => {
-                    let text = format!("none of your nodes takes part in the group: {}", non_participants.why);
-                    let halt = snapshot.and_then(|snapshot| self.halt(snapshot));
-                    Progress::Reconciling(halt.unwrap_or_else(|| NotReadyCause::new(Reason::NotInSync, text)))
-                }
-                _ => snapshot
-                    .and_then(|snapshot| self.standstill(snapshot))
-                    .map_or(Progress::Ready, Progress::Reconciling),
-            },
-            (progress, _) => progress,
-        }
+        let (Progress::Ready, Some(snapshot)) = (&progress, snapshot) else {
+            return progress;
+        };
+        let problem = |reason| self.group_problem(snapshot, reason).map(NotReadyCause::from);
+        let none_takes_part = || {
+            let why = &snapshot.non_participants.as_ref()?.why;
+            let text = format!("none of your nodes takes part in the group: {why}");
+            Some(
+                self.halt(snapshot)
+                    .unwrap_or_else(|| NotReadyCause::new(Reason::NotInSync, text)),
+            )
+        };
+        self.lack_of_quorum(snapshot)
+            .or_else(|| problem(Reason::SnapshotNotLoaded))
+            .or_else(none_takes_part)
+            .or_else(|| problem(Reason::ConsensusStalled))
+            .map_or(Progress::Ready, Progress::Reconciling)
     }
 }
 
@@ -415,32 +414,39 @@ fn well_known_key(group: &PlannedGroup) -> Option<ConditionUpdate> {
     Some(ConditionUpdate::new(kind, ConditionStatus::True, reason, text))
 }
 
-/// Returns whether a sealer counts as live for the Group's status. Reports of participating local nodes are preferred
-/// to those of other local nodes. If no local node answers, external sealers are assumed to be live.
-fn is_up(snapshot: &GroupSnapshot, sealer: &Sealer) -> bool {
-    let is_seen = |non_participants: &NonParticipants| sealer.id.is_some_and(|id| non_participants.live.contains(&id));
-    sealer.is_live
-        || snapshot
-            .non_participants
-            .as_ref()
-            .map_or(!snapshot.is_reported && !sealer.is_own, is_seen)
+/// Which sealers of a group count as live in its status.
+#[derive(Clone, Copy)]
+struct Sealers<'a> {
+    snapshot: &'a GroupSnapshot,
+    /// The count of the diagnosis, or `None` if no local node has opened the group.
+    liveness: Option<&'a Liveness>,
 }
 
-fn up(snapshot: &GroupSnapshot) -> usize {
-    snapshot.sealers.iter().filter(|sealer| is_up(snapshot, sealer)).count()
-}
+impl<'a> Sealers<'a> {
+    /// Without a report, a local sealer counts as live if its process is ready, and any other is assumed to be.
+    fn is_up(self, sealer: &Sealer) -> bool {
+        match self.liveness {
+            Some(liveness) => sealer.id.is_some_and(|id| liveness.live.contains(&id)),
+            None => sealer.is_live || (!sealer.is_own && self.snapshot.non_participants.is_none()),
+        }
+    }
 
-fn down(snapshot: &GroupSnapshot) -> impl Iterator<Item = &Sealer> {
-    snapshot.sealers.iter().filter(|sealer| !is_up(snapshot, sealer))
-}
+    fn up(self) -> usize {
+        self.snapshot.sealers.iter().filter(|it| self.is_up(it)).count()
+    }
 
-/// Names the sealers that do not answer the operator but show other signs of life, if the group has a quorum only when
-/// they are counted. Returns `None` if a local node itself reports that it cannot take part, which outweighs such
-/// signs.
-fn unresponsive_quorum(snapshot: &GroupSnapshot) -> Option<String> {
-    let unresponsive: Vec<_> = down(snapshot).filter(|sealer| sealer.may_be_live).collect();
-    let is_short = (up(snapshot) + 1..=up(snapshot) + unresponsive.len()).contains(&snapshot.quorum());
-    (snapshot.non_participants.is_none() && is_short).then(|| names(unresponsive))
+    fn down(self) -> impl Iterator<Item = &'a Sealer> {
+        self.snapshot.sealers.iter().filter(move |it| !self.is_up(it))
+    }
+
+    /// Names the sealers that do not answer the operator but show other signs of life, if the group has a quorum only
+    /// when they are counted. Returns `None` if a local node itself reports that it cannot take part, which outweighs
+    /// such signs.
+    fn unresponsive_quorum(self) -> Option<String> {
+        let unresponsive: Vec<_> = self.down().filter(|it| it.may_be_live && !it.is_live).collect();
+        let is_short = (self.up() + 1..=self.up() + unresponsive.len()).contains(&self.snapshot.quorum());
+        (self.snapshot.non_participants.is_none() && is_short).then(|| names(unresponsive))
+    }
 }
 
 fn names<'a>(sealers: impl IntoIterator<Item = &'a Sealer>) -> String {
@@ -510,12 +516,13 @@ fn missing_recovery(group: &PlannedGroup, chain: &ChainView) -> Option<NotReadyC
 
 fn group_in_sync(
     group: &PlannedGroup,
-    snapshot: &GroupSnapshot,
+    sealers: Sealers<'_>,
     suspended: &BTreeSet<NodeName>,
     chain: Option<&ChainView>,
     vote_plan: Option<&VotePlan>,
     halt: Option<NotReadyCause>,
 ) -> ConditionUpdate {
+    let snapshot = sealers.snapshot;
     let in_sync = |truth, reason, text: String| ConditionUpdate::new(ConditionType::InSync, truth, reason, text);
     // A missing recovery goes before the sealers that are not in sync, because it may be the cause.
     if let Some(difference) = group
@@ -531,8 +538,8 @@ fn group_in_sync(
         .iter()
         .filter(|sealer| sealer.is_own && !sealer.is_live);
     // Without a quorum no sealer is in sync, so name only the absent ones, and not those that wait for them.
-    let is_short = up(snapshot) < snapshot.quorum() && own.clone().any(|sealer| !is_up(snapshot, sealer));
-    let own = own.filter(|sealer| !is_short || !is_up(snapshot, sealer));
+    let is_short = sealers.up() < snapshot.quorum() && own.clone().any(|sealer| !sealers.is_up(sealer));
+    let own = own.filter(|sealer| !is_short || !sealers.is_up(sealer));
     let mut down: Vec<_> = own
         .filter_map(|sealer| sealer.node.as_ref())
         .filter(|node| !suspended.contains(*node))

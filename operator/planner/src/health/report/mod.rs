@@ -2,13 +2,13 @@
 //! Agency objects, and the submodules cover the other kinds.
 
 mod access;
-mod alarms;
 mod backup;
 mod bridge;
 pub(crate) mod bundle_gossip;
 mod ca_key;
 mod group;
 mod node;
+pub(crate) mod problems;
 mod signer;
 mod store;
 mod suspension;
@@ -55,6 +55,7 @@ pub(crate) struct StatusContext<'a> {
     pub(crate) refused: &'a Refusals,
     pub(crate) runtimes: &'a NodeRuntimes,
     pub(crate) snapshot: &'a NamespaceSnapshot,
+    pub(crate) diagnosis: &'a problems::Diagnosis,
     pub(crate) vote_plans: &'a BTreeMap<GroupName, VotePlan>,
     pub(crate) disruptions: &'a [Disruption],
     pub(crate) steps: &'a [Step],

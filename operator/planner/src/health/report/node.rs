@@ -5,6 +5,7 @@ use althing_types::GroupId;
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
 
 use super::StatusContext;
+use crate::health::diagnosis::Effect;
 use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
     StatusDetails, progress_conditions,
@@ -51,6 +52,7 @@ impl StatusContext<'_> {
         (details.image, details.previous_image) = images(self.ctx.observed, name);
         found.extend([self.node_in_sync(name), Self::restart_pending(rule, message)]);
         found.extend(self.crash_loop(name));
+        found.extend(self.disturbed(name));
         found.extend(self.ledgers_backed_up(name, &details));
         let mut status = self.status(object, found, details);
         if let Some(Ok(run)) = self.runtimes.get(name) {
@@ -149,15 +151,8 @@ impl StatusContext<'_> {
         if let Some(problem) = self.ctx.observed.problems.get(name) {
             return problem_progress(problem);
         }
-        if let Some(cause) = self.signer_not_ready(name) {
-            return Progress::Reconciling(cause);
-        }
-        if let Some(cause) = self.store_not_ready(name).or_else(|| self.restore_not_ready(name)) {
-            return Progress::Reconciling(cause);
-        }
-        if let Some((group, why)) = self.halted(name) {
-            let text = format!("group {group} has halted on this node: {why}");
-            return Progress::Reconciling(NotReadyCause::new(Reason::Halted, text));
+        if let Some(problem) = self.first_problem(name, Effect::NotReady) {
+            return Progress::Reconciling(problem.into());
         }
         if state == Some(ProcessState::Running) && self.ctx.observed.unresponsive.contains(name) {
             return Progress::Reconciling(NotReadyCause::new(
@@ -198,10 +193,12 @@ impl StatusContext<'_> {
     /// true between two crashes.
     fn crash_loop(&self, name: &NodeName) -> Option<ConditionUpdate> {
         let run = self.ctx.observed.runs.get(name).filter(|run| run.is_looping)?;
-        let text = format!(
-            "its container keeps crashing: {}; kubectl logs --previous {name}-0 says why",
-            run.ended.as_ref()?
-        );
+        let ended = run.ended.as_ref()?;
+        let text = if self.ctx.observed.platform.runs_images() {
+            format!("its container keeps crashing: {ended}; kubectl logs --previous {name}-0 says why")
+        } else {
+            format!("it keeps crashing: {ended}; althing logs {name} says why")
+        };
         Some(ConditionUpdate::new(
             ConditionType::CrashLoop,
             ConditionStatus::True,
@@ -230,23 +227,16 @@ impl StatusContext<'_> {
         groups.filter(move |(id, _)| !ended.contains_key(id))
     }
 
-    /// Returns the reason why a running node's key, which is in an HSM, cannot sign.
-    fn signer_not_ready(&self, name: &NodeName) -> Option<NotReadyCause> {
-        let runs = self
-            .snapshot
-            .nodes
-            .get(name)
-            .is_some_and(|it| it.state != ProcessState::Stopped);
-        if !runs {
-            return None;
-        }
-        let problem = self.ctx.observed.signer_problems.get(name)?;
-        Some(NotReadyCause::new(Reason::SignerUnavailable, problem.clone()))
-    }
-
-    fn halted(&self, name: &NodeName) -> Option<(&GroupId, &str)> {
-        self.groups_reported(name)
-            .find_map(|(id, group)| Some((id, group.halted.as_deref()?)))
+    /// Builds a Node's `Disturbed` condition if it has a problem that does not stop its work. The message lacks the cause,
+    /// whose figures would change the status with every report.
+    fn disturbed(&self, name: &NodeName) -> Option<ConditionUpdate> {
+        let problem = self.first_problem(name, Effect::Disturbed)?;
+        Some(ConditionUpdate::new(
+            ConditionType::Disturbed,
+            ConditionStatus::True,
+            problem.reason,
+            format!("{}; doctor has the details", problem.summary()),
+        ))
     }
 
     /// Returns the status message for a node that does not answer, with its machine if that is known.
@@ -262,19 +252,9 @@ impl StatusContext<'_> {
         if object.is_some_and(|object| object.spec.external.is_some()) {
             return in_sync(ConditionStatus::Unknown, Reason::NotObserved, "an external node");
         }
-        if let Some((group, height)) = self
-            .groups_reported(name)
-            .find_map(|(id, it)| Some((id, it.forked_at?)))
-        {
-            let text = format!("group {group} has forked: two blocks are certified at height {height}");
-            return in_sync(ConditionStatus::False, Reason::Forked, &text);
-        }
-        if let Some(cause) = self.signer_not_ready(name).or_else(|| self.store_not_ready(name)) {
-            return in_sync(ConditionStatus::False, cause.reason, &cause.message);
-        }
-        if let Some((group, why)) = self.halted(name) {
-            let text = format!("group {group} has halted: {why}");
-            return in_sync(ConditionStatus::False, Reason::Halted, &text);
+        let fork = self.problems_of(name).find(|it| it.reason == Reason::Forked);
+        if let Some(problem) = fork.or_else(|| self.first_problem(name, Effect::NotReady)) {
+            return in_sync(ConditionStatus::False, problem.reason, &problem.message());
         }
         if let Some((group, late)) = self.groups_reported(name).find(|(_, group)| !group.takes_part()) {
             let why = late.not_ready.as_deref().unwrap_or("it is not in sync yet");

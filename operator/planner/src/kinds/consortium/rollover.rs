@@ -185,15 +185,15 @@ impl<'a> Members<'a> {
     /// certificates that are or were trusted. An agency's bundle of public data is ignored unless one of them issued
     /// its certificate.
     fn of(ctx: &Context<'a>, consortium: &ValidatedConsortium, chains: &[Certificate]) -> Self {
-        let tls = |node: &NodeName| ctx.observed.tls.get(node);
+        let tls = |node: &NodeName| ctx.observed.reports.get(node).map(|it| &it.tls);
         let mut all = Self {
             agencies: BTreeMap::new(),
             own: BTreeMap::new(),
             peer_reports: ctx
                 .observed
-                .tls
+                .reports
                 .values()
-                .flat_map(|tls| &tls.peers)
+                .flat_map(|report| &report.tls.peers)
                 .map(|(id, report)| (*id, *report))
                 .collect(),
         };

@@ -195,7 +195,7 @@ fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u3
     // Skip members that already run the group, so that a lost record can be rewritten while one of them is down.
     let is_new = |name: &&NodeName| !groups_run(ctx, name).contains(&group.id);
     for node in group.members.iter().filter(is_local).filter(is_new) {
-        let Some(&newest) = ctx.observed.protocol_versions.get(node) else {
+        let Some(newest) = ctx.observed.reports.get(node).map(|it| it.protocol_version) else {
             let text = format!("{FIELD}: Node {node} has not yet reported whether it supports version {version}");
             return Err(PlanError::pending(Reason::DependencyNotReady, text));
         };
@@ -269,7 +269,7 @@ fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDoc
 /// Returns whether the node has a different genesis file with the same group number, for example from the RPC method
 /// `generateGroup`. That file may be the only copy.
 pub(crate) fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: &GenesisDocument) -> bool {
-    if !ctx.observed.keeps_group_files {
+    if !ctx.observed.platform.has_node_folders() {
         return false;
     }
     let Some(endpoint) = ctx.placement.get(node) else {

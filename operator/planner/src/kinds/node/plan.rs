@@ -212,8 +212,7 @@ fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> 
                 Some(SecretLabel::Consortium) => format!("the Consortium's {}: {fault}", secret.field),
                 _ => format!("{}: {fault}", secret.field),
             };
-            // On a cluster, another controller may still create the Secret. On one machine, only the user can.
-            return Err(if ctx.observed.queries_nodes {
+            return Err(if ctx.observed.platform.may_gain_secrets() {
                 PlanError::pending(Reason::ReferenceMissing, text)
             } else {
                 PlanError::stalled(Reason::ReferenceMissing, text)

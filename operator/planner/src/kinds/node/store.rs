@@ -90,14 +90,15 @@ fn advanced(ctx: &Context<'_>, node: &NodeName, status: NodeStoreStatus) -> Node
 /// Returns whether the node reports one of `states` for the external database of each of its groups. A group without a
 /// report, such as one that a user has stopped, makes the result false.
 fn every_group_is(ctx: &Context<'_>, node: &NodeName, states: &[StoreState]) -> bool {
-    let (Some(stores), Some(found)) = (ctx.observed.stores.get(node), ctx.observed.processes.get(node)) else {
+    let (Some(report), Some(found)) = (ctx.observed.reports.get(node), ctx.observed.processes.get(node)) else {
         return false;
     };
+    let stores = &report.stores;
     let mut groups: BTreeSet<_> = found.process.groups.iter().map(|group| group.id).collect();
     groups.extend(stores.keys());
     // On a single machine, leftover files of former groups do not count. They are never rewritten, and no disk is
     // discarded there.
-    if !ctx.observed.keeps_group_files {
+    if !ctx.observed.platform.has_node_folders() {
         groups.extend(inventory::groups_run(ctx, node));
     }
     let has_moved = |group| stores.get(group).is_some_and(|store| states.contains(&store.state));

@@ -88,7 +88,6 @@ impl<'a> BlockClaims<'a> {
         let has_block = |report: &GroupStatus| report.height > 0 && report.genesis_hash == Some(genesis);
         let reports = observed.reports.iter().map(|(node, it)| (node, &it.groups));
         let reporting = reports
-            .chain(&observed.checkpoint_reports)
             .filter(|(_, groups)| groups.get(&id).is_some_and(has_block))
             .map(|(node, _)| node);
         let has_origin = |at: &FileRef| {
@@ -104,7 +103,8 @@ impl<'a> BlockClaims<'a> {
         // On one machine, the record shows only that a node has run the group. It matters once every folder with the
         // group is gone, and with them the checkpoint files.
         let genesis_file = format!("group.{id}.genesis");
-        let has_folder = observed.keeps_group_files && observed.files.keys().any(|at| at.path.ends_with(&genesis_file));
+        let has_folder =
+            observed.platform.has_node_folders() && observed.files.keys().any(|at| at.path.ends_with(&genesis_file));
         Self {
             nodes: reporting.chain(with_file).collect(),
             is_recorded: observed.started.contains(&group.group.name) && !has_folder,

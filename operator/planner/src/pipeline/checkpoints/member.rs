@@ -101,7 +101,7 @@ impl<'a> Member<'a> {
             reported: latest.filter(|it| it.validate().is_ok()),
             is_provisional: false,
             is_leaving: has_left || is_voted_out || agreed == Some(MemberRole::Free),
-            writes_own_file: ctx.observed.keeps_group_files && ctx.observed.files.contains_key(&genesis_file),
+            writes_own_file: ctx.observed.platform.has_node_folders() && ctx.observed.files.contains_key(&genesis_file),
             has_left,
             at,
         };
@@ -237,9 +237,8 @@ impl<'a> Member<'a> {
 
 /// Returns a node's report on the group, if it has opened the ledger.
 fn report<'a>(ctx: &Context<'a>, group: &PlannedGroup, node: &NodeName) -> Option<&'a GroupStatus> {
-    let groups = ctx.observed.reports.get(node).map(|it| &it.groups);
+    let groups = &ctx.observed.reports.get(node)?.groups;
     groups
-        .or_else(|| ctx.observed.checkpoint_reports.get(node))?
         .get(&group.group.id)
         .filter(|it| it.genesis_hash == Some(group.genesis.hash))
 }

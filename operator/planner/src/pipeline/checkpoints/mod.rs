@@ -311,10 +311,10 @@ fn set_unconfirmed_pins_aside<'a>(ctx: &Context<'a>, members: &mut BTreeMap<&'a 
 /// Returns the local nodes that must agree on a claim about a group's blocks. On one machine any node is believed,
 /// because all nodes run as one user and can write each other's files.
 fn witnesses_of(ctx: &Context<'_>, outcomes: &Outcomes, group: &PlannedGroup) -> Witnesses {
-    if ctx.observed.keeps_group_files {
-        Witnesses::default()
-    } else {
+    if ctx.observed.platform.isolates_nodes() {
         outcomes.witnesses(ctx, &group.group.name)
+    } else {
+        Witnesses::default()
     }
 }
 

@@ -122,7 +122,7 @@ impl Fixture {
         for (name, taken) in &self.loaded {
             let others = self.loaded.iter().filter(|(other, _)| *other != name);
             let peers = others.map(|(other, taken)| (ids[other], taken.report()));
-            let before = self.edge.observed.tls.get(name).cloned().unwrap_or_default();
+            let before = self.edge.tls.get(name).cloned().unwrap_or_default();
             let strangers = before
                 .peers
                 .into_iter()
@@ -133,7 +133,7 @@ impl Fixture {
             };
             shown.insert(name.clone(), group_report);
         }
-        self.edge.observed.tls = shown;
+        self.edge.tls = shown;
     }
 
     pub(super) fn reload_all(&mut self) {
@@ -263,7 +263,7 @@ impl Fixture {
             namespace.agencies.clear();
         });
         fixture.edge.observed.processes.clear();
-        fixture.edge.observed.tls.clear();
+        fixture.edge.tls.clear();
         fixture.edge.observed.statuses.clear();
         fixture.loaded.clear();
         fixture
@@ -275,7 +275,7 @@ impl Fixture {
             trusted: trusted.iter().map(|&pem| pem.to_owned()).collect(),
             agency: shown.to_owned(),
         };
-        for shown in self.edge.observed.tls.values_mut() {
+        for shown in self.edge.tls.values_mut() {
             shown.peers.insert(e_id(), group_report.report());
         }
     }

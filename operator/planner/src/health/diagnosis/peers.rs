@@ -1,47 +1,36 @@
-//! Reports refused peer-to-peer connections and explains their causes, from a node's metrics and log.
+//! Explains why a node has refused other nodes, or was refused by them.
 
-use super::finding::Finding;
-use super::location::Subject;
-use super::log;
-use super::symptom::Symptom;
-use crate::metrics::{FORK, Sample, named};
-use crate::status::Platform;
+use super::{NodeEvidence, Problem};
+use crate::health::status::Reason;
+use crate::plan::Platform;
 
-/// The number of log lines that a finding quotes.
-const LAST_LINES: usize = 3;
-
-/// Reports the peers that a node has refused and those that have refused it, with the log lines that name them.
-pub(super) fn refusals(platform: Platform, node: &str, metrics: &[Sample], log: &str) -> Vec<Finding> {
-    let search = |fields: &[(&str, &str)]| log::last_lines_with(log, fields, LAST_LINES);
-    let counted = named(metrics, "althing_network_refused").filter(|sample| sample.value > 0.0);
-    let here = counted.map(|sample| {
-        let reason = sample.label("reason");
-        let count = sample.value;
+/// Returns a problem for each reason for which the node has refused a peer, and one if a peer has refused it.
+pub(super) fn examine(platform: Platform, node: &NodeEvidence<'_>) -> Vec<Problem> {
+    let has_forked = node.report.groups.values().any(|it| it.forked_at.is_some());
+    let here = node.report.refused_peers.iter().map(|(reason, count)| {
         let (why, mut advice) = explain(platform, reason);
-        if reason == "penalty" && named(metrics, FORK).any(|fork| fork.value > 0.0) {
+        if reason == "penalty" && has_forked {
             advice = "settle the fork first: the peer may be honest, and on the other branch";
         }
-        let why = format!("{why}\n{}", search(&[("event", "peer_refused"), ("reason", reason)]));
-        Finding::warning(
-            Subject::node(node),
-            Symptom::RefusedPeers {
-                count: count as u64,
-                reason: reason.to_owned(),
-            },
-            why.trim_end_matches('\n'),
-            advice,
-        )
+        let times = if *count == 1 {
+            "once".to_owned()
+        } else {
+            format!("{count} times")
+        };
+        let cause = format!("{why}; this has happened {times} since the node started ({reason})");
+        Problem::new(Reason::RefusedPeers, Some(node.name), None, &cause)
+            .advising(advice)
+            .logged_with("event", "peer_refused")
+            .logged_with("reason", reason)
     });
-    // The log may contain refusals from before the last restart. The counter shows whether this process was refused.
-    let was_refused =
-        named(metrics, "althing_network_dials").any(|dials| dials.label("result") == "refused" && dials.value > 0.0);
-    let there = Some(search(&[("event", "refused_by_peer")])).filter(|lines| was_refused && !lines.is_empty());
-    let advice = "if the log line is recent, ask the agency at that address to run doctor, which explains the reason";
-    here.chain(there.map(|lines| Finding::warning(Subject::node(node), Symptom::RefusedByPeer, lines, advice)))
-        .collect()
+    let there = node.report.was_refused.then(|| {
+        let cause = "this has happened since the node started; its log names the other node's address";
+        Problem::new(Reason::RefusedByPeer, Some(node.name), None, cause).logged_with("event", "refused_by_peer")
+    });
+    here.chain(there).collect()
 }
 
-/// Returns the explanation and the advice for a `reason` label of the metric `althing_network_refused_total`.
+/// Returns the explanation and the advice for the name of a reason to refuse a peer.
 fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
     match reason {
         "foreign_chain" => (

@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use super::LocalError;
+use super::children::Children;
 use super::durable;
 use super::layout::Layout;
 use super::process::{ProcessId, health, pid, port, start, stop};
@@ -23,25 +24,27 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Starts, observes and stops the node and bridge agent processes of one state directory.
 #[derive(Clone, Debug)]
-pub(super) struct Supervisor {
+pub(super) struct Runner {
     pub layout: Layout,
     pub binary: PathBuf,
     pub listen: IpAddr,
+    /// Whether the directory is a dry run's copy, for which the processes of the original count.
+    pub is_dry_run: bool,
     /// How long to wait for a started process to listen or exit. Reaching the timeout is not an error.
     pub start_timeout: Duration,
     /// How long a process may take to exit after SIGTERM before it is killed.
     pub stop_timeout: Duration,
 }
 
-/// The child processes that this run has started, kept so that those that exit can be reaped.
-pub(super) type Children = Vec<Child>;
-
-impl Supervisor {
+impl Runner {
     /// Finds the running process of a recorded node. Falls back on a search by working directory, in case `althing`
     /// died before it could record the pid.
-    fn live(&self, record: &ProcessRecord) -> Option<ProcessId> {
-        let recorded = record.id.clone().filter(ProcessId::is_alive);
+    pub(super) fn live(&self, record: &ProcessRecord) -> Option<ProcessId> {
         let folder = self.layout.node(&record.process.namespace, &record.process.node);
+        let recorded = record
+            .id
+            .clone()
+            .filter(|id| id.runs_in(&folder) || (self.is_dry_run && id.is_alive()));
         recorded.or_else(|| pid::find_in(&folder, &self.binary))
     }
 
@@ -74,12 +77,14 @@ impl Supervisor {
         if before.as_ref().is_some_and(|found| self.live(found).is_some()) {
             return self.amend(process);
         }
+        children.note_start(&self.layout.node(namespace, node), Instant::now());
         self.check_ports(process)?;
         durable::make_folder(&self.layout.data(namespace, node))?;
         let crashed = before.filter(|found| found.process.image() == process.image());
         let mut record = ProcessRecord {
             process: process.clone(),
             id: None,
+            crashes: crashed.as_ref().map_or(0, ProcessRecord::crashes_with_this_one),
             run: Run {
                 since: Some(Timestamp::now()),
                 ..crashed.map(|found| found.ended()).unwrap_or_default()
@@ -101,17 +106,15 @@ impl Supervisor {
     /// exited, which the next plan handles.
     pub(super) fn amend(&self, process: &Process) -> Result<(), LocalError> {
         let before = record::read(&self.layout, &process.namespace, &process.node)?;
-        let Some((id, run)) = before.and_then(|found| Some((self.live(&found)?, found.run))) else {
+        let Some((id, found)) = before.and_then(|found| Some((self.live(&found)?, found))) else {
             return Ok(());
         };
-        record::write(
-            &self.layout,
-            &ProcessRecord {
-                process: process.clone(),
-                id: Some(id),
-                run,
-            },
-        )
+        let record = ProcessRecord {
+            process: process.clone(),
+            id: Some(id),
+            ..found
+        };
+        record::write(&self.layout, &record)
     }
 
     /// Waits until the node listens or exits, or until the timeout: a slow start is not an error.

@@ -3,8 +3,6 @@
 //! `Ready` means usable as far as this namespace decides; waiting for other namespaces is `InSync=False` with a reason. `Stalled` is set
 //! only when the object's own spec must change; a dependency that does not exist *yet* gives `Reconciling` (spec/manifests.md 4).
 
-mod reason;
-
 use std::collections::BTreeMap;
 
 use althing_crds::Kind;
@@ -16,7 +14,7 @@ use althing_types::{Address, B256, NodeId};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-pub use self::reason::Reason;
+pub use super::catalogue::Reason;
 use crate::governance::Change;
 use crate::name::{self, AgencyName, GroupName, NodeName};
 
@@ -45,8 +43,7 @@ pub enum ConditionType {
     Forked,
     /// An account of a group's genesis has a published private key. The condition is absent otherwise.
     WellKnownKey,
-    /// A bridge's agent (relayer) reports a fault outside itself that does not stop its work. The condition is absent
-    /// otherwise.
+    /// A node or a bridge's agent reports a fault that does not stop its work. The condition is absent otherwise.
     Disturbed,
     /// The object's nodes are stopped on request; false while one has yet to stop. The condition is absent without such a request.
     Suspended,
@@ -254,6 +251,13 @@ impl ObjectStatus {
     pub fn notes(&self) -> Option<&str> {
         let ready = self.condition(ConditionType::Ready)?;
         (ready.reason == Reason::PartlyApplied).then_some(ready.message.as_str())
+    }
+
+    /// Returns the notes that were added to the `Ready` message of an object that is being reconciled, if any.
+    pub fn notes_while_waiting(&self) -> Option<&str> {
+        let cause = &self.condition(ConditionType::Reconciling)?.message;
+        let ready = self.condition(ConditionType::Ready)?;
+        ready.message.strip_prefix(cause)?.strip_prefix("; ")
     }
 
     /// Returns the condition of type `kind`, if the object has one.

@@ -1,0 +1,42 @@
+//! `althing adopt`: declares that a copy of a state directory replaces its original.
+
+use althing_cli::terminal::output;
+use althing_local_edge::{LocalEdge, LocalSettings, LocalView, NODE_BINARY};
+use anyhow::ensure;
+use clap::Args;
+
+use crate::args::GlobalArgs;
+use crate::state;
+
+#[derive(Debug, Args)]
+pub(crate) struct Options {
+    /// Declare that the nodes of the original state directory are stopped, and will never run again
+    #[arg(long)]
+    original_is_stopped: bool,
+}
+
+/// Records the state directory as the original, and leaves its nodes stopped until the next `up`.
+///
+/// # Errors
+///
+/// Fails without the declaration, and if a node of the original still runs on this machine.
+pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+    let directory = state::directory(global)?;
+    let view = LocalView::new(&directory);
+    state::namespace(&view)?;
+    if view.require_original().is_ok() {
+        output::line_to_stderr(&format!("{} is not a copy; nothing was changed", directory.display()));
+        return Ok(true);
+    }
+    ensure!(
+        options.original_is_stopped,
+        "two copies of a node that both run can sign conflicting blocks, which forks the ledger. Stop the original's nodes, make \
+         sure that nothing starts them again, not even a reboot, and then repeat this command with --original-is-stopped"
+    );
+    LocalEdge::open_even_a_copy(LocalSettings::new(&directory, NODE_BINARY))?.adopt()?;
+    output::text(&format!(
+        "{} now replaces its original. Its nodes are stopped; start them with althing up\n",
+        directory.display()
+    ))?;
+    Ok(true)
+}
