@@ -95,6 +95,8 @@ async fn break_machine(backups: BackupPlan) -> anyhow::Result<Consortium> {
     manifests.backups.insert(0, backups);
     let local = Consortium::start(&manifests).await?;
     run(local.althing()?.args(["backup", "now"]), CONVERGED).await?;
+    // The supervisor would write the correct key again.
+    local.suspend_supervisor()?;
     std::fs::write(local.member(0)?.folder.join("backup/encryption-key"), "x".repeat(32))?;
     ensure!(
         run(local.althing()?.args(["backup", "now"]), CONVERGED).await.is_err(),
