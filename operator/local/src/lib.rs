@@ -60,7 +60,6 @@ mod user_secrets;
 mod view;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -74,6 +73,7 @@ pub use layout::Layout;
 pub use lock::Turn;
 pub use origin::CONTAINER_VARIABLE;
 pub use process::ProcessId;
+pub use program::NODE_BINARY;
 pub use requests::NodeRequests;
 pub use supervisor::{Registration, SupervisorStatus};
 pub use view::{LocalNode, LocalView};
@@ -89,18 +89,14 @@ use althing_planner::restarts::DisruptionReason;
 use children::Children;
 use durable::Mode;
 use nodes::Runner;
+use place::LOOPBACK;
 use program::Executable;
 use requests::RecordedSettings;
 
-/// The file name of the node's binary.
-pub const NODE_BINARY: &str = "althing-node";
 /// The interval between checks whether exited processes have been reaped.
 const REAP_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long a supervisor waits before it tries again what an HSM has prevented.
 const HSM_RETRY_INTERVAL: Duration = Duration::from_secs(30);
-
-/// The default address on which the nodes of one machine listen and connect to each other.
-const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 /// Describes the process listening on a loopback port; `None` if the port is free.
 pub fn listener_on(port: u16) -> Option<String> {

@@ -1,18 +1,21 @@
 //! Assigns listen addresses and ports to the nodes on this machine. Nodes listen on loopback unless `spec.p2p.listen`
 //! is set, and each gets the base ports plus its own offset.
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use althing_crds::v1alpha1::Node;
 
 use super::layout::Layout;
 use super::ports::{PortAllocation, PortRequest, PortRequests};
 use super::process::port::is_free;
-use super::{LOOPBACK, LocalError, durable};
+use super::{LocalError, durable};
 use crate::durable::Mode;
 use althing_planner::manifest::Manifests;
 use althing_planner::name::{Namespace, NodeName};
 use althing_planner::plan::{Endpoint, Placement, Ports};
+
+/// The default address on which the nodes of one machine listen and connect to each other.
+pub(super) const LOOPBACK: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 
 /// Returns the addresses and ports of a namespace's local nodes, counting up from the base ports `first`. New
 /// assignments are written to disk before they are returned.

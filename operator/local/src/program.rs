@@ -9,7 +9,10 @@ use std::path::Path;
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
-use super::{LocalError, NODE_BINARY};
+use super::LocalError;
+
+/// The file name of the node's binary.
+pub const NODE_BINARY: &str = "althing-node";
 
 /// The number of hex digits of an executable's digest in its identifier: enough to tell builds apart, and short enough
 /// for a table.

@@ -8,7 +8,9 @@ use std::time::SystemTime;
 use super::agents::LocalAgent;
 use super::layout::Layout;
 use super::nodes::Runner;
-use super::{LOOPBACK, LocalError, NodeRequests, ProcessId, SupervisorStatus, certificates, durable, record};
+use super::place::LOOPBACK;
+use super::program::NODE_BINARY;
+use super::{LocalError, NodeRequests, ProcessId, SupervisorStatus, certificates, durable, record};
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::health::status::{ObjectRef, ObjectStatus};
 use althing_planner::kinds::PlanError;
@@ -43,7 +45,7 @@ impl LocalView {
     pub fn new(root: &Path) -> Self {
         let none = std::time::Duration::ZERO;
         let layout = Layout::new(root);
-        let binary = PathBuf::from(super::NODE_BINARY);
+        let binary = PathBuf::from(NODE_BINARY);
         Self {
             runner: Runner {
                 layout,

@@ -8,7 +8,9 @@ use althing_types::status::{GroupStatus, silent_sealers};
 use althing_types::store::StoreState;
 use althing_types::{GroupId, NodeId};
 
-use super::{Evidence, GroupEvidence, NodeEvidence, Problem, store};
+use super::evidence::{Evidence, GroupEvidence, NodeEvidence};
+use super::problem::Problem;
+use super::store;
 use crate::health::severity::Severity;
 use crate::health::status::{Reason, abridge_list, snapshot_progress};
 

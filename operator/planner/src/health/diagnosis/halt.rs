@@ -2,7 +2,8 @@
 
 use althing_types::{GroupId, HaltCause};
 
-use super::{Evidence, NodeEvidence, store};
+use super::evidence::{Evidence, NodeEvidence};
+use super::store;
 use crate::health::status::Reason;
 use crate::plan::Platform;
 

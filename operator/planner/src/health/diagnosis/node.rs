@@ -5,8 +5,10 @@ use althing_types::backup::BackupStatus;
 use althing_types::status::GroupStatus;
 use jiff::Timestamp;
 
+use super::evidence::{Evidence, NodeEvidence};
 use super::halt::{self, BACKUPS_ASIDE};
-use super::{Effect, Evidence, NodeEvidence, Problem, peers, store};
+use super::problem::{Effect, Problem};
+use super::{peers, store};
 use crate::disk::DiskForecast;
 use crate::health::severity::Severity;
 use crate::health::status::Reason;

@@ -1,6 +1,7 @@
 //! Explains why a node has refused other nodes, or was refused by them.
 
-use super::{NodeEvidence, Problem};
+use super::evidence::NodeEvidence;
+use super::problem::Problem;
 use crate::health::status::Reason;
 use crate::plan::Platform;
 

@@ -3,7 +3,8 @@
 use althing_types::GroupId;
 use althing_types::store::{StoreState, StoreStatus};
 
-use super::{Effect, Evidence, NodeEvidence, Problem};
+use super::evidence::{Evidence, NodeEvidence};
+use super::problem::{Effect, Problem};
 use crate::health::status::Reason;
 use crate::plan::Platform;
 

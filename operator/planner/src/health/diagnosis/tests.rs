@@ -1,9 +1,17 @@
-use althing_types::HaltCause;
+use std::collections::BTreeSet;
+
 use althing_types::encryption::EncryptionStatus;
+use althing_types::status::NodeStatus;
 use althing_types::status::{FaultyTransaction, GroupRole, GroupStatus};
 use althing_types::store::{StoreState, StoreStatus};
+use althing_types::{GroupId, HaltCause, NodeId};
+use jiff::Timestamp;
 
 use super::*;
+use crate::health::severity::Severity;
+use crate::health::status::Reason;
+use crate::name::{Namespace, NodeName};
+use crate::plan::Platform;
 
 const NAMES: [&str; 4] = ["a", "b", "c", "d"];
 const NOW: i64 = 100_000;
