@@ -417,7 +417,7 @@ mod tests {
         assert!(
             unreadiness(&node(1), 10, &sync, &observer)
                 .unwrap()
-                .contains("no member")
+                .contains("another member that passes on the blocks")
         );
         sync.uplink = Some(node(2));
         sync.highest = Some(sync.peers[0].1);

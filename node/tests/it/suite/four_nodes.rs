@@ -191,7 +191,8 @@ fn observer_behind_one_sealer_is_served_until_it_is_cut_off() {
     // Its sealer still runs, but without a quorum.
     sealers.truncate(1);
     observer.until("it is cut off", |node| {
-        node.page("/readyz").contains("no member that follows the chain")
+        node.page("/readyz")
+            .contains("another member that passes on the blocks")
     });
 }
 
