@@ -231,7 +231,7 @@ fn running_nodes_seal_added_group_and_report_peers_live() {
         let reason = group(left)["notReady"].clone();
         reason
             .as_str()
-            .is_some_and(|reason| reason.contains("no quorum of its 2 sealers"))
+            .is_some_and(|reason| reason.contains("reaches 1 of the 2 sealers"))
     });
     let group = group(left);
     assert_eq!((&group["peers"], &group["inSync"]), (&json!(0), &json!(true)));

@@ -35,6 +35,9 @@ async fn node_status_has_every_field_the_operator_reads() {
         fields,
         [
             "blockHash",
+            "blockTimeMs",
+            "blocksBehind",
+            "clockOffsetMs",
             "forkedAt",
             "genesisHash",
             "halted",
