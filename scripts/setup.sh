@@ -33,6 +33,8 @@
 #   scripts/setup.sh azurite   the emulator of Azure Blob Storage
 #   scripts/setup.sh fake-gcs  the emulator of Google Cloud Storage
 #   scripts/setup.sh images    what packs images
+#   scripts/setup.sh age       the program that makes keys for backups
+#   scripts/setup.sh container Podman and Docker Compose, which run the image of a machine; needs root
 #   scripts/setup.sh debian-root  a minimal Debian root file system, in which a release is tested; needs root
 #   scripts/setup.sh actionlint   the linter of GitHub's workflows
 #   scripts/setup.sh helm3     the Helm before the current one
@@ -425,6 +427,11 @@ for part in "$@"; do
     helm4) step 'Helm 4' helm4 ;;
     helm3) step 'Helm 3' helm3 ;;
     images) step 'Debian packages of images' debian_packages buildah binutils curl ;;
+    age) step 'age' debian_packages age ;;
+    container)
+      step 'Podman' debian_packages buildah binutils podman netavark aardvark-dns runc iptables iproute2
+      step 'Docker Compose' conda_program docker-compose docker-compose
+      ;;
     debian-root) step 'a Debian root file system' debian_root ;;
     actionlint) step 'actionlint' actionlint ;;
     gitops) gitops ;;

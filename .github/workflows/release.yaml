@@ -1,7 +1,7 @@
 # A tag vX.Y.Z on a commit of main publishes what `make dist` makes on a machine of each architecture, once all tests have passed.
 #
 # The files of a release and the images in the registry are attested; docs/guides/install.md says how they are verified. Images go to
-# IMAGE_REGISTRY/althing/{node,operator,bridge,console} and charts to IMAGE_REGISTRY/charts, where IMAGE_REGISTRY is a variable of the repository with what
+# IMAGE_REGISTRY/althing/{node,operator,bridge,console,machine} and charts to IMAGE_REGISTRY/charts, where IMAGE_REGISTRY is a variable of the repository with what
 # the chart takes as `image.registry`, such as registry.example.com. The variable REGISTRY_USER and the secret REGISTRY_PASSWORD log in there.
 # Keep these three in the environment `release`, let it be used only by tags that a second person approves, protect the tags v* by a
 # ruleset, and turn immutable releases on.
@@ -115,7 +115,7 @@ jobs:
         run: |
           version=${GITHUB_REF_NAME#v}
           docker login --username "$REGISTRY_USER" --password-stdin "${REGISTRY%%/*}" <<<"$REGISTRY_PASSWORD"
-          for image in node operator bridge console; do
+          for image in node operator bridge console machine; do
             buildah manifest create "$image"
             for arch in amd64 arm64; do
               buildah manifest add "$image" "docker-archive:dist/althing-$image-$version-linux-$arch.tar"
@@ -147,6 +147,12 @@ jobs:
         with:
           subject-name: ${{ vars.IMAGE_REGISTRY }}/althing/console
           subject-digest: ${{ steps.push.outputs.console }}
+          push-to-registry: true
+      - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        if: vars.IMAGE_REGISTRY != ''
+        with:
+          subject-name: ${{ vars.IMAGE_REGISTRY }}/althing/machine
+          subject-digest: ${{ steps.push.outputs.machine }}
           push-to-registry: true
       # Last, so that a release is whole when it shows.
       - name: Release

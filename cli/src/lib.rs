@@ -23,7 +23,8 @@
 //! - `doctor` diagnoses problems, and `logs` has the shared parts of printing a node's log.
 //! - `founding` creates a consortium and invites agencies, and `bundle` exchanges their public data.
 //! - `vote` lists and casts governance votes, and `recover` prepares the recovery of a group that has lost its quorum.
-//! - `resume` decides which groups of a restored namespace can be recovered without other agencies.
+//! - `resume` decides which groups of a restored namespace can be recovered without other agencies, and `restore_groups`
+//!   recovers them.
 //! - `backup` backs up and restores ledgers, `rehearsal` judges and reports trial restores, and `store` verifies external databases.
 //! - `fisco_console` implements the commands of FISCO's console, and `sdk` writes the files that FISCO's SDKs connect
 //!   with.
@@ -39,7 +40,7 @@
 //! - `group_arg` resolves a group that is given by its name or its number, and `node_arg` a node. `lifetime` parses `--expires-in`.
 //! - `yaml_text` edits YAML while preserving its comments.
 //! - `phrase` computes and parses the fingerprints that agencies compare by telephone.
-//! - `peer_probe` finds out which node answers at a peer address.
+//! - `peer_probe` finds out which node answers at a peer address, and `wait` paces a polling loop.
 //! - `key_file` reads and writes private keys, and `paths` finds the state directory and manifest files.
 
 // The test fixtures are also compiled into the programs, so they refer to this crate by its name.
@@ -72,6 +73,7 @@ pub mod phrase;
 pub mod privacy;
 pub mod recover;
 pub mod rehearsal;
+pub mod restore_groups;
 pub mod resume;
 mod revocation;
 pub mod sdk;
@@ -83,6 +85,7 @@ pub mod terminal;
 mod testing;
 pub mod token;
 pub mod vote;
+pub mod wait;
 pub mod yaml_text;
 
 pub use outcome::{ExitStatus, describe_error, run_to_exit_code};

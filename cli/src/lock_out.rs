@@ -323,7 +323,7 @@ fn partner_steps(applied: &NamespaceManifests, agency: &Agency, name: &AgencyNam
     ));
     let consortium = applied.consortiums.get(agency.spec.consortium.as_str());
     if consortium.is_some_and(|it| it.spec.registrar.is_some()) {
-        steps.push("The chain key, which is in this namespace: each partner must confirm its successor.".to_owned());
+        steps.push("The chain key, which you hold: each partner must confirm its successor.".to_owned());
     }
     for bridge in applied
         .bridges

@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use althing_network::TlsEdition;
+use althing_planner::name::NodeName;
+use althing_planner::plan::PublicKey;
 use althing_types::NodeId;
 use althing_types::genesis::Cryptography;
 
@@ -18,4 +20,13 @@ pub async fn presented_node_id(address: &str, cryptography: Cryptography) -> Opt
         Cryptography::Sm => TlsEdition::sm(),
     };
     althing_network::presented_node_id(address, &edition, TIMEOUT).await
+}
+
+/// Probes nodes at their addresses, and describes those that answer with their key, as `NODE at ADDRESS`.
+pub async fn answering_nodes(nodes: impl IntoIterator<Item = (NodeName, PublicKey, String)>) -> Vec<String> {
+    let probes = nodes.into_iter().map(async |(name, key, address)| {
+        let presented = presented_node_id(&address, key.kind().cryptography()).await;
+        (presented == Some(key.node_id()?)).then(|| format!("{name} at {address}"))
+    });
+    futures::future::join_all(probes).await.into_iter().flatten().collect()
 }

@@ -51,7 +51,7 @@ pub fn next_step(status: &NamespaceStatus, group: &GroupState, installed: Option
             "no block was restored, and one of its founding members has no Node in this namespace. If no copy of its blocks is left, \
              recover it by hand with the remaining founding sealers, which are the only ones that block 0 knows"
         } else {
-            "a member has no Node in this namespace, and may have later blocks"
+            "a member is not among your Nodes, and may have later blocks"
         });
     }
     let installed = installed.and_then(|text| parse_recovery("spec.recovery", text).ok());
@@ -119,7 +119,7 @@ fn step_of_local_group(
         let sealers = sealers().map(|(node, _)| node.name.to_string()).collect();
         Step::Recover { sealers, agencies }
     } else if group.chain.is_some() {
-        Step::Refuse("no agency of this namespace has a seat in its committee")
+        Step::Refuse("none of your agencies has a seat on its committee")
     } else {
         Step::Wait("no node reports its committee".to_owned())
     }

@@ -784,7 +784,7 @@ spec:
                   dnsNames:
                     description: >-
                       Additional DNS names or IPv4 addresses for the node's certificate, such as a
-                      load balancer's. Ignored by `althing up`.
+                      load balancer's.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -792,6 +792,15 @@ spec:
                       type: string
                     maxItems: 16
                     type: array
+                  listen:
+                    description: |-
+                      For `althing up`: an IP address and a port, such as 0.0.0.0:8443, on which the node also serves JSON-RPC with TLS. The
+                      channel port (for FISCO BCOS SDKs) then listens on that address too. Requires `dnsNames`. A pod always serves TLS on all of
+                      its addresses.
+                    maxLength: 53
+                    minLength: 4
+                    nullable: true
+                    type: string
                   port:
                     description: The JSON-RPC port. Defaults to 8545; `althing up` adds an offset for each node.
                     format: int32

@@ -49,7 +49,7 @@ pub use java::{JavaSdk, SdkFolder};
 pub use manifests::{BackupPlan, Edition, GroupPlan, Manifests, StateKind, StorePlan};
 pub use member::{Member, copy_folder, own_cpu, suspend_supervisor};
 pub use pace::{Intervals, Pace};
-pub use pages::{Page, Shell};
+pub use pages::{MACHINE_FUNCTIONS, Page, Shell};
 pub use phrases::phrase_options;
 pub use process::{go_module, run};
 pub use rng::SeededRng;

@@ -210,6 +210,20 @@ impl Shell {
     }
 }
 
+/// Functions for the scripts that a [`Shell`] runs on its machine. They wait for events, expect refusals, and find processes.
+pub const MACHINE_FUNCTIONS: &str = r#"
+exec 2>&1
+eventually() { local end=$((SECONDS + 180)); while [ $SECONDS -lt $end ]; do eval "$1" >last.txt 2>&1 && return; sleep 0.2; done; echo "never: $1"; cat last.txt; exit 1; }
+refused() { local words=$1; shift; if "$@" >last.txt 2>&1; then echo "accepted: $*"; exit 1; fi; cat last.txt; grep -q -- "$words" last.txt; }
+pid_in() { sed -n 's/.*"pid": \([0-9]*\).*/\1/p' "$1"; }
+node() { pid_in "$ALTHING_STATE"/*/processes/$1.json; }
+status() { althing status "$@" || true; }
+doctor() { althing doctor "$@" || true; }
+supervisor() { pid_in "$ALTHING_STATE/supervisor.json"; }
+parent() { sed -n 's/^PPid:\t//p' /proc/$1/status; }
+runs() { [ -n "$1" ] && grep -qv '^[^)]*) Z' /proc/$1/stat; }
+"#;
+
 impl Drop for Shell {
     fn drop(&mut self) {
         stop_all(&self.state());

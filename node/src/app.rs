@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use althing_crypto::{SmSuite, StandardSuite, Suite};
 use althing_network::{Network, NetworkHandle, StartError, TlsEdition};
-use althing_rpc::{ChannelConfig, Limits as RpcLimits, ListenerTls, Origins, ServeConfig};
+use althing_rpc::{ChannelConfig, Limits as RpcLimits, ListenerTls, LocalPort, Origins, ServeConfig};
 use althing_types::NodeId;
 use althing_types::config::NodeConfig;
 use althing_types::genesis::Cryptography;
@@ -85,7 +85,8 @@ impl Node {
         let key = files.key(&config, suite.as_ref())?;
         let own = NodeId::new(key.public_key());
         let settings = files.network_settings(&config, &key)?;
-        let token_folder = config.rpc.tls.is_none().then(|| files.data_folder(&config));
+        let has_plain_port = config.rpc.tls.is_none() || config.rpc.local_listen_port.is_some();
+        let token_folder = has_plain_port.then(|| files.data_folder(&config));
         let policy = files.access_policy(&config)?;
         let access = Arc::new(Access::new(policy, token_folder, &tokio::runtime::Handle::current()));
         let mut registry = Registry::default();
@@ -319,6 +320,10 @@ fn serve_config(
         channel: channel_tls.map(|tls| ChannelConfig {
             listen: SocketAddr::new(rpc.channel_listen_ip, rpc.channel_listen_port),
             tls,
+        }),
+        local: rpc.local_listen_port.map(|port| LocalPort {
+            port,
+            origins: Origins::from_list(&rpc.cors_origins, false),
         }),
         token: access.admin_token.clone(),
         tokens: Arc::clone(&access.tokens),

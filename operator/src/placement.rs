@@ -69,6 +69,7 @@ fn endpoint(
         folders: Folders::in_container(),
         dns_names: services.into_iter().flatten().chain(more_names).collect(),
         rpc_security: RpcSecurity::Tls,
+        remote_rpc: None,
         log: LogTarget::Console,
         container: Some(container),
         program: None,

@@ -3,7 +3,7 @@
 #
 #   althing-VERSION-linux-ARCH.tar.gz   the programs, their install script, man pages, completions, samples, documents, the bridge's
 #                                       contracts and licences; it runs on a machine without a toolchain
-#   althing-{node,operator,bridge,console}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
+#   althing-{node,operator,bridge,console,machine}-VERSION-linux-ARCH.tar   images, as `docker load` and `skopeo copy docker-archive:…` read them
 #   althing-VERSION.tgz, althing-crds-VERSION.tgz    charts
 #   *.cdx.json                          what each program is made of (CycloneDX)
 #   SHA256SUMS
@@ -76,9 +76,9 @@ archive() {
 images() {
   local image limit megabytes file
   mkdir -p "$dist/images"
-  scripts/release/licences.py althing-node althing-operator althing-bridge althing-kubectl >"$dist/images/THIRD-PARTY-LICENCES"
+  scripts/release/licences.py althing-node althing-operator althing-bridge althing-kubectl althing-local >"$dist/images/THIRD-PARTY-LICENCES"
   scripts/release/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
-  for image in node=62 operator=44 bridge=16 console=66; do
+  for image in node=62 operator=44 bridge=16 console=66 machine=140; do
     limit=${image#*=} image=${image%=*}
     file=$dist/althing-$image-$version-linux-$arch.tar
     mv "$dist/images/$image.tar" "$file"

@@ -1,18 +1,20 @@
 #!/usr/bin/env bash
-# The images of the node, the operator, the agent of bridges and the shared web console, as archives that `ctr images import` and `docker load` read. No daemon, no
-# registry; they are named localhost/althing/{node,operator,bridge,console}:VERSION.
+# Packs the images of the node, the operator, the bridge's agent, the shared web console and a whole machine, as archives that
+# `ctr images import` and `docker load` read. It needs no daemon and no registry. The images are named
+# localhost/althing/{node,operator,bridge,console,machine}:VERSION.
 #
 #   scripts/release/images.sh                           from the build of this checkout, into $ALTHING_CACHE/images: for clusters of this machine
 #   scripts/release/images.sh PROGRAMS ARCHIVES FILE…   from the programs of one folder into another, with these licence files: for releases (dist.sh)
 #
 # ONLY_IMAGES names the images to pack instead of the usual ones.
 #
-# An image has one program and the shared libraries that it names; a program of a release is static and names none.
+# An image has its programs and the shared libraries that they name; a program of a release is static and names none.
 set -euo pipefail
 source "$(dirname "$0")/../common.sh"
 cd "$root"
 # Programs run as a user of their own.
 umask 022
+machine_programs=(althing althing-node althing-bridge)
 
 # Copies the libraries that a program names to the places where it looks for them; a static one names none.
 add_libraries() {
@@ -42,6 +44,24 @@ add_softhsm() {
   install -D --mode=0555 "$file" "$1$file"
 }
 
+# Lays out the context of machine.Containerfile, in which `althing` finds the other programs beside itself.
+add_machine() {
+  local folder=$1/root program
+  mkdir -p "$folder/usr/local/bin" "$folder/tmp" "$1/data"
+  chmod 1777 "$folder/tmp"
+  for program in "${machine_programs[@]}"; do
+    add_program "$from/$program" "$folder" "usr/local/bin/$program"
+  done
+  install -D --mode=0444 --target-directory="$folder/usr/share/althing/quickstart" deploy/samples/quickstart/*.yaml
+}
+
+# add_program PROGRAM FOLDER PATH copies a program without its symbols, and the libraries that it names.
+add_program() {
+  strip --strip-all -o "$2/$3" "$1"
+  chmod 0555 "$2/$3"
+  add_libraries "$1" "$2"
+}
+
 # A storage of its own, so that nothing is left in the machine's.
 pack() {
   local context=$1 archive=$2 storage=$1/storage
@@ -58,23 +78,29 @@ pack() {
 build_image() {
   local image=$1 program=$from/althing-$1 archive=$archives/$1.tar context=$archives/$1.new
   [ "$image" != console ] || program=$from/kubectl-althing
+  [ "$image" != machine ] || program=$from/althing
   [ "$image" != signer-softhsm ] || program=$from/althing-signer
   local name=localhost/althing/$image:$version
   # The invented next release is packed like the node, under another tag.
   [ "$image" != node-next ] || image=node name=localhost/althing/node:next
   local inputs=("$program" "deploy/container/$image.Containerfile" scripts/release/images.sh Cargo.toml "${licences[@]}")
+  [ "$image" != machine ] || inputs+=("${machine_programs[@]/#/$from/}" deploy/samples/quickstart/*.yaml)
   if [ -f "$archive" ] && stamp_is_fresh "$archive.stamp" "${inputs[@]}"; then
     say "$name: unchanged"
     return
   fi
   rm -rf "$context"
-  mkdir -p "$context/files"
-  strip --strip-all -o "$context/files/althing-$image" "$program"
-  chmod 0555 "$context/files/althing-$image"
-  add_libraries "$program" "$context/files"
-  [ "$image" = operator ] || add_roots "$context/files"
-  [ "$image" != signer-softhsm ] || add_softhsm "$context/files"
-  [ ${#licences[@]} -eq 0 ] || install -D --mode=0444 --target-directory="$context/files/licenses" "${licences[@]}"
+  local files=$context/files
+  mkdir -p "$files"
+  if [ "$image" = machine ]; then
+    add_machine "$files"
+    files+=/root
+  else
+    add_program "$program" "$files" "althing-$image"
+  fi
+  [ "$image" = operator ] || add_roots "$files"
+  [ "$image" != signer-softhsm ] || add_softhsm "$files"
+  [ ${#licences[@]} -eq 0 ] || install -D --mode=0444 --target-directory="$files/licenses" "${licences[@]}"
   pack "$context" "$archive"
   rm -rf "$context"
   write_stamp "$archive.stamp" "${inputs[@]}"
@@ -93,7 +119,8 @@ flock 9
 [ $# -gt 0 ] || step 'build' cargo build --workspace --bins
 images='node operator bridge console'
 # A release has no image of the signer, because each user builds one with the library of their HSM.
-[ $# -gt 0 ] || images+=' signer-softhsm'
+# A cluster does not need the image of a machine.
+if [ $# -gt 0 ]; then images+=' machine'; else images+=' signer-softhsm'; fi
 for image in ${ONLY_IMAGES:-$images}; do
   step "image: $image" build_image "$image"
 done

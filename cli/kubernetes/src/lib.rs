@@ -53,7 +53,6 @@ mod target;
 mod testing;
 mod token_use;
 mod tunnels;
-mod wait;
 mod warnings;
 
 pub use program::main;

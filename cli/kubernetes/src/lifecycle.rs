@@ -23,7 +23,7 @@ use serde_json::json;
 use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::describe_api_error;
 use crate::target::Target;
-use crate::wait::Wait;
+use althing_cli::wait::Wait;
 
 /// One Node of a cluster, with its pod.
 struct Subject {

@@ -12,7 +12,10 @@ use crate::state;
 pub(crate) struct Options {
     /// Declare that the nodes of the original state directory are stopped, and will never run again
     #[arg(long)]
-    original_is_stopped: bool,
+    original_stopped: bool,
+    /// Start the nodes on the copied ledgers. That is safe only if the original has not run since the copy was made
+    #[arg(long)]
+    keep_data: bool,
 }
 
 /// Records the state directory as the original, and leaves its nodes stopped until the next `up`.
@@ -29,11 +32,11 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
         return Ok(true);
     }
     ensure!(
-        options.original_is_stopped,
+        options.original_stopped,
         "two copies of a node that both run can sign conflicting blocks, which forks the ledger. Stop the original's nodes, make \
-         sure that nothing starts them again, not even a reboot, and then repeat this command with --original-is-stopped"
+         sure that nothing starts them again, not even a reboot, and then repeat this command with --original-stopped"
     );
-    LocalEdge::open_even_a_copy(LocalSettings::new(&directory, NODE_BINARY))?.adopt()?;
+    LocalEdge::open_even_a_copy(LocalSettings::new(&directory, NODE_BINARY))?.adopt(options.keep_data)?;
     output::text(&format!(
         "{} now replaces its original. Its nodes are stopped; start them with althing up\n",
         directory.display()

@@ -6,6 +6,9 @@ use althing_cli::manual::GLOBAL_OPTIONS;
 use althing_cli::terminal::output::Format;
 use clap::Args;
 
+/// The namespace of objects whose manifest names none. It is the same default as that of `kubectl`.
+pub(crate) const DEFAULT_NAMESPACE: &str = "default";
+
 /// Options of every command.
 #[derive(Debug, Args)]
 pub(crate) struct GlobalArgs {

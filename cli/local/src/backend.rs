@@ -7,6 +7,7 @@ use std::time::Duration;
 use althing_cli::backend::{ADMIN_TIMEOUT, AbiFile, Access, Backend, ConfiguredNode, Inventory, Pending, RunningNode};
 use althing_cli::doctor::Finding;
 use althing_cli::status::{NamespaceStatus, Observation, Platform};
+use althing_planner::backup::target::generated_key;
 use althing_planner::exchange::bundle_gossip::manifests_of;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
@@ -111,7 +112,7 @@ impl Backend for LocalBackend {
     fn run_node<'a>(&'a self, node: &'a NodeName, arguments: &'a [String]) -> Pending<'a, (bool, String)> {
         Box::pin(async move {
             self.local.require_original()?;
-            let program = binary::find(self.node_binary.as_deref())?;
+            let program = binary::of(self.node_binary.as_deref(), &self.local)?;
             let ended = std::process::Command::new(&program)
                 .args(arguments)
                 .current_dir(self.local.layout().node(&self.namespace, node))
@@ -190,7 +191,7 @@ impl Backend for LocalBackend {
     fn patch_agency<'a>(&'a self, agency: &'a AgencyName, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async move {
             let (settings, timeout) = self.apply.as_ref().context("this command cannot apply manifests")?;
-            up::patch_agency(settings, &self.namespace, agency, patch, *timeout).await
+            up::patch(settings, &self.namespace, ("Agency", agency.as_str()), patch, *timeout).await
         })
     }
 
@@ -217,7 +218,9 @@ pub(crate) fn configured_nodes(folder: &Path) -> anyhow::Result<Vec<ConfiguredNo
         Some(ConfiguredNode {
             name: NodeName::new(entry.file_name().to_str()?).ok()?,
             has_store: entry.path().join("store").exists(),
-            has_backups: entry.path().join(SECRET_FOLDER).join(KEY_FILE).exists(),
+            has_backups: [SECRET_FOLDER, generated_key().folder]
+                .iter()
+                .any(|it| entry.path().join(it).join(KEY_FILE).exists()),
         })
     });
     let mut nodes: Vec<_> = nodes.collect();

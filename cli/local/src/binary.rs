@@ -6,6 +6,13 @@ use std::path::{Path, PathBuf};
 use althing_local_edge::NODE_BINARY;
 use anyhow::{Context, bail};
 
+/// Returns the executable for a command other than `up`: `named` if given, otherwise the one that the last `up` has used, and
+/// otherwise the result of [`find`].
+pub(crate) fn of(named: Option<&Path>, view: &althing_local_edge::LocalView) -> anyhow::Result<PathBuf> {
+    let recorded = view.node_binary().filter(|it| it.is_file());
+    find(named.or(recorded.as_deref()))
+}
+
 /// Returns the path of the `althing-node` executable: `named` if given, otherwise the file next to this program, and
 /// otherwise the first on `PATH`. Fails if it does not exist.
 pub(crate) fn find(named: Option<&Path>) -> anyhow::Result<PathBuf> {

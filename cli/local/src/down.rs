@@ -96,7 +96,7 @@ fn nodes_with_stores(view: &LocalView) -> Vec<String> {
     for namespace in view.namespaces().unwrap_or_default() {
         let statuses = view.statuses(&namespace).unwrap_or_default();
         let stored = statuses.iter().filter(|status| status.details.store.is_some());
-        nodes.extend(stored.map(|status| format!("{namespace}/{}", status.object.name())));
+        nodes.extend(stored.map(|status| status.object.name().to_owned()));
     }
     nodes
 }
@@ -131,7 +131,7 @@ fn bridge_warnings(view: &LocalView) -> String {
         for folder in folders.into_iter().flatten().flatten() {
             if let Ok(agent) = AgentName::try_from(folder.file_name().to_string_lossy().into_owned()) {
                 lines.insert(format!(
-                    "Bridge {namespace}/{} is deployed, and its agents' keys are deleted too. Without enough of them, \
+                    "Bridge {} is deployed, and its agents' keys are deleted too. Without enough of them, \
                      the tokens that it has locked on the other chain are lost for ever.\n",
                     agent.bridge()
                 ));

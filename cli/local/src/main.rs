@@ -13,7 +13,8 @@
 //!   a new group produces blocks.
 //! - `supervisor` repeats the rounds of `up` in the background.
 //! - `doctor` adds the checks of files and processes.
-//! - `down`, `adopt`, `bundle`, `logs` and `sdk` implement the commands of those names.
+//! - `down`, `adopt`, `machine`, `bundle`, `logs` and `sdk` implement the commands of those names.
+//! - `container` has what only the container image needs.
 
 mod adopt;
 mod args;
@@ -21,12 +22,14 @@ mod backend;
 mod binary;
 mod bundle;
 mod chain;
+mod container;
 mod doctor;
 mod down;
 mod first_block;
 #[cfg(test)]
 mod founding;
 mod logs;
+mod machine;
 mod namespace;
 mod program;
 mod rpc;
@@ -41,9 +44,8 @@ mod up;
 
 use std::process::ExitCode;
 
-use althing_cli::command::{Program as _, Selection};
 use althing_cli::lifecycle::Request;
-use althing_cli::status::{Platform, StatusClient};
+use althing_cli::status::Platform;
 use althing_cli::{ExitStatus, import, manual, privacy, run_to_exit_code};
 use clap::{Parser, Subcommand};
 
@@ -75,6 +77,12 @@ enum Command {
     Down(down::Options),
     /// Declare that this copy of a state directory replaces its original
     Adopt(adopt::Options),
+    /// Back up and restore the keys of this machine
+    #[command(subcommand)]
+    Machine(machine::Command),
+    /// Run the sample consortium and the web console; the container image starts this
+    #[command(hide = true)]
+    Quickstart,
     /// Supervise the state directory; up starts this in the background
     #[command(hide = true)]
     Supervise,
@@ -112,10 +120,9 @@ async fn run(global: &GlobalArgs, command: Command) -> anyhow::Result<ExitStatus
     let format = global.output;
     let is_success = match command {
         Command::Shared(command) => return Box::pin(command.run(global, format)).await,
-        Command::Web(args) => {
-            let client = StatusClient::new(global.open(Selection::Namespace).await?);
-            return althing_web::serve(client, &args, global.selectors()).await;
-        }
+        Command::Web(args) => return Box::pin(container::web(global, args)).await,
+        Command::Quickstart => return Box::pin(container::quickstart(global)).await,
+        Command::Machine(command) => Box::pin(machine::run(global, &command)).await,
         Command::Up(options) => Box::pin(up::run(global, &options)).await,
         Command::Down(options) => down::run(global, &options).await,
         Command::Adopt(options) => adopt::run(global, &options),

@@ -44,13 +44,21 @@ pub(crate) struct StartOptions {
 
 impl StartOptions {
     /// Returns the settings for running nodes. Fails if the state directory or the node's program cannot be found.
+    /// Unless one is named, the node's program is that of the last `up`, because only `up` upgrades nodes.
     pub(crate) fn settings(&self, global: &GlobalArgs) -> anyhow::Result<LocalSettings> {
+        let view = LocalView::new(&state::directory(global)?);
+        self.with_binary(global, binary::of(self.node.node_binary.as_deref(), &view)?)
+    }
+
+    /// Returns the settings for `up`, which looks for the node's program anew.
+    pub(crate) fn settings_of_up(&self, global: &GlobalArgs) -> anyhow::Result<LocalSettings> {
+        self.with_binary(global, binary::find(self.node.node_binary.as_deref())?)
+    }
+
+    fn with_binary(&self, global: &GlobalArgs, binary: PathBuf) -> anyhow::Result<LocalSettings> {
         Ok(LocalSettings {
             port_offset: self.port_offset,
-            ..LocalSettings::new(
-                state::directory(global)?,
-                binary::find(self.node.node_binary.as_deref())?,
-            )
+            ..LocalSettings::new(state::directory(global)?, binary)
         })
     }
 }
@@ -116,7 +124,7 @@ fn open_for_founding(global: &GlobalArgs, common: &Common<StartOptions>) -> anyh
     let declared = up::read(&folder).unwrap_or_default().namespaces;
     let declared = match declared.into_values().next() {
         Some(manifests) => manifests,
-        None => NamespaceManifests::new(Namespace::new(up::DEFAULT_NAMESPACE)?),
+        None => NamespaceManifests::new(Namespace::new(crate::args::DEFAULT_NAMESPACE)?),
     };
     if !common.no_apply {
         state::check_same_consortium(&view, &declared, &folder)?;

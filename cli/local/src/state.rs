@@ -68,6 +68,7 @@ pub(crate) fn check_same_consortium(
         false => String::new(),
     };
     let describe = |name: Option<&ConsortiumName>, namespace: &Namespace| match name {
+        Some(name) if namespace.as_str() == crate::args::DEFAULT_NAMESPACE => format!("the consortium {name}"),
         Some(name) => format!("the consortium {name} (namespace {namespace})"),
         None => format!("a consortium in namespace {namespace}"),
     };

@@ -1,7 +1,7 @@
 //! The supervisor: the process that goes on reconciling a state directory after `althing up` has exited (ADR 0125).
 //!
 //! It runs the same rounds as `up`, on the manifests that were applied last. It therefore restarts nodes, renews certificates,
-//! takes in partners' bundles, casts declared votes and performs rolling restarts. It skips its rounds while a command
+//! takes in partners' bundles, casts declared votes, performs rolling restarts and backs up keys. It skips its rounds while a command
 //! changes the state directory.
 
 use std::path::Path;
@@ -11,7 +11,7 @@ use althing_cli::describe_error;
 use althing_cli::terminal::output;
 use althing_local_edge::{CONTAINER_VARIABLE, LocalEdge, LocalView, ProcessId, Registration, Turn};
 use althing_planner::edge;
-use althing_planner::health::status::ConditionType;
+use althing_planner::health::status::{ConditionStatus, ConditionType};
 use anyhow::ensure;
 use jiff::Timestamp;
 use tokio::signal::unix::{SignalKind, signal};
@@ -231,7 +231,7 @@ impl Supervisor {
             let refusal = memory.vote(&self.view, &plan, &mut log).await;
             lines.extend(refusal.map(|it| format!("warning: {it}")));
         }
-        if !plan.transactions.is_empty() || !plan.leases.is_empty() {
+        if !plan.transactions.is_empty() || !plan.leases.is_empty() || edge.is_backing_up() {
             self.last_activity = Instant::now();
         }
         lines.extend(edge.problems().map(|it| format!("error: {it}")));
@@ -240,6 +240,15 @@ impl Supervisor {
                 .condition(ConditionType::Stalled)
                 .filter(|_| status.is(ConditionType::Stalled))?;
             Some(format!("error: {}: {}", status.object, stalled.message))
+        }));
+        let conditions = plan
+            .statuses
+            .iter()
+            .filter_map(|it| it.condition(ConditionType::KeysBackedUp));
+        lines.extend(conditions.filter_map(|it| match it.status {
+            ConditionStatus::True => Some(it.message.clone()),
+            ConditionStatus::False => Some(format!("error: {}", it.message)),
+            ConditionStatus::Unknown => None,
         }));
         self.registration.status.clock_jump = jump;
         self.registration.status.has_other_program = edge.has_other_program();

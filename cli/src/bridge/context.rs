@@ -89,11 +89,10 @@ impl BridgeContext {
     pub(super) async fn open(backend: &Arc<dyn Backend>, choice: &Choice) -> anyhow::Result<Self> {
         // Unlike the backend, the client also reads the groups' governance state, which tells whether they are safe now.
         let observation = StatusClient::new(Arc::clone(backend)).observe().await?;
-        let namespace = &observation.index.namespace;
         let program = observation.platform.program();
         let manifests = observation.manifests.as_ref();
-        let manifests = manifests
-            .with_context(|| format!("the manifests of {namespace} cannot be read; `{program} doctor` says why"))?;
+        let manifests =
+            manifests.with_context(|| format!("the manifests cannot be read; `{program} doctor` says why"))?;
         let wanted = choice.bridge.as_deref();
         let mut found = manifests
             .bridges
@@ -103,9 +102,9 @@ impl BridgeContext {
             let names: Vec<_> = manifests.bridges.keys().map(ToString::to_string).collect();
             ensure!(
                 !names.is_empty(),
-                "{namespace} has no Bridge; docs/add-ons/bridge.md shows how to declare one"
+                "no Bridge is declared; docs/add-ons/bridge.md shows how to declare one"
             );
-            bail!("name a Bridge of {namespace} with --bridge: {}", names.join(", "));
+            bail!("name a Bridge with --bridge: {}", names.join(", "));
         };
         ensure!(
             observation.edition == Cryptography::Standard,

@@ -60,7 +60,7 @@ pub fn check_names(manifests: &NamespaceManifests, args: &ExportArgs) -> anyhow:
             agency.with_context(|| format!("--agency {name}: there is no such Agency in {}", manifests.namespace))?;
         ensure!(
             agency.spec.external.is_none(),
-            "--agency {name}: it is external; you can export only the agencies that run in this namespace"
+            "--agency {name}: it is external; you can export only your own agencies"
         );
     }
     for name in &args.groups {

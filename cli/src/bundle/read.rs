@@ -37,7 +37,7 @@ pub(super) fn bundle(file: &Path, namespace: &Namespace) -> anyhow::Result<Manif
 pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyhow::Result<Manifests> {
     ensure!(
         !text.contains(PRIVATE_KEY_MARKER),
-        "{name} holds a private key: it must not leave its namespace. Treat the key as compromised"
+        "{name} holds a private key: it must never leave its owner. Treat the key as compromised"
     );
     let file = SourceFile {
         name: name.to_owned(),
@@ -57,7 +57,7 @@ pub(super) fn manifests(name: &str, text: String, namespace: &Namespace) -> anyh
     };
     ensure!(
         manifests.secrets.is_empty(),
-        "{name} holds a Secret: it must not leave its namespace. Treat its contents as compromised"
+        "{name} holds a Secret: it must never leave its owner. Treat its contents as compromised"
     );
     let is_empty = manifests.namespaces.values().all(|namespace| namespace.is_empty());
     ensure!(!is_empty, "{name} holds no manifest");

@@ -84,13 +84,13 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
             _ if member.is_below_checkpoint() && !member.halted => "is below its checkpoint (its ledger ends before that block), and does \
                 not vote until a peer supplies the missing blocks or a recovery gives them up (docs/guides/history.md)",
             _ if member.abstains && !awaited.is_empty() => return None,
-            _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "has lost its votes, as after a \
-                restore of its database, or is new: it abstains until a quorum of other sealers is up. If the group already has blocks, \
-                that quorum must also commit a transaction that the node sends by itself",
-            _ if member.abstains => &format!("has lost its votes, or is new: it abstains until a quorum of other sealers is up (if the \
-                group already has blocks, that quorum must also commit a transaction that the node sends by itself). If the node had a \
-                {storage}, put that back; if fewer sealers than a quorum still have theirs, see docs/guides/disaster-recovery.md. If you have just \
-                declared the group new with `namespace start-group`, restart the node"),
+            _ if member.abstains && member.store.as_ref().is_some_and(|it| it.state != StoreState::MovedOut) => "is new, or has lost the \
+                record of its earlier votes, as after a restore of its database. To be safe, it does not vote until enough other sealers \
+                are running and have made a block without it",
+            _ if member.abstains => &format!("is new, or has lost the record of its earlier votes. To be safe, it does not vote until \
+                enough other sealers are running and have made a block without it. If the node had a {storage}, put that back. If too \
+                many sealers have lost theirs, see docs/guides/disaster-recovery.md. If you have just declared the group new with \
+                `start-group`, restart the node"),
             _ if member.lacks_store() => "cannot write to its database: see the finding about it",
             Some(_) if !member.halted => return None,
             _ => "does not run the group: see the finding about it",

@@ -305,7 +305,7 @@ pub(super) fn accept(view: &View, welcome: &Welcome, phrases: &[Phrase]) -> anyh
         .status
         .as_ref()
         .and_then(|it| it.certificate_signing_request.as_deref());
-    let request = request::verify(pem.context("no application was made in this namespace; run `join` first")?)?;
+    let request = request::verify(pem.context("you have not applied yet; run `join` first")?)?;
     let certificate = inspect::first(&welcome.certificate)?;
     ensure!(
         certificate.key() == Some(request.key()),

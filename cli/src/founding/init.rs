@@ -48,11 +48,11 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
                 .all(|it| view.own_agencies().any(|(own, _)| own == it));
         ensure!(
             is_same,
-            "the folder has Consortium/{name} already, with other settings; edit its manifests, or take another folder and namespace"
+            "the folder has Consortium/{name} already, with other settings; edit its manifests, or begin again with another folder and another namespace or state directory"
         );
         ensure!(
             !args.sm || json!(found.spec.cryptography) == "SM",
-            "--sm differs from spec.cryptography in {}, for which the keys are made; take another folder and namespace",
+            "--sm differs from spec.cryptography in {}, for which the keys are made; begin again with another folder and another namespace or state directory",
             folder.file_of("Consortium", name.as_str())?
         );
         ensure!(
@@ -122,7 +122,7 @@ pub(super) fn check_node_options(
         });
         ensure!(
             is_same,
-            "--nodes differs from the folder, which has {}; edit the Nodes in {file} and the Group's sealers, or take another folder and namespace",
+            "--nodes differs from the folder, which has {}; edit the Nodes in {file} and the Group's sealers, or begin again with another folder and another namespace or state directory",
             siblings.join(", ")
         );
         if let Some(advertise) = &args.advertise {

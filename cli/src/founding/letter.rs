@@ -170,7 +170,7 @@ impl Letter {
         );
         ensure!(
             !text.contains(PRIVATE_KEY_MARKER),
-            "the file holds a private key, which must not leave its namespace; treat the key as compromised"
+            "the file holds a private key, which must never leave its owner; treat the key as compromised"
         );
         let mut value = serde_yaml::from_str::<Value>(text).unwrap_or_default();
         let stated = value.as_object_mut().and_then(|fields| fields.remove(CHECKSUM));

@@ -36,7 +36,7 @@ fn registrar(view: &View) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
     let (name, consortium) = view.consortium()?;
     ensure!(
         consortium.spec.registrar.is_some(),
-        "the chain key of Consortium/{name} is not in this namespace; only the registrar invites and admits"
+        "only the registrar of {name} can invite and admit, because it has the key that signs members' certificates"
     );
     Ok((name, consortium))
 }

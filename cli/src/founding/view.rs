@@ -138,7 +138,7 @@ impl View {
                 .get("Consortium", name.as_str())
                 .map(|_| (*name, *consortium)),
             [] => bail!(
-                "neither the folder nor namespace {namespace} has a Consortium; check the folder and the namespace, or begin with `init` or `join`"
+                "no Consortium is in the folder or has been applied; check -f and where the command runs, or begin with `init` or `join`"
             ),
             _ => bail!("namespace {namespace} has several Consortiums; invitations need a namespace with one"),
         }

@@ -16,7 +16,15 @@ const HEADINGS: [(&str, &[&str]); 7] = [
     ("Connect applications", &["token", "sdk", "console"]),
     (
         "Back up and repair",
-        &["backup", "namespace", "adopt", "recover", "store", "lock-out"],
+        &[
+            "backup",
+            "namespace",
+            "machine",
+            "adopt",
+            "recover",
+            "store",
+            "lock-out",
+        ],
     ),
     ("Migrate and extend", &["import", "state", "bridge", "privacy"]),
     ("Set up your shell", &["completion", "man"]),

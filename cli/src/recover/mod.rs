@@ -412,8 +412,7 @@ impl RecoveryContext {
             .with_context(|| {
                 let names: Vec<_> = agencies.iter().map(AgencyName::as_str).collect();
                 format!(
-                    "--as {name}: no governance key of it is in {}; there are {}",
-                    self.index.namespace,
+                    "--as {name}: you do not have the voting key of that agency; accepted: {}",
                     names.join(", ")
                 )
             })?;

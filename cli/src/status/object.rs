@@ -230,7 +230,7 @@ pub(super) fn all(observation: &Observation) -> Vec<ObjectSummary> {
             namespace: manifests.namespace.clone(),
             state: match manifest {
                 Some(it) => object_state(it.metadata().generation, it.observed_generation(), it.conditions()),
-                None => ObjectState::missing("other objects refer to it, but it is not in this namespace".to_owned()),
+                None => ObjectState::missing("other objects refer to it, but it is not declared".to_owned()),
             },
             external: manifest.is_some_and(|it| it.is_external()),
             certificate_not_after: recorded.and_then(|it| it.details.certificate_not_after),

@@ -49,7 +49,7 @@ pub(crate) fn manifests() -> NamespaceManifests {
 fn settle(manifests: &mut NamespaceManifests) {
     let conditions = || {
         vec![
-            condition("Ready", "True", "Done", "this namespace's part is done"),
+            condition("Ready", "True", "Done", "your part is done"),
             condition("InSync", "True", "InSync", "in sync and connected"),
         ]
     };

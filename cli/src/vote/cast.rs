@@ -38,10 +38,12 @@ impl Outcome {
     pub(super) fn describe(self, approval: &Approval, names: Names<'_>) -> String {
         let name = &approval.subject;
         match (self, &approval.ballot) {
-            (Self::Recorded { votes, needed }, _) => format!("recorded: {votes} of {needed} votes for it"),
+            (Self::Recorded { votes, needed }, _) => {
+                format!("recorded: the change has {votes} of the {needed} votes that it needs")
+            }
             (Self::Passed, Some(ballot)) => format!("passed: {}", names.request(&ballot.request)),
             (Self::Passed, None) => "passed".to_owned(),
-            (Self::Overtaken, _) => format!("another change of {name} passed first"),
+            (Self::Overtaken, _) => format!("the vote had no effect, because another change of {name} passed first"),
         }
     }
 }
@@ -66,7 +68,8 @@ impl Voter {
         };
         Ok(Self {
             name: agency.clone(),
-            account: *account.with_context(|| format!("no governance key of {agency} is in {}", status.namespace))?,
+            account: *account
+                .with_context(|| format!("{agency} cannot vote from here, because its voting key is elsewhere"))?,
             key: None,
         })
     }
@@ -100,7 +103,7 @@ pub fn build_transaction(
     if !withdraw {
         check_verified(&approval.unverified, status.platform, approval.group_id).context("the vote was not sent")?;
     }
-    let unread = || format!("no node of {} gives the state of group {name}", status.namespace);
+    let unread = || format!("none of your nodes reports the state of group {name}; {program} doctor says why");
     let group = status.group(approval.group_id).with_context(unread)?;
     let (view, ballot) = group
         .chain
@@ -112,13 +115,14 @@ pub fn build_transaction(
     let account = voter.account;
     ensure!(
         view.governance.may_decide(&account),
-        "{agency} has no seat in group {name}"
+        "{agency} has no seat on the committee of group {name}, so it cannot vote there"
     );
     // Without a quorum the vote would wait in a transaction pool, and count at some later time that the voter did not
     // choose.
     ensure!(
         !group.lacks_quorum(),
-        "group {name} makes no blocks: {} of its {} sealers are live, and {} are needed. The vote was not sent; {program} doctor says why",
+        "the vote was not sent, because group {name} cannot make blocks: {} of its {} sealers are live, and a block needs {}. \
+         {program} doctor says why",
         group.possible_voters,
         group.sealers.len(),
         group.quorum
@@ -128,7 +132,7 @@ pub fn build_transaction(
         let given = view.governance.vote_of(&subject, &account);
         let missing = || {
             format!(
-                "{agency} has no vote on {} in group {name} to take back",
+                "{agency} has not voted on {} in group {name}, so there is no vote to withdraw",
                 approval.subject
             )
         };
@@ -208,7 +212,7 @@ pub async fn cast(
         }
         ensure!(
             started.elapsed() < TIMEOUT,
-            "the vote was sent and is in no block after {} s; {} doctor says what group {} lacks",
+            "the vote was sent, but no block has recorded it within {} s. It may still count later; {} doctor says what is wrong with group {}",
             TIMEOUT.as_secs(),
             status.platform.program(),
             approval.group

@@ -99,7 +99,7 @@ pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyh
     let started = Instant::now();
     if lacks_quorum(&status) {
         output::line_to_stderr(&format!(
-            "group {id} has no quorum; waiting {} s for one",
+            "too few sealers of group {id} are live to record a vote; waiting up to {} s for more",
             QUORUM_WAIT.as_secs()
         ));
     }
@@ -155,19 +155,19 @@ fn find<'a>(status: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Appro
     let wanted = text.strip_prefix("0x").unwrap_or(text).to_lowercase();
     ensure!(
         wanted.len() >= ID_LETTERS_MIN,
-        "{text:?} names no change: at least {ID_LETTERS_MIN} letters of its id are needed; approvals shows them"
+        "{text:?} is too short for the id of a change; give at least its first {ID_LETTERS_MIN} digits, as the command approvals shows them"
     );
     let all = status.approvals.iter();
     let mut found = all.filter(|it| it.id.to_string().trim_start_matches("0x").starts_with(&wanted));
     let first = found.next().with_context(|| {
         format!(
-            "no change whose id begins with {wanted} can be voted on in {}; approvals shows them all",
-            status.namespace
+            "no change whose id begins with {wanted} is waiting for votes; {} approvals lists those that are",
+            status.platform.program()
         )
     })?;
     ensure!(
         found.next().is_none(),
-        "more than one change begins with {wanted}: give more of its id"
+        "the ids of several changes begin with {wanted}; give more digits of the id"
     );
     Ok(first)
 }
@@ -180,8 +180,7 @@ fn select_voter(status: &NamespaceStatus, approval: &Approval, args: &VoteArgs) 
     if let Some(name) = &args.agency {
         let agency = status.index.own.get(name.as_str()).with_context(|| {
             format!(
-                "--as {name}: no governance key of it is in {}; there are {}",
-                status.namespace,
+                "--as {name}: you do not have the voting key of that agency; you can vote as {}",
                 listed(&mut status.index.own.iter())
             )
         })?;
@@ -195,10 +194,12 @@ fn select_voter(status: &NamespaceStatus, approval: &Approval, args: &VoteArgs) 
     match eligible.as_slice() {
         [agency] => Ok(agency.clone()),
         [] => bail!(
-            "no agency of {} has a seat in group {} and can cast or withdraw this vote",
-            status.namespace,
+            "none of your agencies can cast or withdraw this vote; that needs a seat on the committee of group {}",
             approval.group
         ),
-        several => bail!("which agency? --as one of {}", listed(&mut several.iter())),
+        several => bail!(
+            "several of your agencies could cast this vote; choose one with --as: {}",
+            listed(&mut several.iter())
+        ),
     }
 }

@@ -26,16 +26,16 @@ fn block(approval: &Approval, platform: Platform, paint: Painter) -> String {
     let force = if approval.force { ", by force" } else { "" };
     text += &field("change", &format!("{}{force}", change(approval)));
     if !approval.unverified.is_empty() {
-        text += &field("mind", &warning(&approval.unverified));
+        text += &field("risk", &warning(&approval.unverified));
     }
     if let Some(effect) = &approval.effect {
         text += &field("effect", approval.effect_text.as_deref().unwrap_or_default());
         if effect.lowers_tolerance() {
-            text += &field("mind", "the group will tolerate fewer failed sealers afterwards");
+            text += &field("risk", "the group will tolerate fewer failed sealers afterwards");
         }
     }
     if let Some(tolerance) = &approval.tolerance {
-        text += &field("power", &tolerance.to_string());
+        text += &field("effect", &tolerance.to_string());
     }
     let listed = |before: &str, names: &[String]| match names {
         [] => String::new(),
@@ -43,10 +43,13 @@ fn block(approval: &Approval, platform: Platform, paint: Painter) -> String {
     };
     text += &field("asked", &listed("by ", &approval.asked_by));
     let voted = listed(" by ", &approval.voted);
-    let missing = listed("; not by ", &approval.missing);
+    let missing = listed("; still to vote: ", &approval.missing);
     text += &field(
         "votes",
-        &format!("{} of {}{voted}{missing}", approval.votes, approval.needed),
+        &format!(
+            "{} of {}{voted} ({1} needed to pass){missing}",
+            approval.votes, approval.needed
+        ),
     );
     for sealer in &approval.awaited {
         text += &field("waits", &sealer.to_string());

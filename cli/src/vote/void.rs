@@ -36,7 +36,7 @@ impl fmt::Display for Voided {
         write!(f, "{}: ", self.group)?;
         match (&self.error, self.withdrawn.as_slice()) {
             (Some(error), _) => write!(f, "earlier votes may still count: {error}"),
-            (None, []) => write!(f, "earlier votes are void, and none was open"),
+            (None, []) => write!(f, "earlier votes are void; there was no pending vote to withdraw"),
             (None, withdrawn) => write!(f, "earlier votes are void; withdrawn: {}", withdrawn.join("; ")),
         }
     }
@@ -98,8 +98,8 @@ impl Seat<'_> {
         let error = (!is_recorded).then(|| {
             let why = match attempts.error {
                 Some(error) => describe_error(&error),
-                None if group.source.is_none() => "no member of the group answers here".to_owned(),
-                None => format!("the transaction is in no block after {} s", TIMEOUT.as_secs()),
+                None if group.source.is_none() => "none of your nodes in this group answers".to_owned(),
+                None => format!("no block has recorded the transaction within {} s", TIMEOUT.as_secs()),
             };
             let program = self.status.platform.program();
             let agency = self.agency;

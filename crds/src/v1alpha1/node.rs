@@ -273,7 +273,13 @@ pub struct NodeRpc {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 65535))]
     pub port: Option<i32>,
-    /// Additional DNS names or IPv4 addresses for the node's certificate, such as a load balancer's. Ignored by `althing up`.
+    /// For `althing up`: an IP address and a port, such as 0.0.0.0:8443, on which the node also serves JSON-RPC with TLS. The
+    /// channel port (for FISCO BCOS SDKs) then listens on that address too. Requires `dnsNames`. A pod always serves TLS on all of
+    /// its addresses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(min = 4, max = 53))]
+    pub listen: Option<String>,
+    /// Additional DNS names or IPv4 addresses for the node's certificate, such as a load balancer's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(
         length(max = 16),

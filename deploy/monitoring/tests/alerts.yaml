@@ -25,6 +25,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, group: group-1, severity: critical}
             exp_annotations:
+              reason: SealersDown
               summary: "Group trade/group-1 stops if one more sealer fails"
               description: "Restore the unavailable sealers; until then the operator restarts no other sealer. `kubectl althing status -n trade` names them. See docs/reference/alerts.md#althingquorumatrisk"
 
@@ -55,6 +56,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, group: "1", severity: critical}
             exp_annotations:
+              reason: ConsensusStalled
               summary: "Group 1 of trade in trade produces no blocks although transactions are pending"
               description: "It has been at block 30 for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing doctor -n trade` names the cause. See docs/reference/alerts.md#althinggroupstalled"
 
@@ -79,6 +81,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, group: "1", severity: critical}
             exp_annotations:
+              reason: NoQuorum
               summary: "Group 1 of trade in trade has no quorum: 2 sealers are live"
               description: "No blocks are produced until more sealers are available. `kubectl althing status -n trade` lists the unavailable ones. See docs/reference/alerts.md#althingnoquorum"
 
@@ -97,6 +100,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
+              reason: NotInSync
               summary: "Node trade/node-1 is 100 blocks behind in group 1"
               description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing doctor -n trade node/node-1`. See docs/reference/alerts.md#althingnodelagging"
 
@@ -111,6 +115,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
+              reason: Forked
               summary: "Group 1 has forked at block 6, as trade/node-0 can prove"
               description: "Two different blocks are certified at one height, so acknowledged transactions may be lost. Stop the clients, call the other agencies, and vote no node out. See docs/reference/alerts.md#althinggroupforked"
       - eval_time: 10m
@@ -134,6 +139,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
+              reason: Halted
               summary: "Node trade/node-0 has halted group 1"
               description: "Its disk is full, its ledger is damaged, its data belongs to another node, or a certified block gives a different result on this node. `kubectl althing doctor -n trade node/node-0` says which. See docs/reference/alerts.md#althinggrouphalted"
       - eval_time: 15m
@@ -141,6 +147,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, group: "1", severity: warning}
             exp_annotations:
+              reason: RecoveryRefused
               summary: "Node trade/node-1 does not follow a recovery of group 1"
               description: "The Group's spec.recovery is missing, outdated or invalid. If the group has continued, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n trade logs node-1-0 | grep recovery_refused` names the reason. See docs/reference/alerts.md#althingrecoveryrefused"
       - eval_time: 15m
@@ -162,6 +169,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", cause: panic, transaction: "0xab", sender: "0xcd", severity: warning}
             exp_annotations:
+              reason: FaultyTransaction
               summary: "Transaction 0xab from 0xcd has triggered a fault in the execution of group 1 (cause: panic)"
               description: "The node has left the transaction out, and the group continues. This is a bug to report. `kubectl althing doctor -n trade node/node-0` has the details. See docs/reference/alerts.md#althingfaultytransaction"
       - eval_time: 75m
@@ -217,10 +225,12 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
+              reason: DiskFilling
               summary: "The volume of node trade/node-0 has 26.4% left"
               description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/reference/alerts.md#althingdiskfilling"
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: warning}
             exp_annotations:
+              reason: DiskFilling
               summary: "The volume of node trade/node-1 has 4% left"
               description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/reference/alerts.md#althingdiskfilling"
       - eval_time: 6h
@@ -228,6 +238,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: critical}
             exp_annotations:
+              reason: DiskFull
               summary: "The volume of node trade/node-1 has 4% left"
               description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/reference/alerts.md#althingdiskfull"
 
@@ -247,6 +258,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
+              reason: DiskRunsOut
               summary: "The volume of node trade/node-0 lasts 2.5 days at the present rate"
               description: "Raise spec.storage.size of the node, or set retention.days in spec.settings. See docs/reference/alerts.md#althingdiskrunsout"
 
@@ -276,6 +288,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
+              reason: NoOperator
               summary: "No Althing operator answers"
               description: "Ledgers keep running without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/reference/alerts.md#althingoperatordown"
 
@@ -319,6 +332,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, node: node-3, rule: QuorumFirst, severity: warning}
             exp_annotations:
+              reason: DisruptionBlocked
               summary: "A restart of trade/node-3 has waited for an hour: QuorumFirst"
               description: "`kubectl althing doctor -n trade node-3` says what would unblock it. A group that tolerates no fault needs spec.local.pauseUntil. See docs/reference/alerts.md#althingrestartblocked"
       - eval_time: 59m
@@ -329,6 +343,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Consortium, name: trade, severity: warning}
             exp_annotations:
+              reason: CertificateExpiresSoon
               summary: "The chain certificate of trade/trade expires soon and is not renewed automatically"
               description: "Have the next one issued and roll over to it. After it expires, no node accepts a new connection from a peer. See docs/reference/alerts.md#althingrenewalneeded"
       - eval_time: 20m
@@ -373,6 +388,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
+              reason: Unresponsive
               summary: "Node trade/node-0 does not answer"
               description: "`kubectl althing doctor -n trade node/node-0` names the cause. If it finds the node ready, check that a NetworkPolicy admits Prometheus. See docs/reference/alerts.md#althingnodedown"
       - eval_time: 20m
@@ -380,6 +396,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-1, severity: warning}
             exp_annotations:
+              reason: NoPeers
               summary: "Node trade/node-1 has no peer"
               description: "`kubectl althing doctor -n trade` names the addresses that it cannot dial and the refusals of its peers. See docs/reference/alerts.md#althingnodealone"
       - eval_time: 20m
@@ -387,6 +404,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-2, group: "1", severity: warning}
             exp_annotations:
+              reason: ClockSkew
               summary: "The clock of trade/node-2 is 2500 ms off the other sealers' of group 1"
               description: "Sealers check the timestamps of blocks. Repair the time service of its machine, which `kubectl -n trade get pod node-2-0 -o wide` names. See docs/reference/alerts.md#althingclockoff"
       - eval_time: 30m
@@ -408,6 +426,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
+              reason: GenesisHashDiffers
               summary: "Node trade/node-0: group.1.genesis differs from block 0"
               description: "The node uses block 0 and keeps running. `kubectl -n trade logs node-0-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap node-0-config; `kubectl althing doctor -n trade` says why it has not. See docs/reference/alerts.md#althinggenesisdiffers"
       - eval_time: 50m
@@ -433,6 +452,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, node: node-0, severity: warning}
             exp_annotations:
+              reason: NotRunning
               summary: "Node trade/node-0 has no running pod"
               description: "`kubectl althing doctor -n trade node/node-0` names the cause. See docs/reference/alerts.md#althingnodenotrunning"
       - eval_time: 10m
@@ -440,6 +460,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, name: group-1, severity: warning}
             exp_annotations:
+              reason: VotedOut
               summary: "Group trade/group-1 has voted a local node out"
               description: "The node no longer serves that group. `kubectl althing doctor -n trade group/group-1` names it and the next step. See docs/reference/alerts.md#althingnodevotedout"
 
@@ -456,6 +477,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: port, severity: warning}
             exp_annotations:
+              reason: NoOperator
               summary: "No operator reconciles the nodes of port"
               description: "Its ledgers keep running; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/reference/alerts.md#althingnamespacewithoutoperator"
 
@@ -474,6 +496,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, node: observer, severity: warning}
             exp_annotations:
+              reason: NoPeers
               summary: "Node trade/observer has no peer"
               description: "`kubectl althing doctor -n trade` names the addresses that it cannot dial and the refusals of its peers. See docs/reference/alerts.md#althingnodealone"
 
@@ -494,6 +517,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, node: cut, group: "1", severity: warning}
             exp_annotations:
+              reason: NotInSync
               summary: "Node trade/cut is 1300 blocks behind in group 1"
               description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing doctor -n trade node/cut`. See docs/reference/alerts.md#althingnodelagging"
 
@@ -519,5 +543,6 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, node: node-2, severity: warning}
             exp_annotations:
+              reason: UpgradeStopped
               summary: "An upgrade has stopped before trade/node-2"
               description: "The new image has crashed on another node. `kubectl althing doctor -n trade node-2` names it and the way back. See docs/reference/alerts.md#althingupgradestopped"

@@ -19,6 +19,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, bridge: rlc, severity: critical}
             exp_annotations:
+              reason: Deficit
               summary: "Bridge trade/rlc has less locked than it owes"
               description: "Its agents have stopped signing. Call the other agencies. `kubectl althing doctor -n trade bridge/rlc` has the sums. See docs/reference/alerts.md#althingbridgedeficit"
 
@@ -53,6 +54,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, pod: rlc-agency-a-agent-0, severity: warning}
             exp_annotations:
+              reason: AgentDown
               summary: "The agent in pod trade/rlc-agency-a-agent-0 does not answer"
               description: "Transfers wait once too few agents sign. `kubectl -n trade describe pod rlc-agency-a-agent-0` shows its state. See docs/reference/alerts.md#althingbridgeagentdown"
 
@@ -70,6 +72,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, bridge: rlc, agency: agency-a, severity: warning}
             exp_annotations:
+              reason: NoGas
               summary: "The agent of agency-a for bridge trade/rlc cannot pay for gas"
               description: "It signs, and leaves the delivery of withdrawals to others. Send coins of the foreign chain to its account, which is in status.signers of the Bridge. See docs/reference/alerts.md#althingbridgeagentwithoutgas"
 
@@ -87,6 +90,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, bridge: rlc, severity: warning}
             exp_annotations:
+              reason: TransfersStuck
               summary: "A final transfer of bridge trade/rlc has waited for over half an hour"
               description: "It lacks signatures, or its destination refuses it. `kubectl althing bridge status -n trade --bridge rlc` says which. See docs/reference/alerts.md#althingbridgetransfersstuck"
 
@@ -104,5 +108,6 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, bridge: rlc, severity: critical}
             exp_annotations:
+              reason: FalseSignature
               summary: "A signer of bridge trade/rlc has signed something false"
               description: "Its key may be stolen. Nothing is lost while fewer signers than the threshold do so. The condition Disturbed of the Bridge names the signer. See docs/reference/alerts.md#althingbridgefalsesignature"

@@ -21,6 +21,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: info}
             exp_annotations:
+              reason: CertificateExpiresSoon
               summary: "The certificate of Node trade/node-0 expires in 29d 0h 0m 0s"
               description: "It should have been renewed by now. A certificate cannot outlive its issuer. `kubectl althing doctor -n trade` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpiresin30days"
       - eval_time: 34d
@@ -31,6 +32,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: warning}
             exp_annotations:
+              reason: CertificateExpiresSoon
               summary: "The certificate of Node trade/node-0 expires in 6d 0h 0m 0s"
               description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing doctor -n trade` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpiresin7days"
       - eval_time: 34d
@@ -41,6 +43,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: critical}
             exp_annotations:
+              reason: CertificateExpiresSoon
               summary: "The certificate of Node trade/node-0 expires within a day, or has expired"
               description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing doctor -n trade` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpirestoday"
 
@@ -55,6 +58,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, kind: Node, name: node-0, severity: critical}
             exp_annotations:
+              reason: CertificateExpiresSoon
               summary: "The certificate of Node trade/node-0 expires within a day, or has expired"
               description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing doctor -n trade` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpirestoday"
       - eval_time: 60h
@@ -77,6 +81,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, use: p2p, severity: warning}
             exp_annotations:
+              reason: CertificateExpiresSoon
               summary: "Node trade/node-0 presents a certificate (p2p) that expires in 4d 0h 0m 0s"
               description: "Either it was not renewed, or the node has not read the renewed one: compare with the date in `kubectl althing status -n trade`. See docs/reference/alerts.md#althingnodeholdsoldcertificate"
       - eval_time: 24h

@@ -19,6 +19,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
+              reason: StoreUnavailable
               summary: "Node trade/node-0 cannot use the database of group 1"
               description: "The server is unreachable or full, or its credentials, settings or contents are refused. The node neither votes nor commits until that ends. `kubectl althing doctor -n trade node/node-0` says which. See docs/reference/alerts.md#althingstoreunavailable"
       - eval_time: 12m
@@ -38,6 +39,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
+              reason: StoreSlow
               summary: "The database of trade/node-0 is slow for group 1"
               description: "Every vote and block waits for it, so the node delays the rounds that need it. Check the server's disks, its standbys and the network link to it. See docs/reference/alerts.md#althingstoreslow"
 
@@ -54,6 +56,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: critical}
             exp_annotations:
+              reason: Fenced
               summary: "Another process has claimed the database of trade/node-0, group 1"
               description: "This one neither votes nor commits, and is not replaced automatically. Find the other process that has the node's key, and end one of the two. See docs/reference/alerts.md#althingstorefenced"
 
@@ -109,6 +112,7 @@ tests:
         exp_alerts:
           - exp_labels: {consortium: trade, group: "1", server_id: a, severity: warning}
             exp_annotations:
+              reason: SealersShareStore
               summary: "2 sealers of group 1 of trade use one database server"
               description: "That is more than the group can lose, so it stops when that server does. Give the sealers servers of their own. See docs/reference/alerts.md#althingsealerssharestore"
       - eval_time: 25m
@@ -129,6 +133,7 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, severity: warning}
             exp_annotations:
+              reason: DataKeyAtRisk
               summary: "Node trade/node-0 cannot use the key that wraps its data key"
               description: "The node waits for its data key, or would after a restart. `kubectl althing doctor -n trade node/node-0` names the cause. See docs/reference/alerts.md#althingdatakeyfailing"
 
@@ -183,5 +188,6 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: trade, consortium: trade, agency: agency-a, node: node-0, group: "1", severity: warning}
             exp_annotations:
+              reason: BackupOverdue
               summary: "Node trade/node-0 has not backed up the newest transactions of group 1"
               description: "Its target is unreachable or full, its Secret is wrong, or its first backup is not complete. `kubectl althing doctor -n trade` says which. See docs/reference/alerts.md#althingbackupoverdue"

@@ -82,7 +82,7 @@ unseen:
   Agency: [approval, caKey, image, suspend, tokens.sequence]
   Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil]
   # rpc.dnsNames changes only certificates, which are not compared.
-  Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, storage.engine, storage.maxSize, suspend]
+  Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, rpc.listen, storage.engine, storage.maxSize, suspend]
 
 values:
   Bridge:
@@ -338,6 +338,7 @@ values:
     # Not the stranger above: its revocation lasts, and denying it as well changes nothing.
     p2p.deny: {wrong: [dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd], others: ["$ledgernode/node-1/status/nodeId"]}
     p2p.listen: {usual: 0.0.0.0, wrong: everywhere}
+    rpc.listen: {usual: "0.0.0.0:8443", wrong: everywhere}
     p2p.port: {usual: 30301, small: 1, large: 65535, others: 9545}
     p2p.service.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     p2p.service.sourceRanges: {wrong: [bank.example]}

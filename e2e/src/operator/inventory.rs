@@ -259,7 +259,7 @@ fn general_text(text: &str, namespace: &str) -> String {
     let rest = ENDED.as_ref().map(|ended| ended.replace_all(&text, "").into_owned());
     // A ready node's first note replaces its usual message and reason. Any other note still differs by the message.
     let text = match rest.as_deref().unwrap_or(&text) {
-        "" if !text.is_empty() => "this namespace's part is done".to_owned(),
+        "" if !text.is_empty() => "your part is done".to_owned(),
         "PartlyApplied" => "Done".to_owned(),
         rest => rest.to_owned(),
     };

@@ -1,6 +1,6 @@
-//! `spec.p2p.listen`: peers at another address than 127.0.0.1.
+//! `spec.p2p.listen` and `spec.rpc.listen`: peers and clients at another address than 127.0.0.1.
 
-use althing_e2e::{Consortium, Manifests};
+use althing_e2e::{Consortium, MACHINE_FUNCTIONS, Manifests, Shell};
 use tokio::net::TcpStream;
 
 use crate::room;
@@ -26,4 +26,36 @@ async fn only_the_peers_port_moves_when_listen_is_given() -> anyhow::Result<()> 
     let status = consortium.althing()?.args(["status", "-o", "json"]).output().await?;
     assert!(String::from_utf8(status.stdout)?.contains("127.0.0.9:"));
     Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn other_machines_reach_json_rpc_only_with_tls() -> anyhow::Result<()> {
+    let _room = room::enter().await;
+    let script = r#"
+cp -r deploy/samples/quickstart sample
+althing up -f sample
+plain=$(status | grep -o 'http://127.0.0.1:[0-9]*' | head -1); port=${plain##*:}
+# The address differs, so the number of the local port is free there.
+sed -i "0,/^spec:/s//spec:\n  rpc: {listen: '127.0.0.9:$port'}/" sample/nodes.yaml
+refused 'spec.rpc.dnsNames' althing up -f sample
+sed -i "s/$port'}/$port', dnsNames: [ledger.bank.example]}/" sample/nodes.yaml
+althing up -f sample
+althing sdk bank --out sdk
+call() { local method=$1; shift; curl -sS --noproxy '*' --resolve ledger.bank.example:$port:127.0.0.9 -d '{"jsonrpc":"2.0","id":1,"method":"'$method'","params":['${PARAMS:-}']}' "$@"; }
+remote=https://ledger.bank.example:$port
+call eth_blockNumber --cacert sdk/ca.crt $remote/group/1 | grep '"result"'
+call eth_blockNumber --cacert sdk/ca.crt --cert sdk/sdk.crt --key sdk/sdk.key $remote/group/1 | grep '"result"'
+call eth_blockNumber --cacert sdk/ca.crt -H "Authorization: Bearer $(althing token create shop --as bank 2>/dev/null)" $remote/group/1 | grep '"result"'
+call eth_blockNumber -w '%{http_code}' http://127.0.0.9:$port/group/1 | grep '400$'
+
+# The administrator's token counts only on the local port, and that port still refuses foreign web pages.
+admin="Authorization: Bearer $(cat "$ALTHING_STATE"/*/nodes/bank-0/data/admin.token)"
+PARAMS=1 call stopGroup --cacert sdk/ca.crt -H "$admin" $remote/ | grep '"error"'
+call eth_blockNumber -H 'Origin: https://evil.example' $plain/group/1 | grep '"error"'
+call eth_blockNumber --cacert sdk/ca.crt -H 'Origin: https://shop.example' $remote/group/1 | grep '"result"'
+althing doctor
+"#;
+    let script = format!("{MACHINE_FUNCTIONS}{script}");
+    let limit = std::time::Duration::from_secs(300);
+    Shell::new()?.run_commands(&script, limit).await.map(drop)
 }

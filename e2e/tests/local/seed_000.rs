@@ -185,7 +185,7 @@ async fn from_two_groups_to_three(sample: &str) {
     assert_eq!(asked[0]["subject"], "agency-d");
     let id = asked[0]["id"].as_str().unwrap();
     let first = scene.althing(&["vote", id, "--as", "agency-b", "-f", &folder]).await;
-    assert_eq!(first.trim(), "recorded: 1 of 2 votes for it");
+    assert_eq!(first.trim(), "recorded: the change has 1 of the 2 votes that it needs");
     let second = scene.althing(&["vote", id, "--as", "agency-c"]).await;
     assert_eq!(second.trim(), "passed: agency-d is to have a seat of weight 1");
 

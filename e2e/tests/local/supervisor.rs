@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Consortium, Manifests, PATIENCE, Shell, until};
+use althing_e2e::{Consortium, MACHINE_FUNCTIONS, Manifests, PATIENCE, Shell, until};
 use althing_local_edge::LocalView;
 
 use crate::room;
@@ -10,26 +10,13 @@ use crate::room;
 /// The time limit for one script.
 const SCRIPT: Duration = Duration::from_secs(400);
 
-/// Shell functions for the scripts. A service manager is a loop that starts `up --foreground` again when it has failed.
-const FUNCTIONS: &str = r#"
-exec 2>&1
-eventually() { for _ in $(seq 600); do eval "$1" >last.txt 2>&1 && return; sleep 0.2; done; echo "never: $1"; cat last.txt; exit 1; }
-refused() { local words=$1; shift; if "$@" >last.txt 2>&1; then exit 1; fi; grep -q -- "$words" last.txt || { cat last.txt; exit 1; }; }
-pid_in() { sed -n 's/.*"pid": \([0-9]*\).*/\1/p' "$1"; }
-node() { pid_in "$ALTHING_STATE"/*/processes/$1.json; }
-status() { althing status "$@" || true; }
-supervisor() { pid_in "$ALTHING_STATE/supervisor.json"; }
-parent() { sed -n 's/^PPid:\t//p' /proc/$1/status; }
-runs() { [ -n "$1" ] && grep -qv '^[^)]*) Z' /proc/$1/stat; }
-"#;
-
 async fn run(script: &str) -> String {
     let _room = room::enter().await;
     let mut shell = Shell::new().unwrap();
     for company in ["a", "b"] {
         shell.add_machine(company).unwrap();
     }
-    let script = format!("{FUNCTIONS}cp -r deploy/samples/quickstart sample\n{script}");
+    let script = format!("{MACHINE_FUNCTIONS}cp -r deploy/samples/quickstart sample\n{script}");
     shell.run_commands(&script, SCRIPT).await.unwrap()
 }
 
@@ -87,13 +74,14 @@ refused 'is a copy' althing restart bank-0 --state copy
 refused 'is a copy' althing token create reader --as bank --state copy
 refused 'this is a copy' althing doctor --state copy
 refused 'forks the ledger' althing adopt --state copy
-refused 'the original still runs' althing adopt --original-is-stopped --state copy
+refused 'the original still runs' althing adopt --original-stopped --state copy
 althing down --state copy
 runs $first && runs $(supervisor)
 
 althing down
 rm -r copy; cp -a "$ALTHING_STATE" copy
-althing adopt --original-is-stopped --state copy
+refused 'votes that the copy does not know' althing adopt --original-stopped --state copy
+althing adopt --original-stopped --keep-data --state copy
 althing up --state copy
 althing doctor --state copy
 "#)
@@ -168,5 +156,52 @@ b up -f b
 refused 'the other agencies cannot make blocks' a down
 a status | grep -E '^2 +rates .* 2 of 2'
 "#)
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn service_of_another_version_is_named_and_given_no_work() {
+    run(r#"
+althing up -f sample
+(exec althing up --foreground >service.log 2>&1) & service=$!
+trap 'kill -KILL $service' EXIT
+eventually '[ "$(supervisor)" = $service ] && althing doctor'
+kill -STOP $service
+sed -i 's/"version": "[^"]*"/"version": "0.0.9"/' "$ALTHING_STATE/supervisor.json"
+applied=$(cksum "$ALTHING_STATE"/*/applied.json)
+sed -i '0,/^spec:/s//spec:\n  settings: {log.level: debug}/' sample/nodes.yaml
+refused 'is of version 0.0.9' althing up -f sample
+refused 'version 0.0.9' althing doctor
+[ "$(cksum "$ALTHING_STATE"/*/applied.json)" = "$applied" ]
+"#)
+    .await;
+}
+
+/// It needs root, for a small file system in a mount namespace of its own.
+#[tokio::test(flavor = "multi_thread")]
+async fn full_disk_is_named_and_loses_nothing() {
+    let script = r#"
+mkdir disk; mount -t tmpfs -o size=1500m none disk
+export ALTHING_STATE=$PWD/disk/state
+trap 'rm -f disk/filler; althing down --yes' EXIT
+althing up -f sample
+keys() { find "$ALTHING_STATE"/*/identities -name key.pem | sort | xargs cat | cksum; }
+ticks() { awk '{ print $14 + $15 }' /proc/$(supervisor)/stat; }
+before=$(keys) first=$(supervisor) killed=$(node carrier-0)
+cat /dev/zero >disk/filler || true
+kill -KILL $killed
+began=$SECONDS used=$(ticks)
+eventually 'doctor | grep "No space left"'
+doctor | grep 'disk is full'
+# A supervisor that spins would use a whole core, which is 100 ticks a second.
+eventually '[ $((SECONDS - began)) -ge 10 ]'
+[ $(($(ticks) - used)) -lt $((30 * (SECONDS - began))) ]
+rm disk/filler
+eventually 'status | grep -E "^1 .* 4 of 4"'
+[ "$(keys)" = "$before" ] && [ $(supervisor) = $first ]
+"#;
+    run(&format!(
+        "cat >inner.sh <<'END'\n{MACHINE_FUNCTIONS}{script}END\nunshare --mount bash -e -u -o pipefail -x inner.sh"
+    ))
     .await;
 }

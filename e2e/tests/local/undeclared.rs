@@ -139,7 +139,7 @@ async fn doctor_reports_no_quorum_when_one_of_two_sealers_abstains() -> anyhow::
     until("the finding", PATIENCE, || async {
         said(&consortium, "doctor")
             .await
-            .contains(&format!("{} has lost its votes", node.name))
+            .contains(&format!("{} is new, or has lost the record", node.name))
     })
     .await?;
     let status = said(&consortium, "status").await;

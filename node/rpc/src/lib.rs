@@ -64,7 +64,7 @@ mod work;
 pub use channel::ChannelConfig;
 pub use client::{Client, ClientRefusal, ListenerTls};
 pub use http::origins::Origins;
-pub use http::server::{ServeConfig, ServeError, ServerHandle, serve};
+pub use http::server::{LocalPort, ServeConfig, ServeError, ServerHandle, serve};
 pub use limits::Limits;
 pub use methods::method_names;
 pub use token::AdminToken;

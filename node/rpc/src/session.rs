@@ -17,7 +17,6 @@ use crate::client::Access;
 use crate::error::RpcError;
 use crate::eth::{FilterStore, NonceQueries, ReceiptWaits};
 use crate::fisco::proof_trees::ProofTrees;
-use crate::http::origins::Origins;
 use crate::http::transport::{Transport, WebSocket};
 use crate::limits::Limits;
 use crate::limits::decode_queue::DecodeQueues;
@@ -39,8 +38,6 @@ pub(crate) struct ListenerContext {
     pub(crate) node: Arc<dyn NodeBackend>,
     /// The server's limits on size, time and concurrency.
     pub(crate) limits: Limits,
-    /// The web origins from which browsers may call.
-    pub(crate) origins: Origins,
     /// The bearer token that authorises administrators on a loopback port.
     pub(crate) token: AdminToken,
     /// Checks the bearer tokens of applications and people.

@@ -152,6 +152,7 @@ impl ReadOnlyNode {
             listen: (Ipv4Addr::LOCALHOST, self.port).into(),
             tls: None,
             channel: None,
+            local: None,
             // Nobody learns this token, so the node has no administrator.
             token: AdminToken::generate(),
             tokens: Arc::default(),

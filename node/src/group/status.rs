@@ -266,10 +266,9 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
         _ => format!("through block {through}"),
     };
     Some(format!(
-        "its votes were lost or are ahead of its ledger, or it has started after the first block: it abstains {end}. If the other sealers \
-         do not form a quorum, bind this node's old volume again if it had one and has no external database \
-         (docs/guides/disaster-recovery.md) or recover the group (docs/guides/quorum-recovery.md; if all its ledgers were lost, \
-         docs/guides/disaster-recovery.md)"
+        "it has no usable record of its earlier votes, or has joined late, so it abstains {end}. If too few other sealers can vote, \
+         give this node its old disk back (unless it has an external database), or recover the group \
+         (docs/guides/disaster-recovery.md)"
     ))
 }
 

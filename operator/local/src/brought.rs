@@ -18,7 +18,7 @@ pub(super) fn take(layout: &Layout, all: &Manifests, manifests: &NamespaceManife
             continue;
         };
         let failed = |why: String| LocalError::Certificate {
-            what: format!("Secret {name} of namespace {namespace}"),
+            what: format!("Secret {name}"),
             why,
         };
         let Some(file) = secret.get("key.pem").or_else(|| secret.get("tls.key")) else {

@@ -42,7 +42,7 @@ pub enum LocalError {
     /// The state directory is a copy, and nobody has declared that its original is stopped.
     #[error(
         "{} is a copy of a state directory: {why}. Nothing starts or signs here, because two copies of a node can fork the ledger. \
-         If the original is stopped for good, run althing adopt --original-is-stopped; otherwise delete this copy",
+         If the original is stopped for good, run althing adopt --original-stopped; otherwise delete this copy",
         path.display()
     )]
     Copy {
@@ -56,6 +56,18 @@ pub enum LocalError {
         "the original still runs on this machine: {node} is process {pid}. Nothing was changed; stop it with althing down first"
     )]
     OriginalRuns { node: NodeName, pid: u32 },
+    /// A copy has ledgers, and nobody has declared that they are current.
+    #[error(
+        "this copy has the ledgers and vote records of its nodes. If the original ran after the copy was made, its sealers have cast \
+         votes that the copy does not know, and starting it can fork the ledger. Nothing was changed. If the original has not run \
+         since, add --keep-data. Otherwise move {}/nodes/*/data away, so that the nodes fetch their ledgers from their backups and \
+         peers (docs/guides/one-machine.md)",
+        folder.display()
+    )]
+    CopiedData { folder: PathBuf },
+    /// A restore has not written all of its files.
+    #[error("a restore of the keys was interrupted, so nothing is started; run althing machine restore again")]
+    RestoreInterrupted,
     /// Another supervisor runs on the state directory.
     #[error("{} already has a supervisor (process {holder}); stop its service first, or use it with althing up", path.display())]
     Supervised {
@@ -84,7 +96,7 @@ pub enum LocalError {
         accepted: u32,
     },
     /// A required private key is missing. It is never generated again (spec/safety.md 1).
-    #[error("the key of {identity} in {namespace} is missing at {}; restore it from a copy", path.display())]
+    #[error("the key of {identity} is missing at {}; restore it with althing machine restore", path.display())]
     KeyMissing {
         identity: Identity,
         namespace: Namespace,
@@ -127,7 +139,7 @@ pub enum LocalError {
     },
     /// No free set of ports is left for a new node.
     #[error(
-        "{namespace}/{node}: no ports are left: each node needs a port in each of the ranges that start at {first}; remove nodes or choose \
+        "{node}: no ports are left: each node needs a port in each of the ranges that start at {first}; remove nodes or choose \
          a lower --port-offset"
     )]
     NoPortsLeft {

@@ -16,6 +16,13 @@ pub(super) fn with_entropy<T>(what: &str, make: impl FnOnce(&mut dyn FnMut(&mut 
     })
 }
 
+/// Returns `BYTES` random bytes as hexadecimal digits.
+pub(super) fn random_hex<const BYTES: usize>() -> Result<String, LocalError> {
+    let mut bytes = Zeroizing::new([0; BYTES]);
+    with_entropy("generate a random value", |fill| fill(&mut *bytes))?;
+    Ok(alloy_primitives::hex::encode(*bytes))
+}
+
 /// Generates a private key and returns it in PEM. `what` describes the operation in an error.
 pub(super) fn make(what: &str, kind: KeyKind) -> Result<Zeroizing<String>, LocalError> {
     let key = with_entropy(what, |entropy| PrivateKey::generate(kind, entropy))?;

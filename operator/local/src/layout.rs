@@ -28,6 +28,10 @@
 //!     applied.json                their documents at that time, including Secrets (0600)
 //!     requests.json               the nodes that `althing stop` has stopped, and the pending restarts
 //!     statuses.json               the statuses written last
+//!     backup/                     for the Consortium's spec.backup: secret.json (0600, made once), record.json,
+//!                                 upload.age, supersedes, and the target's credentials
+//!     restore.json                the last restore, and the user's decisions about it
+//!     restoring                   an empty marker that exists while a restore is writing files
 //! ```
 //!
 //! Folders have mode 0700. All names are validated ([`althing_planner::name`]), so no path can escape its folder.
@@ -250,5 +254,40 @@ impl Layout {
     /// Returns the path of the file with the objects' most recent statuses.
     pub fn statuses(&self, namespace: &Namespace) -> PathBuf {
         self.namespace(namespace).join("statuses.json")
+    }
+
+    /// Returns the folder with the state of the key backups.
+    pub fn backup(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("backup")
+    }
+
+    /// Returns the path of the file with the key of the ledger backups, and the secret from which the origin follows.
+    pub fn backup_secret(&self, namespace: &Namespace) -> PathBuf {
+        self.backup(namespace).join("secret.json")
+    }
+
+    /// Returns the path of the file that records what the key backups contain.
+    pub fn backup_record(&self, namespace: &Namespace) -> PathBuf {
+        self.backup(namespace).join("record.json")
+    }
+
+    /// Returns the path of the key backup that was encrypted last.
+    pub fn backup_upload(&self, namespace: &Namespace) -> PathBuf {
+        self.backup(namespace).join("upload.age")
+    }
+
+    /// Returns the path of the file with the name of the key backup that a user has given up.
+    pub fn superseded_backup(&self, namespace: &Namespace) -> PathBuf {
+        self.backup(namespace).join("supersedes")
+    }
+
+    /// Returns the path of the file that records the last restore.
+    pub fn restore(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("restore.json")
+    }
+
+    /// Returns the path of the marker file that exists while a restore is writing files.
+    pub fn restoring(&self, namespace: &Namespace) -> PathBuf {
+        self.namespace(namespace).join("restoring")
     }
 }

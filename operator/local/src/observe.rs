@@ -158,7 +158,7 @@ fn nodes(layout: &Layout, namespace: &Namespace) -> Result<Vec<NodeName>, LocalE
         .collect())
 }
 
-fn data(layout: &Layout, namespace: &Namespace) -> Result<BTreeSet<NodeName>, LocalError> {
+pub(super) fn data(layout: &Layout, namespace: &Namespace) -> Result<BTreeSet<NodeName>, LocalError> {
     let has_data = |node: &NodeName| layout.data(namespace, node).is_dir();
     Ok(nodes(layout, namespace)?.into_iter().filter(has_data).collect())
 }

@@ -20,6 +20,9 @@ pub const CONTAINER_VARIABLE: &str = "ALTHING_CONTAINER";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Origin {
+    /// A random value that is made anew whenever a directory becomes an original.
+    #[serde(default)]
+    id: String,
     /// The content of `/etc/machine-id`. It is `None` in a container, where it would change with the image.
     machine: Option<String>,
     /// The creation time of the file `format`, if the file system has such times.
@@ -34,6 +37,7 @@ impl Origin {
         let machine = fs::read_to_string("/etc/machine-id").unwrap_or_default();
         let is_known = !machine.trim().is_empty() && std::env::var_os(CONTAINER_VARIABLE).is_none();
         Ok(Self {
+            id: String::new(),
             machine: is_known.then(|| machine.trim().to_owned()),
             created: file.created().ok(),
             inode: file.ino(),
@@ -75,7 +79,17 @@ pub(super) fn require_original(layout: &Layout) -> Result<(), LocalError> {
 
 /// Records the state directory as the original.
 pub(super) fn record(layout: &Layout) -> Result<(), LocalError> {
-    durable::write_json(&layout.origin(), &Origin::present(layout)?, Mode::Private)
+    let origin = Origin {
+        id: super::keys::random_hex::<16>()?,
+        ..Origin::present(layout)?
+    };
+    durable::write_json(&layout.origin(), &origin, Mode::Private)
+}
+
+/// Returns the random id of the state directory, or an empty text if it has none yet.
+pub(super) fn id(layout: &Layout) -> Result<String, LocalError> {
+    let recorded: Option<Origin> = durable::read_json(&layout.origin())?;
+    Ok(recorded.map(|it| it.id).unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -85,6 +99,7 @@ mod tests {
     #[test]
     fn other_machine_or_other_file_is_a_copy() {
         let original = Origin {
+            id: String::new(),
             machine: Some("a".to_owned()),
             created: Some(SystemTime::UNIX_EPOCH),
             inode: 1,

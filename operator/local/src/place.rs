@@ -1,9 +1,9 @@
 //! Assigns listen addresses and ports to the nodes on this machine. Nodes listen on loopback unless `spec.p2p.listen`
-//! is set, and each gets the base ports plus its own offset.
+//! or `spec.rpc.listen` is set, and each gets the base ports plus its own offset.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use althing_crds::v1alpha1::Node;
+use althing_crds::v1alpha1::{Node, NodeSpec};
 
 use super::layout::Layout;
 use super::ports::{PortAllocation, PortRequest, PortRequests};
@@ -35,27 +35,28 @@ pub(super) fn place(
         durable::write_json(&path, &allocation, Mode::Public)?;
     }
     let own = ports.into_iter().filter(|((of, _), _)| of == namespace);
-    let listen = |node: &NodeName| {
-        let p2p = all.namespaces.get(namespace)?.nodes.get(node)?.spec.p2p.as_ref()?;
-        // An invalid address is ignored here, because planning reports it.
-        p2p.listen.as_ref()?.parse().ok()
-    };
+    let spec = |node: &NodeName| Some(&all.namespaces.get(namespace)?.nodes.get(node)?.spec);
     Ok(own
-        .map(|((_, node), ports)| (node.clone(), endpoint(listen(&node).unwrap_or(LOOPBACK), ports)))
+        .filter_map(|((_, node), ports)| Some((node.clone(), endpoint(spec(&node)?, ports))))
         .collect())
 }
 
-/// Builds the endpoint of a node whose peer port listens on `listen`. The other ports stay on loopback, because RPC and
-/// metrics require no certificate.
-fn endpoint(listen: IpAddr, ports: Ports) -> Endpoint {
+/// Builds the endpoint of a node. The ports without TLS always stay on loopback. An invalid address is ignored here, because
+/// planning reports it.
+fn endpoint(spec: &NodeSpec, ports: Ports) -> Endpoint {
+    let listen = spec.p2p.as_ref().and_then(|it| it.listen.as_ref()?.parse().ok());
+    let listen = listen.unwrap_or(LOOPBACK);
     let dialled = match listen {
         IpAddr::V4(address) if address.is_unspecified() => LOOPBACK,
         IpAddr::V6(address) if address.is_unspecified() => Ipv6Addr::LOCALHOST.into(),
         address => address,
     };
+    let rpc = spec.rpc.clone().unwrap_or_default();
     Endpoint {
         p2p_listen: listen.to_string(),
         advertise: dialled.to_string(),
+        remote_rpc: rpc.listen.and_then(|it| it.parse().ok()),
+        dns_names: rpc.dns_names,
         ..Endpoint::on_machine(LOOPBACK.to_string(), ports)
     }
 }

@@ -9,6 +9,10 @@ use std::time::{Duration, Instant};
 use althing_types::{B256, NodeId};
 use jiff::Timestamp;
 
+use althing_planner::edge::{Apply, Observe, WriteStatus};
+use althing_planner::name::{Namespace, NodeName};
+use althing_planner::plan::{Ports, Step};
+
 use super::*;
 use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::plan::{

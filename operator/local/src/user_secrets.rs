@@ -1,16 +1,38 @@
 //! Checks the Secrets that manifests name, and writes their keys as private files. The Secrets must be among the manifests.
 
+use std::borrow::Cow;
 use std::path::Path;
 
-use althing_planner::backup::target::node_secrets;
+use althing_planner::backup::access::BACKUP_SECRET;
+use althing_planner::backup::target::{declared, node_secrets, of_keys};
 use althing_planner::health::status::ObjectRef;
-use althing_planner::manifest::Manifests;
+use althing_planner::manifest::{Manifests, Secret};
 use althing_planner::name::Namespace;
 use althing_planner::plan::{NamespacePlan, SecretFaults, UserSecret};
 use zeroize::Zeroizing;
 
 use super::durable::{self, Mode};
+use super::key_backup::stored::BackupSecret;
 use super::{Layout, LocalError};
+
+/// Adds the Secret with the generated key of the ledger backups to `all`, if that key exists.
+pub(super) fn with_generated<'a>(
+    layout: &Layout,
+    all: &'a Manifests,
+    namespace: &Namespace,
+) -> Result<Cow<'a, Manifests>, LocalError> {
+    let mut all = Cow::Borrowed(all);
+    let name = (namespace.clone(), BACKUP_SECRET.to_owned());
+    // No backup would have a key that the manifests supply under this name.
+    if all.secrets.contains_key(&name) {
+        all.to_mut().secrets.remove(&name);
+    }
+    if let Some(secret) = BackupSecret::read(layout, namespace)? {
+        let secret = Secret::with_entry(althing_types::backup::KEY_FILE, secret.encryption_key.as_bytes());
+        all.to_mut().secrets.insert(name, secret);
+    }
+    Ok(all)
+}
 
 /// Finds the named Secrets that are missing from the manifests or lack a necessary key.
 pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
@@ -28,7 +50,12 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
     });
     let of_signers = manifests.signers();
     let of_signers = of_signers.map(|(name, hsm)| (ObjectRef::from(&name), UserSecret::hsm(&hsm.secret_name)));
+    let of_consortium = declared(manifests).into_iter().flat_map(|(name, backup)| {
+        let secrets = of_keys(backup).into_iter().flat_map(|it| it.secrets);
+        secrets.map(|secret| (ObjectRef::Consortium(name.clone()), secret))
+    });
     of_nodes
+        .chain(of_consortium)
         .chain(of_bridges)
         .chain(of_signers)
         .filter_map(|(user, secret)| fault(all, namespace, &secret).map(|fault| ((user, secret), fault)))
@@ -36,12 +63,17 @@ pub(super) fn faults(all: &Manifests, namespace: &Namespace) -> SecretFaults {
 }
 
 /// Explains why a Secret cannot be used, or returns `None` if it can.
-fn fault(all: &Manifests, namespace: &Namespace, secret: &UserSecret) -> Option<String> {
+pub(super) fn fault(all: &Manifests, namespace: &Namespace, secret: &UserSecret) -> Option<String> {
     let name = &secret.name;
     let Some(found) = all.secrets.get(&(namespace.clone(), name.clone())) else {
+        if name == BACKUP_SECRET {
+            return Some(
+                "the key of the ledger backups is not generated until the backup target has been checked".to_owned(),
+            );
+        }
         let hint = secret.required_key.map(|key| format!(", with {key} in its stringData"));
         return Some(format!(
-            "Secret {name} of namespace {namespace} is not among the manifests; add it{}",
+            "Secret {name} is not among the manifests; add it{}",
             hint.unwrap_or_default()
         ));
     };
@@ -62,19 +94,31 @@ fn fault(all: &Manifests, namespace: &Namespace, secret: &UserSecret) -> Option<
 pub(super) fn write(layout: &Layout, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
     for process in &plan.desired.processes {
         let home = layout.node(&plan.namespace, &process.node);
-        for (folder, files) in UserSecret::NODE_FOLDERS {
+        for (folder, _) in UserSecret::NODE_FOLDERS {
             let secrets = plan.desired.secrets.get(&process.node).into_iter().flatten();
             let secrets: Vec<_> = secrets.filter(|it| it.folder == folder).cloned().collect();
-            write_files(&home, all, &plan.namespace, &secrets)?;
-            files
-                .iter()
-                .filter(|file| !secrets.iter().any(|it| it.files.contains(*file)))
-                .map(|file| home.join(folder).join(file))
-                .filter(|it| it.is_file())
-                .try_for_each(|it| durable::remove(&it))?;
+            write_folder(&home, all, &plan.namespace, folder, &secrets)?;
         }
     }
     Ok(())
+}
+
+/// Makes one of [`UserSecret::NODE_FOLDERS`] below `home` hold exactly the files of `secrets`.
+pub(super) fn write_folder(
+    home: &Path,
+    all: &Manifests,
+    namespace: &Namespace,
+    folder: &str,
+    secrets: &[UserSecret],
+) -> Result<(), LocalError> {
+    write_files(home, all, namespace, secrets)?;
+    let folders = UserSecret::NODE_FOLDERS.into_iter();
+    let files = folders.filter(|(name, _)| *name == folder).flat_map(|(_, files)| files);
+    files
+        .filter(|file| !secrets.iter().any(|it| it.files.contains(*file)))
+        .map(|file| home.join(folder).join(file))
+        .filter(|it| it.is_file())
+        .try_for_each(|it| durable::remove(&it))
 }
 
 /// Updates the files of Secrets that share one folder below `home`, and returns whether any file has changed.

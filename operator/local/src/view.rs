@@ -83,13 +83,24 @@ impl LocalView {
         NodeRequests::read(self.layout(), namespace)
     }
 
+    /// Returns the last restore of the keys, or `None` if there was none.
+    pub fn restore(&self, namespace: &Namespace) -> Result<Option<althing_planner::plan::Restore>, LocalError> {
+        super::key_backup::stored::restore(self.layout(), namespace)
+    }
+
+    /// Returns the path of the node's executable that the last `althing up` has used.
+    pub fn node_binary(&self) -> Option<PathBuf> {
+        let recorded = durable::read_json::<super::requests::RecordedSettings>(&self.layout().settings());
+        Some(recorded.ok()??.node_binary)
+    }
+
     /// Returns the modification times of the files through which commands direct the supervisor.
     pub fn request_times(&self) -> Vec<Option<SystemTime>> {
         let layout = self.layout();
         let namespaces = self.namespaces().unwrap_or_default();
         let of_namespaces = namespaces
             .iter()
-            .flat_map(|it| [layout.applied(it), layout.requests(it)]);
+            .flat_map(|it| [layout.applied(it), layout.requests(it), layout.restore(it)]);
         let files = [layout.settings(), layout.down(), layout.origin()]
             .into_iter()
             .chain(of_namespaces);

@@ -219,6 +219,12 @@ fn complete_config(own: &OwnNode, chain: &PlannedConsortium, enforced: &Blacklis
     config.rpc.listen_port = ports.rpc;
     config.rpc.channel_listen_ip = client;
     config.rpc.channel_listen_port = ports.channel;
+    if let Some(remote) = own.endpoint.remote_rpc {
+        config.rpc.local_listen_port = Some(ports.rpc);
+        config.rpc.listen_ip = remote.ip();
+        config.rpc.listen_port = remote.port();
+        config.rpc.channel_listen_ip = remote.ip();
+    }
     config.rpc.tls = rpc_tls(&own.endpoint);
     config.rpc.channel_tls = channel_tls(&own.endpoint);
     config.p2p.listen_ip = address("the p2p address", &own.endpoint.p2p_listen)?;
@@ -246,8 +252,8 @@ fn complete_config(own: &OwnNode, chain: &PlannedConsortium, enforced: &Blacklis
 fn rpc_tls(endpoint: &Endpoint) -> Option<RpcTls> {
     let file = |name| endpoint.folders.configured(name);
     match endpoint.rpc_security {
-        RpcSecurity::Plain => None,
-        RpcSecurity::Tls => Some(RpcTls {
+        RpcSecurity::Plain if endpoint.remote_rpc.is_none() => None,
+        RpcSecurity::Plain | RpcSecurity::Tls => Some(RpcTls {
             certificate: file(client_file::CERTIFICATE),
             key: file(client_file::KEY),
             client_ca: Some(file(client_file::AUTHORITY)),

@@ -1,35 +1,30 @@
 //! Decides which Secrets and ConfigMaps go into a backup of a namespace's keys, and in which order they are restored.
 //! This module performs no I/O.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use alloy_primitives::{hex, keccak256};
+use althing_key_backup::contents::{
+    USER_KEY_FILES, add_missing_checkpoints, fingerprint, latest_recovery, origin_of, user_key_secrets,
+};
 use althing_planner::backup::access::BACKUP_SECRET;
-use althing_planner::backup::restore::presumed_checkpoint;
-use althing_planner::backup::target::node_secrets;
-use althing_planner::genesis::GenesisDocument;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{Namespace, NodeName};
 use althing_planner::pki::PrivateKey;
 use althing_planner::plan::Identity;
 use althing_planner::plan::file::is_checkpoint_record;
-use althing_types::genesis::parse_genesis;
+use althing_types::backup;
 use althing_types::key_backup::KeyBackupId;
-use althing_types::{CheckpointFile, backup, encryption};
 use anyhow::{anyhow, ensure};
 use k8s_openapi::api::core::v1::Secret;
 use serde::{Deserialize, Serialize};
 
-use super::record::Record;
 use crate::names::{self, annotation, label};
 use crate::secrets::{SecretKeyError, key_locations, private_key};
+use althing_key_backup::record::Record;
 
 /// The version of the format of a backup's content. Every release must read all earlier versions.
 const FORMAT: u32 = 1;
-
-/// The entries of a user's Secret that hold the key of a node's disk or of its ledger backups.
-const USER_KEY_FILES: [&str; 3] = [backup::KEY_FILE, encryption::KEY_FILE, encryption::PREVIOUS_FILE];
 
 /// The annotation by which cert-manager names the Certificate that a Secret or a CertificateRequest belongs to.
 pub const CERTIFICATE_NAME: &str = "cert-manager.io/certificate-name";
@@ -87,19 +82,6 @@ pub struct Metadata {
     labels: BTreeMap<String, String>,
     #[serde(default)]
     annotations: BTreeMap<String, String>,
-}
-
-/// Returns the names of the users' Secrets with keys for the disks or ledger backups of nodes.
-pub(crate) fn user_key_secrets(manifests: &NamespaceManifests) -> BTreeSet<String> {
-    let secrets = manifests
-        .nodes
-        .keys()
-        .flat_map(|node| node_secrets(manifests, node, true));
-    let with_keys = secrets.filter(|it| it.files.iter().any(|file| USER_KEY_FILES.contains(file)));
-    with_keys
-        .map(|it| it.name)
-        .filter(|name| name != BACKUP_SECRET)
-        .collect()
 }
 
 /// Returns whether creating the `missing` objects rebuilds a lost namespace, node or group, and does not merely repair a
@@ -195,8 +177,7 @@ impl Item {
 
     /// Returns the [`KeyBackupId::origin`] that follows from the backup Secret.
     pub fn origin(&self) -> Option<String> {
-        let hash = hex::encode(keccak256(self.data.get(names::ORIGIN_FILE)?));
-        Some(format!("{hash:.32}"))
+        self.data.get(names::ORIGIN_FILE).map(|it| origin_of(it))
     }
 
     /// Returns a short hash of the key for ledger backups, if this is a user's Secret that has one.
@@ -204,8 +185,7 @@ impl Item {
         if !self.is_user_secret() {
             return None;
         }
-        let key = self.data.get(backup::KEY_FILE)?;
-        Some(format!("{:.16}", hex::encode(keccak256(key))))
+        self.data.get(backup::KEY_FILE).map(fingerprint)
     }
 
     /// Returns whether the object holds signed public data, which agencies exchange through their nodes.
@@ -223,9 +203,7 @@ impl Item {
         }
         item.data.retain(|file, text| {
             if file.ends_with(".checkpoint") {
-                let parsed: serde_json::Value = serde_json::from_str(text).unwrap_or_default();
-                let latest = parsed["checkpoint"]["recoveries"].as_array().and_then(|it| it.last());
-                *text = latest.map(ToString::to_string).unwrap_or_default();
+                *text = latest_recovery(text);
                 return true;
             }
             !is_checkpoint_record(file)
@@ -269,20 +247,10 @@ impl Item {
         }
     }
 
-    /// Adds a checkpoint file (the record of how far a chain has got) to a node's ConfigMap for each group that has
-    /// none. It claims only that height 1 was seen. Any group may have produced blocks since the backup was written,
-    /// and the file keeps its nodes from starting it at block 0 again, even if its Group is applied after the restore is
-    /// complete.
+    /// Adds the checkpoint files that a node's ConfigMap lacks ([`add_missing_checkpoints`]).
     pub fn add_missing_checkpoints(&mut self) {
-        if !self.is_node_config() {
-            return;
-        }
-        let files = self.data.iter().filter(|(file, _)| file.ends_with(".genesis"));
-        let documents = files.filter_map(|(file, text)| GenesisDocument::of(parse_genesis(file, text).ok()?).ok());
-        let documents: Vec<_> = documents.collect();
-        for document in documents {
-            let entry = self.data.entry(CheckpointFile::name(document.genesis.group_id));
-            entry.or_insert_with(|| presumed_checkpoint(document.hash).render());
+        if self.is_node_config() {
+            add_missing_checkpoints(&mut self.data);
         }
     }
 
@@ -402,7 +370,9 @@ impl Archive {
         let secret = self.items.iter().find(|it| it.is_backup_secret())?;
         Some(KeyBackupId {
             origin: secret.origin()?,
-            number: Record::read(&secret.metadata.annotations).last?.number,
+            number: Record::parse(secret.metadata.annotations.get(annotation::KEY_BACKUP))
+                .last?
+                .number,
         })
     }
 
@@ -538,6 +508,10 @@ fn is_unused(manifests: &NamespaceManifests, identity: &Identity) -> bool {
 mod tests {
     use althing_planner::name::{AgencyName, NodeName};
     use serde_json::json;
+
+    use althing_planner::genesis::GenesisDocument;
+    use althing_types::CheckpointFile;
+    use althing_types::genesis::parse_genesis;
 
     use super::*;
 
@@ -736,7 +710,7 @@ mod tests {
         ];
         let (mut archive, _) = Archive::of(&manifests, items).unwrap();
         assert_eq!(archive.id(), None);
-        archive.set_record(&Record::default().inside(&super::super::record::Backup {
+        archive.set_record(&Record::default().inside(&althing_key_backup::record::Backup {
             number: 7,
             time: jiff::Timestamp::UNIX_EPOCH,
             contents: Default::default(),

@@ -3,8 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use alloy_primitives::{Keccak256, keccak256};
+use alloy_primitives::Keccak256;
 use althing_crds::v1alpha1::ConsortiumBackup;
+use althing_key_backup::contents::fingerprint;
 use althing_planner::backup::access::BACKUP_SECRET;
 use althing_planner::backup::target::node_secrets;
 use althing_planner::manifest::NamespaceManifests;
@@ -14,10 +15,10 @@ use althing_types::backup::KEY_FILE;
 use serde_json::json;
 
 use super::archive::{Item, Kind};
-use super::record::{Contents, Record};
 use crate::cache::{self, NamespaceObjects};
 use crate::names;
 use crate::secrets::KeyLocation;
+use althing_key_backup::record::{Contents, Record};
 
 type Locations = BTreeMap<Identity, KeyLocation>;
 
@@ -25,7 +26,10 @@ type Locations = BTreeMap<Identity, KeyLocation>;
 pub(crate) fn stored(objects: &NamespaceObjects) -> Option<(&cache::Entry, Record)> {
     let entry = objects.get(&(cache::Kind::Secret, BACKUP_SECRET.to_owned()))?;
     match &entry.item {
-        cache::Item::Secret(secret_metadata) => Some((&**entry, Record::read(&secret_metadata.annotations))),
+        cache::Item::Secret(secret_metadata) => Some((
+            &**entry,
+            Record::parse(secret_metadata.annotations.get(names::annotation::KEY_BACKUP)),
+        )),
         _ => None,
     }
 }
@@ -62,7 +66,6 @@ pub(crate) fn genesis_title(group: &GroupName) -> String {
 /// Returns the fingerprints of the observed irreplaceable keys and genesis documents, by the `Kind/name` of their
 /// objects. A new key of any other kind is noticed by its certificate.
 pub(crate) fn fingerprints(locations: &Locations, observed: &Observed) -> BTreeMap<String, String> {
-    let fingerprint = |text: &str| format!("{:.16}", alloy_primitives::hex::encode(keccak256(text)));
     let irreplaceable = locations.iter().filter(|(it, _)| it.kind().needs_backup());
     let keys = irreplaceable.filter_map(|(identity, location)| {
         let found = observed.identities.get(identity)?;
@@ -130,9 +133,9 @@ mod tests {
 
     use super::*;
     use crate::child::ChildKind;
-    use crate::key_backup::decide::{Action, Situation, decide};
-    use crate::key_backup::record::Backup;
     use crate::testing::Fixture;
+    use althing_key_backup::decide::{Action, Situation, decide};
+    use althing_key_backup::record::Backup;
 
     #[test]
     fn overwritten_ledger_key_does_not_displace_the_saved_one() {

@@ -1,12 +1,8 @@
-//! Backs up the keys and records of a namespace (docs/guides/backup.md, ADR 0042).
+//! The format of a namespace's key backups on Kubernetes (docs/guides/backup.md, ADR 0042).
 //!
-//! `archive` selects the objects of a backup, and `recipients` encrypts them. `contents` summarises them, to notice changes.
-//! `record` is the durable state, from which `decide` derives the next action. None of these modules performs I/O; the
-//! driver's module `key_backups` does.
+//! `archive` selects the objects of a backup, and `contents` summarises them, to notice changes. The package
+//! `althing-key-backup` decides what to do, and the driver's module `key_backups` performs the I/O.
 
 pub mod archive;
 pub(crate) mod contents;
-pub(crate) mod decide;
-pub(crate) mod recipients;
-pub(crate) mod record;
 pub mod restore_record;

@@ -8,16 +8,17 @@ use althing_operator::key_backup::archive::Archive;
 use althing_planner::backup::target::{declared, of_keys};
 use althing_planner::health::status::ObjectRef;
 use althing_types::key_backup::{DownloadedKeyBackup, KeyBackupId};
-use anyhow::{Context, anyhow, ensure};
+use anyhow::{Context, anyhow};
 use base64::prelude::{BASE64_STANDARD, Engine};
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 use kube::Client;
 
-use super::{age, pod};
+use super::pod;
 use crate::snapshot;
 use crate::target::Scope;
-use crate::wait::Wait;
+use althing_cli::wait::Wait;
+use althing_key_backup::{encryption, provenance};
 
 /// How long GitOps may take to apply the Consortium, and the operator to write its status.
 const STATUS_TIMEOUT: Duration = Duration::from_mins(1);
@@ -34,14 +35,9 @@ pub(super) async fn fetch(
 ) -> anyhow::Result<(DownloadedKeyBackup, Archive)> {
     let (downloaded, log) = Box::pin(get(client, namespace, wanted)).await?;
     let name = downloaded.id.file_name();
-    let read = || Archive::parse(&age::decrypt(&decode(&log)?, identity)?);
+    let read = || Archive::parse(&encryption::decrypt(&decode(&log)?, identity)?);
     let archive = read().with_context(|| format!("read the key backup {name} (--backup NAME selects another)"))?;
-    // Anybody can encrypt to the recipients, and can copy an old backup to a higher number.
-    ensure!(
-        archive.id().as_ref() == Some(wanted.unwrap_or(&downloaded.id)),
-        "the key backup {name} was not written under that name, so it is renamed or forged. Find out who can write to the target, \
-         and select an earlier backup with --backup NAME"
-    );
+    provenance::check_name(wanted.unwrap_or(&downloaded.id), archive.id().as_ref())?;
     Ok((downloaded, archive))
 }
 
@@ -49,11 +45,7 @@ pub(super) async fn fetch(
 /// searched, which must not pass for silence.
 pub(super) async fn last_write(client: &Client, namespace: &str) -> anyhow::Result<Timestamp> {
     let (downloaded, _) = Box::pin(get(client, namespace, None)).await?;
-    let time = downloaded.last_write.and_then(|it| Timestamp::from_second(it).ok());
-    time.context(
-        "the backup target could not be searched for recent writes, which would show that the original still runs. Check that its \
-         credentials may list all objects, and repeat this command",
-    )
+    provenance::last_write(downloaded.last_write)
 }
 
 /// Runs the pod that downloads a backup, and returns its result and its log.

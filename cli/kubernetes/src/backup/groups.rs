@@ -1,188 +1,37 @@
-//! `restore --recover`: waits until the nodes have restored their ledgers, and restarts each group that was lost as a
-//! whole. [`althing_cli::resume`] decides which groups those are.
+//! Runs `restore --recover` on a cluster, where a recovery document is installed in the Group itself.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
 
-use althing_cli::backend::Backend;
-use althing_cli::describe_error;
-use althing_cli::recover::sign_restored;
-use althing_cli::resume::{Step, next_step};
+use althing_cli::restore_groups::{self, Outcome, RecoverArgs};
 use althing_cli::status::StatusClient;
 use althing_crds::v1alpha1::Group;
 use althing_planner::name::GroupName;
-use anyhow::{anyhow, ensure};
+use anyhow::anyhow;
 use kube::api::{Patch, PatchParams};
-use serde::Serialize;
 use serde_json::json;
 
 use crate::backend::{ClusterBackend, Purpose};
 use crate::snapshot::describe_api_error;
 use crate::target::Target;
-use crate::wait::Wait;
 
 /// The field manager of `spec.recovery`. Flux removes the fields of managers whose names begin with `kubectl`.
 const FIELD_MANAGER: &str = "althing-restore";
-/// How often the signing of a group's recovery is repeated. It queries the nodes again, and one that has just started may
-/// not answer, or not yet show in its metrics that it abstains.
-const SIGNING_RETRIES: u32 = 15;
-const MANUAL_RECOVERY: &str = "docs/guides/disaster-recovery.md#restore-a-whole-group";
 
-/// The state in which the command leaves a group.
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct Outcome {
-    /// Whether the group is known to stay stalled until the user acts.
-    pub is_stalled: bool,
-    /// The group's state, and what to do next.
-    pub message: String,
-}
-
-impl Outcome {
-    const fn stalled(message: String) -> Self {
-        Self {
-            is_stalled: true,
-            message,
-        }
-    }
-
-    const fn done(message: String) -> Self {
-        Self {
-            is_stalled: false,
-            message,
-        }
-    }
-}
-
-/// Recovers the groups that need it, and returns the outcome for each Group by name. The Groups in
-/// `start_empty` may start at block 0.
-pub(super) async fn recover(
-    target: &Target,
-    start_empty: &[String],
-    timeout: Duration,
-) -> anyhow::Result<BTreeMap<String, Outcome>> {
+/// Recovers the groups that need it, and returns the outcome for each Group by name.
+pub(super) async fn recover(target: &Target, options: &RecoverArgs) -> anyhow::Result<BTreeMap<String, Outcome>> {
     let backend = Arc::new(ClusterBackend::connect(target, Purpose::Command).await?);
     let client = StatusClient::new(Arc::<ClusterBackend>::clone(&backend));
-    let mut wait = Wait::new(timeout);
-    let mut outcomes = BTreeMap::new();
-    let mut retries = BTreeMap::<GroupName, u32>::new();
-    loop {
-        let manifests = backend.applied().await?;
-        ensure!(
-            !manifests.groups.is_empty(),
-            "the namespace has no Group; apply your manifests"
-        );
-        if let Some((name, _)) = manifests.consortiums.iter().find(|(_, it)| it.spec.suspend) {
-            anyhow::bail!("Consortium {name} has spec.suspend, so its nodes do not start");
-        }
-        for wanted in start_empty {
-            althing_cli::group_arg::in_manifests(wanted, &manifests)?;
-        }
-        let status = client.fetch().await?;
-        let mut waiting = vec![];
-        for (name, manifest) in &manifests.groups {
-            if outcomes.contains_key(name.as_str()) {
-                continue;
-            }
-            let installed = manifest.spec.recovery.as_deref();
-            let group = status.groups.iter().find(|it| it.name.as_ref() == Some(name));
-            let may_be_empty = group.is_some_and(|group| {
-                start_empty
-                    .iter()
-                    .any(|it| althing_cli::group_arg::matches(it, name, group.id))
-            });
-            let step = match group {
-                Some(group) => next_step(&status, group, installed, may_be_empty),
-                None => Step::Wait("it has no status".to_owned()),
-            };
-            let outcome = match step {
-                Step::Wait(reason) => {
-                    waiting.push((name, reason));
-                    continue;
-                }
-                Step::Recover { sealers, agencies } => {
-                    let command = format!(
-                        "kubectl althing recover -n {} {name} --restored --sealers {} --as {}",
-                        backend.namespace(),
-                        sealers.join(","),
-                        agencies.join(" --as ")
-                    );
-                    let retried = retries.entry(name.clone()).or_default();
-                    match Box::pin(sign_restored(&*backend, name, sealers, agencies, may_be_empty)).await {
-                        // GitOps would put the earlier document back.
-                        Ok(document) if installed.is_some() => Outcome::stalled(format!(
-                            "needs a new recovery. Replace its spec.recovery in Git with:\n{}",
-                            as_field(&document)
-                        )),
-                        Ok(document) => {
-                            Box::pin(install(&backend, name, &document)).await?;
-                            waiting.push((name, "its nodes have yet to read spec.recovery".to_owned()));
-                            continue;
-                        }
-                        Err(error) if *retried < SIGNING_RETRIES => {
-                            *retried += 1;
-                            waiting.push((name, describe_error(&error)));
-                            continue;
-                        }
-                        Err(error) => Outcome::stalled(format!(
-                            "was not recovered: {}\nContinue with {command} ({MANUAL_RECOVERY})",
-                            describe_error(&error)
-                        )),
-                    }
-                }
-                Step::Running => Outcome::done(match installed {
-                    Some(document) => format!(
-                        "is running. Its spec in Git must have this field, which new nodes and the next restore need:\n{}",
-                        as_field(document)
-                    ),
-                    None => "is running".to_owned(),
-                }),
-                Step::Shared => Outcome::done(format!(
-                    "has members elsewhere, from which your nodes catch up. If those members lack a quorum, recover the group together \
-                     with their agencies ({MANUAL_RECOVERY})"
-                )),
-                Step::Empty => Outcome::stalled(format!(
-                    "has no block in the backups. If no other member has its blocks either, you can start it empty at block 0: run this command again with --start-empty {name} \
-                     (docs/guides/disaster-recovery.md#start-a-new-group-after-a-restore)"
-                )),
-                Step::Refuse(reason) => Outcome::stalled(format!("was not recovered: {reason} ({MANUAL_RECOVERY})")),
-            };
-            outcomes.insert(name.to_string(), outcome);
-        }
-        let reasons: Vec<_> = waiting
-            .iter()
-            .map(|(name, reason)| format!("{name}: {reason}"))
-            .collect();
-        // After a timeout, the user still needs the documents of the other groups.
-        if waiting.is_empty() || wait.pause(reasons.join("; ")).await.is_err() {
-            for (name, reason) in waiting {
-                let message = format!(
-                    "is not ready after {timeout:?}: {reason}. See kubectl althing doctor, then run this command again"
-                );
-                outcomes.insert(name.to_string(), Outcome::stalled(message));
-            }
-            return Ok(outcomes);
-        }
-    }
-}
-
-async fn install(backend: &ClusterBackend, group: &GroupName, document: &str) -> anyhow::Result<()> {
-    let params = PatchParams {
-        field_manager: Some(FIELD_MANAGER.to_owned()),
-        ..PatchParams::default()
+    let install = async |group: &GroupName, document: &str| {
+        let params = PatchParams {
+            field_manager: Some(FIELD_MANAGER.to_owned()),
+            ..PatchParams::default()
+        };
+        let patch = Patch::Merge(json!({"spec": {"recovery": document}}));
+        let patched = backend.api::<Group>().patch(group.as_str(), &params, &patch).await;
+        patched
+            .map(drop)
+            .map_err(|error| anyhow!("set spec.recovery of Group {group}: {}", describe_api_error(&error)))
     };
-    let patch = Patch::Merge(json!({"spec": {"recovery": document}}));
-    let patched = backend
-        .api::<Group>()
-        .patch(group.as_str(), &params, &patch)
-        .await
-        .map(drop);
-    patched.map_err(|error| anyhow!("set spec.recovery of Group {group}: {}", describe_api_error(&error)))
-}
-
-/// Formats a recovery document as the YAML of a field in a Group's `spec`.
-fn as_field(document: &str) -> String {
-    let lines: Vec<_> = document.lines().collect();
-    format!("  recovery: |\n    {}", lines.join("\n    "))
+    Box::pin(restore_groups::recover(&client, options, install)).await
 }

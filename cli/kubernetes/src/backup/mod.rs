@@ -1,19 +1,17 @@
 //! `kubectl althing namespace backup FILE` and `restore`, which save and restore the state that is neither in Git nor on a
 //! volume: keys, certificates and the operator's records (docs/guides/backup.md).
 //!
-//! A restore reads a file, or has `download` fetch the operator's backup through a `pod`. `age` decrypts it, and
-//! `provenance` decides whether it belongs in the namespace, with the signs that `original` finds. `decisions` records that.
+//! A restore reads a file, or has `download` fetch the operator's backup through a `pod`. The package
+//! `althing-key-backup` decrypts it, and decides whether it belongs in the namespace, with the signs that `original` finds. `decisions` records that.
 //! The restore then creates the missing objects, and `groups` recovers
 //! the ledgers. The only key that it overwrites is one that cert-manager has just issued, and that was never used.
 
-mod age;
 pub(crate) mod decisions;
 mod download;
 mod groups;
 pub(crate) mod ledger_pods;
 mod original;
 mod pod;
-mod provenance;
 mod rehearse;
 
 use std::collections::BTreeMap;
@@ -27,10 +25,11 @@ use althing_cli::terminal::output::{self, Format};
 use althing_operator::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, has_genesis, is_rebuilding};
 use althing_operator::names::{MANAGER, label};
 use althing_planner::backup::access::BACKUP_SECRET;
-use althing_planner::backup::restore::HOW_TO_COMPLETE;
+use althing_planner::backup::restore::how_to_complete;
 use althing_planner::backup::target::declared;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::Namespace;
+use althing_planner::plan::Platform;
 use althing_types::key_backup::KeyBackupId;
 use anyhow::{Context, anyhow, bail, ensure};
 use clap::Args;
@@ -42,10 +41,12 @@ use serde::Serialize;
 use serde_json::json;
 
 use self::decisions::Record;
-use self::provenance::Provenance;
 use crate::snapshot::{self, describe_api_error};
 use crate::target::{Scope, Target};
-use crate::wait::Wait;
+use althing_cli::restore_groups::{Outcome, RecoverArgs};
+use althing_cli::wait::Wait;
+use althing_key_backup::encryption;
+use althing_key_backup::provenance::{OLD_NODES_MUST_BE_OFF, Provenance, parse_backup_name, stale_revocations};
 
 /// How long a restore waits for cert-manager to issue a pair.
 const ISSUER_TIMEOUT: Duration = Duration::from_mins(1);
@@ -132,20 +133,8 @@ pub(crate) struct RestoreArgs {
     /// Only decrypt the backup and compare it with the namespace
     #[arg(long)]
     dry_run: bool,
-    /// Also wait for the ledgers, and restart each group that has all its members in this namespace. This gives up the
-    /// blocks after the last backup, so the old nodes must never run again
-    #[arg(long, conflicts_with = "dry_run")]
-    recover: bool,
-    /// Let --recover start this group, by name or number, at block 0 if the backups have none of its blocks and no checkpoint names one; may be given several times
-    #[arg(long, value_name = "GROUP", requires = "recover")]
-    start_empty: Vec<String>,
-    /// How long --recover waits for the groups
-    #[arg(long, value_name = "SECONDS", default_value_t = 3600)]
-    timeout: u64,
-}
-
-fn parse_backup_name(name: &str) -> Result<KeyBackupId, &'static str> {
-    KeyBackupId::parse(name).ok_or("expected ORIGIN-NUMBER.age, the name of an object in the target's folder keys/")
+    #[command(flatten)]
+    groups: RecoverArgs,
 }
 
 /// The result of `restore`. The lists name objects as `Kind/name`.
@@ -161,7 +150,7 @@ struct RestoreReport {
     is_open: bool,
     dry_run: bool,
     /// The outcome of `--recover` for each Group.
-    groups: BTreeMap<String, groups::Outcome>,
+    groups: BTreeMap<String, Outcome>,
 }
 
 impl RestoreReport {
@@ -184,7 +173,7 @@ impl RestoreReport {
                 self.updated.len()
             ));
         }
-        lines.extend(self.is_open.then(|| HOW_TO_COMPLETE.to_owned()));
+        lines.extend(self.is_open.then(|| how_to_complete(Platform::Cluster)));
         lines.join("\n")
     }
 }
@@ -203,7 +192,7 @@ async fn backup(target: &Target, options: &BackupArgs, format: Format) -> anyhow
     for warning in warnings {
         output::warning(warning);
     }
-    let encrypted = age::encrypt(&serde_json::to_vec(&archive)?, &options.recipients)?;
+    let encrypted = encryption::encrypt_file(&options.recipients, &serde_json::to_vec(&archive)?)?;
     let name = file.display();
     let written = File::create_new(file).and_then(|mut file| file.write_all(&encrypted).and_then(|()| file.sync_all()));
     written.with_context(|| format!("write the new file {name}"))?;
@@ -272,13 +261,8 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
             newer.join(", ")
         ));
     }
-    if options.recover {
-        let recovered = Box::pin(groups::recover(
-            target,
-            &options.start_empty,
-            Duration::from_secs(options.timeout),
-        ))
-        .await;
+    if options.groups.recover {
+        let recovered = Box::pin(groups::recover(target, &options.groups)).await;
         report.groups = recovered
             .context("the keys are restored, but not all groups; remove the cause and run this command again")?;
         for (name, outcome) in &report.groups {
@@ -316,7 +300,7 @@ async fn read_archive(
         return Ok((archive, None));
     };
     if let Some(file) = &options.file {
-        let read = || Archive::parse(&age::decrypt(&fs::read(file)?, identity)?);
+        let read = || Archive::parse(&encryption::decrypt(&fs::read(file)?, identity)?);
         return Ok((read().with_context(|| format!("read {}", file.display()))?, None));
     }
     let (downloaded, archive) =
@@ -353,6 +337,7 @@ async fn check_provenance(
     let is_idle = record.is_copy() || (record.restore().is_none() && !has_genesis(&live));
     let foreign = |write: Option<Timestamp>| write.filter(|time| is_idle && Some(*time) > applied_at);
     let provenance = Provenance {
+        platform: Platform::Cluster,
         is_file: options.file.is_some() || options.identity.is_none(),
         origin: origin.as_deref(),
         accounts: &accounts,
@@ -451,15 +436,10 @@ async fn restore_objects(
     // An interrupted restore may have been of another backup, so its record is replaced.
     let is_interrupted = is_awaited && record.restore().is_some();
     if (record.is_copy() || is_interrupted || is_rebuilding(&missing, &existing)) && !options.dry_run {
-        output::warning(
-            "the old nodes must be off, in every cluster, and their disks must never start again. Two copies of a sealer can fork the ledger",
-        );
+        output::warning(OLD_NODES_MUST_BE_OFF);
         let is_newest = options.identity.is_some() && options.file.is_none() && options.backup.is_none();
         if !is_newest {
-            output::warning(
-                "your nodes will accept the client keys and tokens that were valid at the time of this backup, unless the manifests revoke \
-                 them. If a key has been replaced or stolen since, run `kubectl althing lock-out AGENCY` after the restore",
-            );
+            output::warning(stale_revocations(Platform::Cluster));
         }
         let lacks_no_key = is_awaited || (record.is_copy() && missing.is_empty());
         record.begin(is_newest && lacks_no_key).await?;

@@ -1,25 +1,20 @@
 //! Looks for signs that the namespace from which keys were taken still runs: in this cluster, in the backup target, and at the
 //! nodes' public addresses. `provenance` judges them.
 
-use althing_cli::peer_probe::presented_node_id;
+use althing_cli::peer_probe::answering_nodes;
 use althing_cli::terminal::output;
+use althing_key_backup::provenance::time_to_watch;
 use althing_operator::key_backup::archive::Archive;
 use althing_operator::names;
-use althing_planner::backup::target::of_node;
 use althing_planner::manifest::NamespaceManifests;
 use anyhow::{anyhow, bail};
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
 use k8s_openapi::api::core::v1::{Pod, Secret};
 use kube::api::ListParams;
 use kube::{Api, ResourceExt};
 
 use super::{Store, download};
 use crate::snapshot::describe_api_error;
-
-/// The time that a node may need to upload a backup.
-const UPLOAD_TIME: SignedDuration = SignedDuration::from_secs(15);
-/// The longest interval between backups for which the target is watched.
-const WATCHED_INTERVAL_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// Describes the nodes that have a pod and a key of `archive` in another namespace of this cluster. Namespaces whose Secrets the
 /// user may not read are left out.
@@ -56,13 +51,11 @@ pub(super) async fn nodes_in_cluster(store: &Store, archive: &Archive) -> anyhow
 
 /// Describes the nodes that answer with a key of `archive` at the address that `manifests` advertise for them.
 pub(super) async fn nodes_at_their_addresses(archive: &Archive, manifests: &NamespaceManifests) -> Vec<String> {
-    let probes = archive.public_node_keys().into_iter().map(async |(name, key)| {
-        let node = manifests.nodes.get(&name)?;
-        let address = node.spec.p2p.as_ref()?.advertise.as_ref()?;
-        let presented = presented_node_id(address, key.kind().cryptography()).await;
-        (presented == Some(key.node_id()?)).then(|| format!("{name} at {address}"))
+    let addresses = archive.public_node_keys().into_iter().filter_map(|(name, key)| {
+        let address = manifests.nodes.get(&name)?.spec.p2p.as_ref()?.advertise.clone()?;
+        Some((name, key, address))
     });
-    futures::future::join_all(probes).await.into_iter().flatten().collect()
+    answering_nodes(addresses).await
 }
 
 /// Returns when the target was last written to. If `last_write` is so recent that a running node would not have written again
@@ -72,20 +65,13 @@ pub(super) async fn watch_target(
     manifests: &NamespaceManifests,
     last_write: Timestamp,
 ) -> anyhow::Result<Timestamp> {
-    let accesses = manifests.nodes.keys().filter_map(|node| of_node(manifests, node).ok()?);
-    let shortest = accesses.map(|it| it.config.interval_seconds).min();
-    let interval = shortest
-        .and_then(|it| i64::try_from(it).ok())
-        .map_or(WATCHED_INTERVAL_MAX, SignedDuration::from_secs);
-    let window = interval.min(WATCHED_INTERVAL_MAX) + UPLOAD_TIME;
-    let remaining = (window - Timestamp::now().duration_since(last_write)).min(window);
-    if !remaining.is_positive() {
+    let Some(remaining) = time_to_watch(manifests, last_write, Timestamp::now()) else {
         return Ok(last_write);
-    }
+    };
     output::line_to_stderr(&format!(
         "waiting {} s to see whether the original still writes backups",
         remaining.as_secs() + 1
     ));
-    tokio::time::sleep(remaining.unsigned_abs()).await;
+    tokio::time::sleep(remaining).await;
     Box::pin(download::last_write(&store.client, &store.namespace)).await
 }

@@ -13,7 +13,7 @@ use kube::api::{DeleteParams, ListParams, LogParams, PostParams};
 use kube::{Api, Client, ResourceExt};
 
 use crate::snapshot::describe_api_error;
-use crate::wait::Wait;
+use althing_cli::wait::Wait;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long the operator may take to create the pod's ServiceAccount in a new namespace.

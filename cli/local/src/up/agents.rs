@@ -39,7 +39,7 @@ pub(super) fn undeclared(view: &LocalView, manifests: &Manifests) -> BTreeSet<St
         for agent in view.agents(&namespace).unwrap_or_default() {
             let name = agent.name.bridge();
             if declared.is_none_or(|it| !it.bridges.contains_key(name)) {
-                bridges.insert(format!("{namespace}/{name}"));
+                bridges.insert(name.to_string());
             }
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
-use althing_planner::name::{AgencyName, Namespace};
+use althing_planner::name::Namespace;
 use anyhow::Context;
 use serde_json::Value;
 
@@ -58,21 +58,21 @@ pub(crate) async fn catch_up(settings: &LocalSettings) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Applies the manifests that were applied last, with a JSON merge patch for one Agency.
+/// Applies the manifests that were applied last, with a JSON merge patch for one object, given by its kind and name.
 /// Other edits in the user's folder therefore neither take effect nor get in the way.
-pub(crate) async fn patch_agency(
+pub(crate) async fn patch(
     settings: &LocalSettings,
     namespace: &Namespace,
-    name: &AgencyName,
+    (kind, name): (&str, &str),
     patch: &Value,
     timeout: Duration,
 ) -> anyhow::Result<()> {
     let view = LocalView::new(&settings.state);
     let mut documents = view.applied(namespace)?;
-    let is_same = |it: &&mut Value| it["kind"] == "Agency" && it["metadata"]["name"] == name.as_str();
+    let is_same = |it: &&mut Value| it["kind"] == kind && it["metadata"]["name"] == name;
     let applied = documents.iter_mut().find(is_same);
     let applied = applied
-        .with_context(|| format!("the Agency {name} is not among the applied manifests; run althing up first"))?;
+        .with_context(|| format!("the {kind} {name} is not among the applied manifests; run althing up first"))?;
     json_patch::merge(applied, patch);
     let path = crate::state::required_source(&view)?;
     let declaration = Declaration::of(&path, source::as_files(&documents), &view)?;

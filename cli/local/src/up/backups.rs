@@ -6,16 +6,56 @@ use std::time::{Duration, Instant};
 use althing_cli::status::{NamespaceStatus, StatusClient};
 use althing_cli::terminal::output;
 use althing_local_edge::{LocalSettings, LocalView};
+use althing_planner::backup::target::declared;
+use althing_planner::health::status::{Condition, ConditionStatus, ConditionType};
+use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{Namespace, NodeName};
 use althing_types::GroupId;
 use althing_types::backup::BackupStatus;
-use anyhow::ensure;
+use anyhow::{bail, ensure};
 
 use crate::namespace::LocalBackend;
 
 /// How long to wait for the backup that a node takes by itself when it opens a group.
 const FIRST_BACKUP: Duration = Duration::from_secs(5);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// Returns the condition `KeysBackedUp` that was written last, if there is one.
+pub(super) fn key_condition(view: &LocalView, namespace: &Namespace) -> anyhow::Result<Option<Condition>> {
+    let mut conditions = view.statuses(namespace)?.into_iter().flat_map(|it| it.conditions);
+    Ok(conditions.find(|it| it.kind == ConditionType::KeysBackedUp))
+}
+
+/// Waits until the supervisor has backed up the keys, if the Consortium declares that. Fails if it cannot.
+pub(super) async fn check_keys(
+    view: &LocalView,
+    manifests: &NamespaceManifests,
+    timeout: Duration,
+) -> anyhow::Result<()> {
+    let started = Instant::now();
+    while declared(manifests).is_some() {
+        match key_condition(view, &manifests.namespace)? {
+            Some(found) if found.status == ConditionStatus::True => {
+                output::note(format!(
+                    "{}; keep that origin with your age key, because a restore asks for it",
+                    found.message
+                ));
+                break;
+            }
+            Some(found) if found.status == ConditionStatus::False => {
+                bail!("the nodes run, but the keys are not backed up: {}", found.message)
+            }
+            _ => ensure!(
+                started.elapsed() < timeout,
+                "the nodes run, but the key backup has not completed within {} s; the supervisor goes on with it, and althing \
+                 doctor reports a failure",
+                timeout.as_secs()
+            ),
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}
 
 /// Fails if the backups of a ledger cannot be read, or if it has no successful backup and cannot get one now.
 pub(super) async fn check(settings: &LocalSettings, namespace: &Namespace) -> anyhow::Result<()> {
@@ -48,7 +88,7 @@ pub(super) async fn check(settings: &LocalSettings, namespace: &Namespace) -> an
     }
     ensure!(
         failures.is_empty(),
-        "the nodes run, but these backups do not work:\n{}\nCorrect spec.backup of the Node or its Secret, and run althing up again (docs/guides/backup.md)",
+        "the nodes run, but these backups do not work:\n{}\nCorrect spec.backup or its Secret, and run althing up again (docs/guides/backup.md)",
         failures.join("\n")
     );
     Ok(())

@@ -33,6 +33,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum number of times that one run starts the same node. A node that needs more starts is taken to be
 /// crashing.
 const STARTS_MAX: u32 = 3;
+/// How long a supervisor that is a service gets to start a node that has been crashing.
+const CRASH_PATIENCE: Duration = Duration::from_secs(20);
 /// The maximum number of reconciliation rounds that apply steps, after which the plan is taken not to converge. A
 /// normal run needs rounds for keys, certificates, genesis, files and processes, and one for each node in a rolling
 /// restart.
@@ -107,7 +109,8 @@ pub(super) async fn converge(
 ) -> anyhow::Result<()> {
     let view = LocalView::new(edge.layout().root());
     let mut starts = BTreeMap::new();
-    let mut last_step = Instant::now();
+    let began = Instant::now();
+    let mut last_step = began;
     let mut rounds_with_steps = 0;
     let mut memory = Memory::default();
     let mut awaited = vec![];
@@ -182,12 +185,18 @@ pub(super) async fn converge(
                 if std::mem::replace(&mut awaited, steps) != awaited {
                     last_step = Instant::now();
                 }
+                // A crash from before this command does not count, because the command may have removed its cause.
+                if let Some(node) = view.nodes()?.into_iter().find(|it| it.is_crashing && it.pid.is_none())
+                    && began.elapsed() > CRASH_PATIENCE
+                {
+                    bail!("{} does not stay up; althing doctor says why", node.process.node);
+                }
                 ensure!(
                     last_step.elapsed() < timeout,
                     "the supervisor has not done this within {} s: {step}; althing doctor says why",
                     timeout.as_secs()
                 );
-                progress.waiting_since(last_step, &format!("the supervisor is to {step}"));
+                progress.waiting_since(last_step, &format!("waiting for the supervisor to {step}"));
                 continue;
             }
             rounds_with_steps += 1;
@@ -237,6 +246,22 @@ pub(super) async fn converge(
         // A node needs a moment to notice that its signer is back. A signer that cannot be planned stalls its manifest.
         if remaining.stalled.is_empty() {
             connecting.extend(waiting_for(&plans, &[Reason::SignerUnavailable]));
+        }
+        let unsaved = waiting_for(&plans, &[Reason::AwaitingKeyBackup]);
+        for plan in plans
+            .iter()
+            .filter(|_| !unsaved.is_empty() && remaining.stalled.is_empty())
+        {
+            match super::backups::key_condition(&view, &plan.namespace)? {
+                Some(found) if found.reason == Reason::RestoreRequired => bail!("{}", found.message),
+                Some(found) if found.status == ConditionStatus::False => {
+                    bail!(
+                        "{}\nNew keys and groups are not used until they can be backed up",
+                        found.message
+                    )
+                }
+                _ => connecting.push("the keys are being backed up".to_owned()),
+            }
         }
         let passing = [unsent, in_progress, connecting, copies.clone()].concat();
         if passing.is_empty() && blocked.is_empty() {
@@ -384,7 +409,7 @@ fn blocked<'a>(verdicts: impl Iterator<Item = (&'a NodeName, &'a Verdict)>) -> (
     let needs_pause = !reasons.is_empty() && reasons.keys().all(|(rule, _)| *rule == Rule::AnnouncedPauseOnly);
     let lines = reasons.iter().map(|((rule, why), nodes)| {
         let verb = if nodes.len() == 1 { "waits" } else { "wait" };
-        format!("{} {verb} ({rule}): {why}", nodes.join(", "))
+        format!("{} {verb} to be restarted or stopped ({rule}): {why}", nodes.join(", "))
     });
     (lines.collect(), needs_pause)
 }
@@ -414,7 +439,10 @@ mod tests {
             blocked(nodes.iter().map(|node| (node, &verdict)))
         };
         let (lines, needs_pause) = of(Rule::AnnouncedPauseOnly);
-        assert_eq!(lines, ["a, b wait (only in an announced pause): why"]);
+        assert_eq!(
+            lines,
+            ["a, b wait to be restarted or stopped (only in an announced pause): why"]
+        );
         assert!(needs_pause);
         assert!(!of(Rule::SuccessorFirst).1);
     }

@@ -6,17 +6,14 @@ use std::path::{Path, PathBuf};
 use althing_cli::paths::manifest_files;
 use althing_crds::v1alpha1::MemberRole;
 use althing_local_edge::LocalView;
-use althing_planner::backup::target;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::{self, FILE_BYTES_MAX, Manifests, NamespaceManifests, SourceFile};
 use althing_planner::name::{ConsortiumName, Namespace, suggestion};
 use anyhow::{Context, anyhow, bail, ensure};
 
 use super::immutable;
+use crate::args::DEFAULT_NAMESPACE;
 use crate::state;
-
-/// The namespace of objects whose manifest names none. It is the same default as that of `kubectl`.
-pub(crate) const DEFAULT_NAMESPACE: &str = "default";
 
 /// The complete manifests of a consortium, with the files that they were read from.
 pub(crate) struct Declaration {
@@ -79,12 +76,12 @@ pub(super) fn parse(path: &Path, files: &[SourceFile]) -> anyhow::Result<Manifes
 
 impl Declaration {
     /// Reads manifests as [`read`] does, for the state directory `view`. Fails if there is no Consortium, which suggests
-    /// that the set is incomplete, if it has `spec.backup`, if the state directory holds another one, or if an immutable
+    /// that the set is incomplete, if the state directory holds another one, or if an immutable
     /// field was edited.
     ///
     /// `up` stops every node that its manifests do not declare. Passing only an additional file, as one would to `kubectl
     /// apply`, would therefore stop all nodes.
-    pub(super) fn read(path: &Path, view: &LocalView) -> anyhow::Result<Self> {
+    pub(crate) fn read(path: &Path, view: &LocalView) -> anyhow::Result<Self> {
         Self::of(path, read_files(path)?, view)
     }
 
@@ -120,12 +117,6 @@ impl Declaration {
                 path.display()
             )
         })?;
-        if let Some((name, _)) = target::declared(manifests) {
-            bail!(
-                "Consortium {name} has spec.backup, which works only on Kubernetes; nothing was done. Remove it, and give a Node a spec.backup \
-                 with a target instead (docs/guides/backup.md)"
-            );
-        }
         state::check_same_consortium(view, manifests, path)?;
         let declaration = Self {
             path: path.to_owned(),
@@ -282,16 +273,6 @@ mod tests {
         assert!(read_whole(&sample).is_ok());
         let refusal = read_whole(&sample.join("groups.yaml")).unwrap_err().to_string();
         assert!(refusal.contains("declares no Consortium"), "{refusal}");
-    }
-
-    #[test]
-    fn backup_of_a_consortium_is_refused() {
-        let folder = tempfile::tempdir().unwrap();
-        let text = "apiVersion: althing.dev/v1alpha1\nkind: Consortium\nmetadata: {name: trade}\n\
-            spec: {chainId: 20260, registrar: {managed: {}}, backup: {target: {s3: {bucket: ledgers}}, recipients: [age1a]}}";
-        fs::write(folder.path().join("trade.yaml"), text).unwrap();
-        let refusal = read_whole(folder.path()).unwrap_err().to_string();
-        assert!(refusal.contains("only on Kubernetes"), "{refusal}");
     }
 
     #[test]

@@ -46,8 +46,8 @@ use crate::args::GlobalArgs;
 use crate::program::StartOptions;
 use crate::{chain, namespace, state, supervisor};
 
-pub(crate) use apply::{apply, catch_up, patch_agency};
-pub(crate) use manifests::{DEFAULT_NAMESPACE, Declaration, read};
+pub(crate) use apply::{apply, catch_up, patch};
+pub(crate) use manifests::{Declaration, read};
 pub(crate) use source::last_applied;
 
 #[derive(Debug, Args)]
@@ -74,10 +74,19 @@ pub(crate) struct Options {
     accept_clock: bool,
 }
 
+impl Options {
+    /// Returns the options of `althing up -f MANIFESTS`. Fails if one of their environment variables is invalid.
+    pub(crate) fn of(manifests: &std::path::Path) -> anyhow::Result<Self> {
+        let command = Self::augment_args(clap::Command::new("up"));
+        let matches = command.try_get_matches_from(["up".as_ref(), "-f".as_ref(), manifests])?;
+        Ok(clap::FromArgMatches::from_arg_matches(&matches)?)
+    }
+}
+
 /// Applies the manifests, waits for the nodes and groups to run, and prints a summary. Returns false if an object is
 /// stalled and needs the user's intervention.
 pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
-    let mut settings = options.start.settings(global)?;
+    let mut settings = options.start.settings_of_up(global)?;
     settings.canary_period = SignedDuration::from_secs(options.canary_seconds.into());
     if options.foreground {
         return foreground::run(&settings, options.manifests.as_deref()).await;
@@ -142,6 +151,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         Format::Table => summary(&statuses),
     })?;
     check_not_halted(&statuses)?;
+    backups::check_keys(&view, declaration.manifests(), timeout).await?;
     backups::check(&settings, &declaration.namespace).await?;
     Ok(is_accepted)
 }
@@ -160,6 +170,7 @@ fn hold_supervisor(view: &LocalView) -> anyhow::Result<Option<Turn>> {
 fn hand_over(edge: &mut LocalEdge, declaration: &Declaration) -> anyhow::Result<()> {
     edge.record_settings()?;
     source::record(&LocalView::new(edge.layout().root()), declaration)?;
+    edge.forget_key_backup_condition(&declaration.namespace)?;
     edge.set_down(false)?;
     supervisor::provide(edge)
 }

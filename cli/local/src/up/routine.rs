@@ -54,7 +54,7 @@ const fn kind(step: &Step) -> Option<(u8, &'static str)> {
         Step::CreateKey(_) => (0, "key"),
         Step::CreateRequest(_) => (1, "certificate request"),
         Step::IssueCertificate(_) | Step::StoreCertificate { .. } => (2, "certificate"),
-        Step::Attest(_) => (3, "signature"),
+        Step::Attest(_) => (3, "signed record"),
         Step::RecordGenesis(_) => (4, "group"),
         Step::WriteFile(_) => (5, "file"),
         _ => return None,

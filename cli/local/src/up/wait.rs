@@ -70,7 +70,8 @@ pub(super) async fn for_first_blocks(
             {
                 for name in outside.iter().map(|(_, group)| group.label()) {
                     progress.done(&format!(
-                        "no node here is a member of {name}; its members learn of your request through their nodes, or from althing bundle export --group {name}"
+                        "none of your nodes is a member of {name} yet. Its members learn of your request once your nodes connect to theirs; if \
+ they cannot, send them the output of althing bundle export --group {name}"
                     ));
                 }
                 for name in loading.iter().map(|(_, group)| group.label()) {
@@ -93,7 +94,7 @@ pub(super) async fn for_first_blocks(
         if last_copied.elapsed() > timeout {
             let seconds = timeout.as_secs();
             bail!(
-                "after {seconds} s this is still missing:\n{}\nalthing doctor says why",
+                "the ledger is not ready after {seconds} s:\n{}\nalthing doctor says why",
                 missing.join("\n")
             );
         }
@@ -159,7 +160,7 @@ fn missing<'a>(statuses: &[NamespaceStatus], groups: impl Iterator<Item = &'a Gr
         None => Some(format!("group {} does not answer", group.id)),
         Some(first_block::HEIGHT..) => None,
         Some(height) => Some(format!(
-            "group {} is at block {height} of {} ({} of {} sealers live)",
+            "group {} has made {height} of its first {} blocks, and {} of its {} sealers are live",
             group.id,
             first_block::HEIGHT,
             group.live.len(),

@@ -180,8 +180,7 @@ impl Session {
         found.cloned().with_context(|| {
             let own: Vec<_> = index.own.iter().map(AgencyName::as_str).collect();
             format!(
-                "--as {name}: no governance key of it is in {}; accepted: {}",
-                index.namespace,
+                "--as {name}: you do not have the voting key of that agency; accepted: {}",
                 own.join(", ")
             )
         })

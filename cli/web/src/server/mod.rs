@@ -49,14 +49,14 @@ const IDLE: Duration = Duration::from_secs(20);
 const HEAD_BYTES_MAX: usize = 64 << 10;
 
 /// Arguments of `web`.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct WebArgs {
     /// The port on 127.0.0.1 [default: any free one, which is safer on a machine with other users]
     #[arg(long)]
-    port: Option<u16>,
+    pub port: Option<u16>,
     /// Only print the address; do not open a browser
     #[arg(long)]
-    no_open: bool,
+    pub no_open: bool,
 }
 
 /// Runs the web console until the process ends. Its URL, including the access key, is the only line printed to standard
@@ -79,10 +79,7 @@ pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>)
     let port = listener.local_addr()?.port();
     let keys = Keys::new(port)?;
     let address = format!("http://127.0.0.1:{port}/?key={}", keys.key);
-    output::line_to_stderr(&format!(
-        "The web console of {} acts with your rights, so keep its address to yourself. Ctrl-C ends it.",
-        status.namespace
-    ));
+    output::line_to_stderr("The web console acts with your rights, so keep its address to yourself. Ctrl-C ends it.");
     output::text(&format!("{address}\n"))?;
     let _redirect = if args.no_open { None } else { open_browser(&address) };
     run(listener, client, status, Gate::personal(keys), selectors).await

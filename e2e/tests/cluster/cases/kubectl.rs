@@ -264,10 +264,7 @@ async fn a_blocked_restart_is_explained(case: &Case, plugin: &Plugin) -> anyhow:
             ensure!(doctor.out.contains(words), "no {words:?} in\n{}", doctor.out);
         }
         let unwrapped = doctor.out.split_whitespace().collect::<Vec<_>>().join(" ");
-        ensure!(
-            unwrapped.contains("group group-1 of 2 sealers tolerates no fault"),
-            "{doctor:?}"
-        );
+        ensure!(unwrapped.contains("group group-1 tolerates no fault"), "{doctor:?}");
         Ok(())
     })
     .await?;

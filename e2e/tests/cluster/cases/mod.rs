@@ -33,6 +33,7 @@ mod leases;
 mod machine;
 mod misoperations;
 mod mistakes;
+mod mixed;
 mod moving_state;
 mod neighbours;
 mod outages;
@@ -135,6 +136,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(keys::node_abstains_until_safe_when_ledger_is_lost),
         case!(keys::two_operators_at_once_never_make_a_second_key),
         case!(keys::a_replica_that_takes_over_in_the_middle_makes_no_second_key),
+        case!(mixed::company_on_a_machine_needs_nobody_and_returns_from_its_bucket),
         case!(verification::backups_are_verified_rehearsed_and_restored_to_a_height),
         case!(drills::rehearsal_serves_the_restored_ledger_and_changes_nothing),
         case!(drills::staging_has_the_state_of_production_and_never_its_ids),

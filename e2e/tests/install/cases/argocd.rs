@@ -143,7 +143,7 @@ async fn change_that_waits_for_a_vote(site: &Site, argocd: &ArgoCd<'_>, reposito
     let waits = |status: &Value| {
         let mut resources = status["resources"].as_array().into_iter().flatten();
         status["health"]["status"] == "Healthy"
-            && resources.any(|resource| says(&resource["health"]["message"], "a person of agency-b decides"))
+            && resources.any(|resource| says(&resource["health"]["message"], "somebody at agency-b must approve"))
     };
     argocd.until(CONSORTIUM, "report the missing vote", waits).await?;
 

@@ -28,6 +28,7 @@ use crate::client::{Access, ClientRefusal, ClientRegistration, ListenerTls, Live
 use crate::error::RpcError;
 use crate::http::body;
 use crate::http::error::{refusal, refuse_connection};
+use crate::http::origins::Origins;
 use crate::http::request::prepare;
 use crate::http::websocket::WholeMessages;
 use crate::limits::flow_control::{FlowControl, FlowControlled};
@@ -111,6 +112,8 @@ pub(crate) struct Connection {
     pub(crate) number: u64,
     /// How the client has authenticated, which determines what it may do.
     pub(crate) access: Access,
+    /// The web origins from which browsers may call the connection's port.
+    pub(crate) origins: Arc<Origins>,
     /// The back-pressure state: the connection's in-flight requests and unread responses.
     pub(crate) flow: Arc<FlowControl>,
     pub(crate) permit: Arc<ConnectionPermit>,

@@ -49,7 +49,7 @@ pub(crate) fn prepare(
     if let Some(origin) = request
         .headers()
         .get(header::ORIGIN)
-        .filter(|origin| !connection.context.origins.accept(origin))
+        .filter(|origin| !connection.origins.accept(origin))
     {
         let shown = String::from_utf8_lossy(origin.as_bytes())
             .chars()

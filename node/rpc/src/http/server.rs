@@ -1,7 +1,7 @@
 //! Starts the RPC server, and accepts connections on its JSON-RPC and channel ports up to the connection limit.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -49,7 +49,9 @@ pub struct ServeConfig {
     pub tls: Option<Arc<dyn ListenerTls>>,
     /// The settings of a second port for FISCO's SDK protocol, or `None` to disable it.
     pub channel: Option<ChannelConfig>,
-    /// The bearer token that authorises administrators if the listener is on loopback without TLS.
+    /// A further port for JSON-RPC, for programs on this machine.
+    pub local: Option<LocalPort>,
+    /// The bearer token that authorises administrators on a port that is on loopback and has no TLS.
     pub token: AdminToken,
     /// Checks the bearer tokens of applications and people.
     pub tokens: Arc<Authenticator>,
@@ -59,6 +61,19 @@ pub struct ServeConfig {
     pub origins: Origins,
     pub limits: Limits,
 }
+
+/// A JSON-RPC port on 127.0.0.1 without TLS. It has its own connection limit, so that clients of the other ports cannot keep
+/// the node's supervisor from reaching it.
+#[derive(Clone, Debug)]
+pub struct LocalPort {
+    /// The port number; 0 takes a free one.
+    pub port: u16,
+    /// The web origins from which browsers may call this port.
+    pub origins: Origins,
+}
+
+/// The maximum number of connections to a [`LocalPort`].
+const LOCAL_CONNECTIONS: u32 = 128;
 
 /// Why a listener cannot start.
 #[derive(Debug, thiserror::Error)]
@@ -83,8 +98,8 @@ pub struct ServerHandle {
     /// The address to which the JSON-RPC listener is bound, with the actual port if 0 was requested.
     pub local_addr: SocketAddr,
     tasks: TaskTracker,
-    connections: Arc<Semaphore>,
-    limit: u32,
+    /// The permits for connections of each JSON-RPC port, with their number.
+    connections: Vec<(Arc<Semaphore>, u32)>,
     tls: Option<Arc<dyn ListenerTls>>,
     clients: Arc<LiveClients>,
     channel: Option<Arc<ChannelListener>>,
@@ -109,7 +124,9 @@ impl ServerHandle {
     pub async fn stopped(&self) {
         self.tasks.wait().await;
         // All permits are free only when no connection is left.
-        let _ = self.connections.acquire_many(self.limit).await;
+        for (permits, limit) in &self.connections {
+            let _ = permits.acquire_many(*limit).await;
+        }
     }
 }
 
@@ -124,8 +141,23 @@ pub async fn serve(
     registry: &mut Registry,
     shutdown: CancellationToken,
 ) -> Result<ServerHandle, ServeError> {
-    let cors = cors(&config.origins)?;
-    let (listener, local_addr) = listen(config.listen, "jsonrpc_listen_port").await?;
+    let limit = u32::try_from(config.limits.connections.max(1)).unwrap_or(u32::MAX >> 4);
+    let main = Port::bind(
+        config.listen,
+        "jsonrpc_listen_port",
+        config.tls.clone(),
+        config.origins,
+        limit,
+    )
+    .await?;
+    let local_addr = main.address;
+    let local = match config.local {
+        Some(LocalPort { port, origins }) => {
+            let address = (Ipv4Addr::LOCALHOST, port).into();
+            Some(Port::bind(address, "local_listen_port", None, origins, LOCAL_CONNECTIONS).await?)
+        }
+        None => None,
+    };
     let (channel_socket, channel) = match config.channel {
         Some(channel) => {
             let (socket, address) = listen(channel.listen, "channel_listen_port").await?;
@@ -156,12 +188,10 @@ pub async fn serve(
         token: config.token,
         tokens: config.tokens,
         password_hash: config.password_hash,
-        origins: config.origins,
         limits,
     });
-    let limit = u32::try_from(context.limits.connections.max(1)).unwrap_or(u32::MAX >> 4);
-    let pool = PermitPool::new(limit as usize);
-    let connections = Arc::clone(pool.all());
+    let ports = std::iter::once(&main).chain(&local);
+    let connections = ports.map(|it| (Arc::clone(it.connections.all()), it.limit)).collect();
     let tasks = TaskTracker::new();
     if let Some(quotas) = &context.access_quotas {
         tasks.spawn(Arc::clone(quotas).report_until(shutdown.clone()));
@@ -169,24 +199,19 @@ pub async fn serve(
     let clients = Arc::new(LiveClients::default());
     let acceptor = Acceptor {
         methods: subscriptions()?.into(),
-        connections: pool,
         rejections: Arc::new(Semaphore::new(CONCURRENT_REJECTIONS)),
-        tls: config.tls.clone(),
-        plain: Access::of_plain(local_addr),
         clients: Arc::clone(&clients),
         next_connection: AtomicU64::new(1),
         tasks: tasks.clone(),
         context,
-        cors,
         shutdown,
     };
-    tasks.spawn(acceptor.run(listener, channel_socket.zip(channel.clone())));
+    tasks.spawn(acceptor.run(main, local, channel_socket.zip(channel.clone())));
     tasks.close();
     Ok(ServerHandle {
         local_addr,
         tasks,
         connections,
-        limit,
         tls: config.tls,
         clients,
         channel,
@@ -225,57 +250,97 @@ fn cors(origins: &Origins) -> Result<CorsLayer, ServeError> {
 /// spin.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
+/// A bound JSON-RPC port, with the rules for its connections.
+struct Port {
+    listener: TcpListener,
+    address: SocketAddr,
+    tls: Option<Arc<dyn ListenerTls>>,
+    origins: Arc<Origins>,
+    cors: CorsLayer,
+    connections: PermitPool,
+    limit: u32,
+}
+
+impl Port {
+    async fn bind(
+        address: SocketAddr,
+        setting: &'static str,
+        tls: Option<Arc<dyn ListenerTls>>,
+        origins: Origins,
+        limit: u32,
+    ) -> Result<Self, ServeError> {
+        let cors = cors(&origins)?;
+        let (listener, address) = listen(address, setting).await?;
+        Ok(Self {
+            listener,
+            address,
+            tls,
+            origins: Arc::new(origins),
+            cors,
+            connections: PermitPool::new(limit as usize),
+            limit,
+        })
+    }
+}
+
 struct Acceptor {
     context: Arc<ListenerContext>,
     methods: Methods,
-    connections: PermitPool,
     rejections: Arc<Semaphore>,
-    tls: Option<Arc<dyn ListenerTls>>,
-    /// The access level of connections without TLS.
-    plain: Access,
     clients: Arc<LiveClients>,
     next_connection: AtomicU64,
     tasks: TaskTracker,
-    cors: CorsLayer,
     shutdown: CancellationToken,
 }
 
 impl Acceptor {
-    async fn run(self, listener: TcpListener, channel: Option<(TcpListener, Arc<ChannelListener>)>) {
+    async fn run(self, main: Port, local: Option<Port>, channel: Option<(TcpListener, Arc<ChannelListener>)>) {
         let (stop_handle, server_handle) = stop_channel();
         loop {
             let on_channel = async {
                 let (socket, channel) = channel.as_ref()?;
-                Some((socket.accept().await, Some(channel)))
+                // The channel shares the main port's connection limit.
+                Some((socket.accept().await, &main, Some(channel)))
             };
-            let (accepted, channel) = tokio::select! {
+            let on_local = async {
+                let port = local.as_ref()?;
+                Some((port.listener.accept().await, port, None))
+            };
+            let (accepted, port, channel) = tokio::select! {
                 () = self.shutdown.cancelled() => break,
-                accepted = listener.accept() => (accepted, None),
+                accepted = main.listener.accept() => (accepted, &main, None),
+                Some(accepted) = on_local => accepted,
                 Some(accepted) = on_channel => accepted,
             };
             match accepted {
-                Ok((stream, peer)) => self.admit(stream, peer, channel, &stop_handle),
+                Ok((stream, peer)) => self.admit(stream, peer, port, channel, &stop_handle),
                 Err(error) => {
                     tracing::warn!(%error, "RPC could not accept a connection");
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
             }
         }
-        drop((listener, channel));
+        drop((main, local, channel));
         // Ends WebSocket sessions; plain connections see the token.
         let _ = server_handle.stop();
     }
 
-    fn admit(&self, stream: TcpStream, peer: SocketAddr, channel: Option<&Arc<ChannelListener>>, stop: &StopHandle) {
+    fn admit(
+        &self,
+        stream: TcpStream,
+        peer: SocketAddr,
+        port: &Port,
+        channel: Option<&Arc<ChannelListener>>,
+        stop: &StopHandle,
+    ) {
         let client_id = ClientId::at(peer.ip());
-        let Some(permit) = self.connections.try_acquire(&client_id) else {
+        let Some(permit) = port.connections.try_acquire(&client_id) else {
             self.context.metrics.refuse(ConnectionRefusal::Full);
-            if self.tls.is_none()
+            if port.tls.is_none()
                 && channel.is_none()
                 && let Ok(permit) = Arc::clone(&self.rejections).try_acquire_owned()
             {
-                self.tasks
-                    .spawn(reject(stream, self.context.limits.connections, permit));
+                self.tasks.spawn(reject(stream, port.limit, permit));
             }
             return;
         };
@@ -298,14 +363,15 @@ impl Acceptor {
             context: Arc::clone(&self.context),
             shutdown: self.shutdown.clone(),
             number,
-            access: self.plain.clone(),
+            access: Access::of_plain(port.address),
+            origins: Arc::clone(&port.origins),
             flow: Arc::default(),
             permit: Arc::new(permit),
             client_id,
             peer,
         };
-        let tls = self.tls.clone();
-        let cors = self.cors.clone();
+        let tls = port.tls.clone();
+        let cors = port.cors.clone();
         let clients = Arc::clone(&self.clients);
         self.tasks.spawn(async move {
             match tls {
@@ -345,7 +411,7 @@ impl Acceptor {
 const CONCURRENT_REJECTIONS: usize = 64;
 
 /// Sends a 503 response that states the connection limit to a client without TLS, and closes the connection.
-async fn reject(stream: TcpStream, limit: usize, _permit: OwnedSemaphorePermit) {
+async fn reject(stream: TcpStream, limit: u32, _permit: OwnedSemaphorePermit) {
     let error = RpcError::new(UNAVAILABLE, format!("too many connections, at most {limit} are served"));
     refuse_connection(stream, StatusCode::SERVICE_UNAVAILABLE, &error).await;
 }

@@ -87,6 +87,8 @@ pub struct RpcConfig {
     pub listen_ip: IpAddr,
     /// The port for JSON-RPC over HTTP and WebSocket (`jsonrpc_listen_port`).
     pub listen_port: u16,
+    /// A second port for JSON-RPC, on 127.0.0.1 and always without TLS (`local_listen_port`).
+    pub local_listen_port: Option<u16>,
     /// The address on which FISCO's SDK protocol, the channel, is served (`channel_listen_ip`, or the older
     /// `listen_ip`).
     pub channel_listen_ip: IpAddr,
@@ -130,6 +132,7 @@ impl Default for RpcConfig {
         Self {
             listen_ip: IpAddr::V4(Ipv4Addr::LOCALHOST),
             listen_port: 8545,
+            local_listen_port: None,
             channel_listen_ip: IpAddr::V4(Ipv4Addr::UNSPECIFIED),
             channel_listen_port: 20_200,
             default_group: None,

@@ -167,6 +167,8 @@ fn rpc(s: &mut SectionVisitor<'_>, c: &mut RpcConfig, tls: &mut TlsKeys) -> Rows
     let auth = choice(&[("required", ClientAuth::Required), ("optional", ClientAuth::Optional)]);
     s.value("jsonrpc_listen_ip", &mut c.listen_ip, ip(), "The IP address on which the node serves JSON-RPC.")?;
     s.value("jsonrpc_listen_port", &mut c.listen_port, port(), "The port for JSON-RPC over HTTP and WebSocket.")?;
+    s.value("local_listen_port", &mut c.local_listen_port, port().optional(), "A second port for JSON-RPC, on 127.0.0.1 and without TLS, \
+        for commands and applications on the node's machine.")?;
     s.value("channel_listen_ip", &mut c.channel_listen_ip, ip(), "The IP address on which the node serves the channel, the protocol of \
         FISCO's SDKs.")?;
     s.value("channel_listen_port", &mut c.channel_listen_port, port(), "The channel port, to which FISCO's SDKs connect.")?;

@@ -31,7 +31,7 @@ pub(crate) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey,
     };
     if awaits_restore(ctx) {
         return Err(awaiting_backup(&format!(
-            "the key of {identity} is not used yet, because the namespace may first have to be restored from a backup"
+            "the key of {identity} is not used yet, because the keys may first have to be restored from a backup"
         )));
     }
     // A provided chain key arrives with its certificate. All other certificates show that the operator has used the key.

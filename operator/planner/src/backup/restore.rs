@@ -1,6 +1,6 @@
 //! The rules for a namespace whose keys come from a backup, which may be older than the manifests (ADR 0042).
 //!
-//! `kubectl althing namespace restore` records a [`crate::plan::Restore`] in the namespace, which has three effects:
+//! `kubectl althing namespace restore` and `althing machine restore` record a [`crate::plan::Restore`], which has three effects:
 //!
 //! - A recovery that has taken effect stays in force when the Group's manifest lacks it.
 //! - No irreplaceable key is generated while the restore is *open*. It is complete when the backup had every key, or when a
@@ -16,12 +16,17 @@ use crate::genesis::GenesisDocument;
 use crate::health::status::ObjectRef;
 use crate::manifest::read_spec;
 use crate::name::GroupName;
-use crate::plan::Observed;
+use crate::plan::{Observed, Platform};
 use crate::recovery::digest;
 
 /// Tells a user how to complete an open restore.
-pub const HOW_TO_COMPLETE: &str = "the restored backup may lack keys, so no missing key is generated. If no newer backup \
-     exists, run `kubectl althing namespace complete-restore` (docs/guides/disaster-recovery.md#complete-a-restore)";
+pub fn how_to_complete(platform: Platform) -> String {
+    format!(
+        "the restored backup may lack keys, so no missing key is generated. If no newer backup exists, run \
+         `{} complete-restore` (docs/guides/disaster-recovery.md#complete-a-restore)",
+        platform.restore_program()
+    )
+}
 
 /// Tells a user why nothing happens in a copied namespace, and what to do.
 pub const THIS_IS_A_COPY: &str = "this is a copy of another namespace, so nothing starts, signs or writes backups here. For a drill, \

@@ -14,11 +14,9 @@ use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::{Context, Outcome, PlanError, duration};
 use crate::manifest::{NamespaceManifests, read_spec};
 use crate::name::{ConsortiumName, NodeName};
+use crate::plan::user_secrets::CONSORTIUM_FOLDER;
 use crate::plan::{SecretLabel, UserSecret, UserServiceAccount};
 
-/// The folder for the files of the Consortium's Secrets. It differs from that of a Node's own Secrets, because a
-/// container that restarts in place reads the next pod's target, and must not find the Consortium's credentials for it.
-const CONSORTIUM_FOLDER: &str = "consortium-backup";
 const AWS_AUDIENCE: &str = "sts.amazonaws.com";
 const AZURE_AUDIENCE: &str = "api://AzureADTokenExchange";
 const DEFAULT_VERIFY_INTERVAL: SignedDuration = SignedDuration::from_hours(7 * 24);

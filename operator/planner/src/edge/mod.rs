@@ -75,6 +75,10 @@ pub trait Apply: Observe {
         Ok(())
     }
 
+    /// Takes the next action for the key backups, and adds their state to the plan's statuses. The default implementation
+    /// does nothing.
+    fn back_up_keys(&mut self, _all: &Manifests, _plan: &mut NamespacePlan, _now: Timestamp) {}
+
     /// Stores each object's last accepted spec, to be read back as [`Observed::accepted`].
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 
@@ -159,6 +163,7 @@ pub fn round<E: Edge>(
     if plan.is_at_rest() {
         edge.run_agents(all, &plan)?;
     }
+    edge.back_up_keys(all, &mut plan, now);
     edge.write_statuses(&plan.namespace, &plan.statuses)?;
     Ok(plan)
 }

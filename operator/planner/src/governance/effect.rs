@@ -191,11 +191,11 @@ impl Effect {
             Self::Sealers { now, then } if now == then => format!("{now} as before"),
             Self::Sealers { now, then } => format!("{then} instead of {now}"),
             Self::Committee { now, then } => format!(
-                "a change needs {} of {} votes instead of {} of {}; every open vote is void",
+                "a change needs {} of {} votes instead of {} of {}; votes on other pending changes must be cast again",
                 then.needed, then.all, now.needed, now.all
             ),
             Self::Threshold { now, then } => format!(
-                "a change needs more than {then}% of the votes instead of more than {now}%; every open vote is void"
+                "a change needs more than {then}% of the votes instead of more than {now}%; votes on other pending changes must be cast again"
             ),
             Self::Operator {
                 account,
@@ -240,7 +240,7 @@ impl Effect {
                 key,
                 voted: Some(value),
             } => format!("replaces the {key} of {value} that an earlier vote set"),
-            Self::Setting { key, voted: None } => format!("replaces the {key} of the genesis"),
+            Self::Setting { key, voted: None } => format!("replaces the {key} with which the group was founded"),
         }
     }
 }

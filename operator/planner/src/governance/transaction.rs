@@ -176,11 +176,14 @@ impl fmt::Display for GovernanceTransaction {
             Call::RequestLease(request) => {
                 write!(
                     f,
-                    "{agency} asks for the lease of {group} for {subject}: {}",
+                    "{agency} asks {group} for permission to restart {subject} (the restart lease): {}",
                     request.reason
                 )
             }
-            Call::ReturnLease { .. } => write!(f, "{agency} gives the lease of {group} for {subject} back"),
+            Call::ReturnLease { .. } => write!(
+                f,
+                "{agency} gives back the restart lease of {group} for {subject}, so other sealers may restart"
+            ),
         }
     }
 }

@@ -327,7 +327,7 @@ impl Comparison<'_> {
             (None, false) => (
                 Stage::AwaitingApproval,
                 format!(
-                    "a person of {} decides (althing vote {} --as {})",
+                    "somebody at {} must approve it, with althing vote {} --as {}",
                     abridge_list(manual_voters.iter()).join(if manual_voters.len() > 2 { ", " } else { " and " }),
                     short(&id),
                     manual_voters[0]
@@ -335,9 +335,9 @@ impl Comparison<'_> {
             ),
             (None, true) if eligible_voters.is_empty() => (
                 Stage::Voting,
-                "no agency of this namespace has a seat on the committee, so other agencies decide".to_owned(),
+                "none of your agencies has a seat on the committee, so other agencies decide".to_owned(),
             ),
-            (None, true) => (Stage::Voting, "others have not voted for it yet".to_owned()),
+            (None, true) => (Stage::Voting, "the other members have not voted for it yet".to_owned()),
         };
         let listed = self.change(id, &entry.request, entry.force, stage, Some(why.clone()));
         self.record_difference(entry, &format!("{} of {} votes; {why}", listed.votes, listed.needed));

@@ -266,8 +266,8 @@ catalogue! {
             because their disks are new, add --restored. A new group in a restored namespace needs {program} \
             namespace start-group instead (docs/guides/disaster-recovery.md)",
             "请恢复详细信息中列出的共识节点。如果永久丢失的节点过多，委员会可以用 `recover` 命令以其余节点恢复群组。";
-        on_a_machine: "bring the named sealers back in sync; if they are lost for good, run althing recover \
-            (docs/guides/quorum-recovery.md)";
+        on_a_machine: "start the sealers that are named above, or ask their companies to. If they are lost for good, run althing \
+            recover (docs/guides/quorum-recovery.md)";
     }
     ConsensusStalled: Problem, Reports {
         headline: "it makes no blocks, although transactions have waited for half a minute",
@@ -591,7 +591,7 @@ catalogue! {
         remedy: "delete this copy, unless the original is lost (docs/guides/drills.md)",
             "除非原件已丢失，否则请删除此副本（`docs/guides/drills.md`）。";
         on_a_machine: "delete this copy, unless the original is stopped for good; if it is, run althing adopt \
-            --original-is-stopped (docs/guides/one-machine.md)";
+            --original-stopped (docs/guides/one-machine.md)";
     }
 
     // Bridges

@@ -173,7 +173,7 @@ pub fn progress_conditions(progress: &Progress) -> [ConditionUpdate; 3] {
             True,
             False,
             False,
-            NotReadyCause::new(Reason::Done, "this namespace's part is done"),
+            NotReadyCause::new(Reason::Done, "your part is done"),
         ),
         Progress::Reconciling(cause) => (False, True, False, cause.clone()),
         Progress::Stalled(cause) => (False, False, True, cause.clone()),

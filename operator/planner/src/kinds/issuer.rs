@@ -8,7 +8,7 @@ use super::{Context, Outcome, PlanError};
 /// Returns the id of the Group that a grant in `field` names.
 pub(super) fn group_named(ctx: &Context<'_>, field: &str, name: &str) -> Outcome<GroupId> {
     let id = ctx.manifests.groups.get(name).and_then(crate::group_id);
-    let accepted = "the names of Groups in this namespace";
+    let accepted = "the names of declared Groups";
     id.ok_or_else(|| PlanError::field(field, format!("the group {name:?}"), accepted))
 }
 

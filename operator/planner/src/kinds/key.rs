@@ -174,7 +174,7 @@ fn check_never_existed(ctx: &Context<'_>, identity: &Identity, found: Option<&st
     } else if ctx.observed.restore.as_ref().is_some_and(|it| !it.is_complete) && !identity.kind().is_replaceable() {
         format!(
             "the key of {identity} is not in the restored backup. Restore a newer one, or accept a new key: {}",
-            restore::HOW_TO_COMPLETE
+            restore::how_to_complete(ctx.observed.platform)
         )
     } else {
         return Ok(());

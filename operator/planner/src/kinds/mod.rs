@@ -96,7 +96,7 @@ impl PlanError {
     /// suggests one of the `existing` names if that is similar.
     fn missing<N: std::fmt::Display>(field: &str, kind: &str, name: &str, existing: impl Iterator<Item = N>) -> Self {
         let suggestion = crate::name::suggestion(name, existing);
-        let text = format!("{field}: {kind} {name} is not in this namespace yet{suggestion}");
+        let text = format!("{field}: {kind} {name} is not declared yet{suggestion}");
         Self::pending(Reason::ReferenceMissing, text)
     }
 

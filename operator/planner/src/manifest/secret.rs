@@ -22,6 +22,11 @@ impl fmt::Debug for Secret {
 }
 
 impl Secret {
+    /// Creates a Secret with one entry.
+    pub fn with_entry(key: &str, value: &[u8]) -> Self {
+        Self([(key.to_owned(), Zeroizing::new(value.to_vec()))].into())
+    }
+
     /// Returns the decoded value that the Secret stores under `key`, if any.
     pub fn get(&self, key: &str) -> Option<&[u8]> {
         self.0.get(key).map(|bytes| bytes.as_slice())

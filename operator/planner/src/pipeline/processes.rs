@@ -72,10 +72,11 @@ impl ProcessPlan {
             work.compare(ctx, found(&process.node), process);
         }
         for (name, run) in runtimes {
-            if let Err(PlanError::Pending(cause)) = run
-                && cause.reason == Reason::GroupUndeclared
-            {
+            let Err(PlanError::Pending(cause)) = run else { continue };
+            if cause.reason == Reason::GroupUndeclared {
                 work.hold_undeclared(found(name), name, &cause.message);
+            } else if !is_suspended(name) {
+                work.immediate.extend(restart_as_it_was(ctx, name));
             }
         }
         for (name, found) in &ctx.observed.processes {
@@ -198,6 +199,16 @@ impl ProcessPlan {
         });
         self.immediate.iter().cloned().chain(disruptive).collect()
     }
+}
+
+/// Returns the start of a crashed node on one machine that waits for something, such as a backup target or its agency's key.
+/// It gets the settings and files that it had, as it would from the kubelet.
+fn restart_as_it_was(ctx: &Context<'_>, node: &NodeName) -> Option<Step> {
+    let observed = ctx.observed;
+    let found = observed.processes.get(node)?;
+    let has_folder = observed.configs.contains_key(node) && observed.data.contains(node);
+    (observed.platform.has_node_folders() && has_folder && found.state == ProcessState::Stopped)
+        .then(|| Step::StartProcess(found.process.clone()))
 }
 
 /// Returns the settings that a node actually runs with, for comparison with `wanted`: those recorded at its start, plus

@@ -59,6 +59,14 @@ impl Platform {
         }
     }
 
+    /// Returns the command whose subcommands restore keys.
+    pub const fn restore_program(self) -> &'static str {
+        match self {
+            Self::Machine => "althing machine",
+            Self::Cluster => "kubectl althing namespace",
+        }
+    }
+
     /// Returns the command line that runs this platform's program with `words` on `namespace`.
     pub fn command(self, namespace: &Namespace, words: &str) -> String {
         match self {

@@ -138,6 +138,9 @@ pub struct Endpoint {
     pub dns_names: Vec<String>,
     /// The transport security of the RPC port.
     pub rpc_security: RpcSecurity,
+    /// Where a node whose RPC port is on loopback also serves JSON-RPC to other machines, with TLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remote_rpc: Option<std::net::SocketAddr>,
     /// The destination of the node's log.
     pub log: LogTarget,
     /// The default container settings; `None` where nodes run as plain processes.
@@ -164,6 +167,7 @@ impl Endpoint {
             folders: Folders::on_machine(),
             dns_names: Vec::new(),
             rpc_security: RpcSecurity::Plain,
+            remote_rpc: None,
             log: LogTarget::Folder,
             container: None,
             program: None,

@@ -13,6 +13,9 @@ use super::agent::URLS_FILE;
 use super::console::CLIENT_SECRET_FILE;
 
 const CONNECTION_FOLDER: &str = "store";
+/// The folder for the files of the Consortium's Secrets. It differs from that of a Node's own Secrets, because a
+/// container that restarts in place reads the next pod's target, and must not find the Consortium's credentials for it.
+pub(crate) const CONSORTIUM_FOLDER: &str = "consortium-backup";
 
 /// The objects that the label `althing.dev/secret-of` of a Secret on Kubernetes may name, to allow its use.
 ///
@@ -72,11 +75,12 @@ impl UserSecret {
     pub(crate) const BACKUP_CA_FIELD: &str = "spec.backup.target.caSecretName";
 
     /// Every folder in which a node outside a container can have the files of a Secret, with their possible names.
-    pub const NODE_FOLDERS: [(&str, &[&str]); 4] = [
+    pub const NODE_FOLDERS: [(&str, &[&str]); 5] = [
         (CONNECTION_FOLDER, &[URI_FILE, CLIENT_FILE, CA_FILE]),
         (encryption::PREVIOUS_KEY_FOLDER, encryption::FILES),
         (encryption::KEY_FOLDER, encryption::FILES),
         (backup::SECRET_FOLDER, backup::SECRET_FILES),
+        (CONSORTIUM_FOLDER, backup::SECRET_FILES),
     ];
 
     /// Lists the Secrets that a Node names, except those of its backups, which it can also inherit.

@@ -67,11 +67,12 @@ impl<'a> Budget<'a> {
         let count = group.sealers.len();
         let why = match group.pause_until {
             None => format!(
-                "group {name} of {count} sealers tolerates no fault; to allow the group to stall for the restart, set its \
-                 spec.local.pauseUntil to the end of a maintenance window"
+                "group {name} tolerates no fault: it cannot make blocks while any of its {count} sealers is down. To accept such a pause, set spec.local.pauseUntil \
+ of the Group to the end of your maintenance window"
             ),
             Some(until) => format!(
-                "group {name} of {count} sealers tolerates no fault and its announced pause expired at {until}; set a later spec.local.pauseUntil on it"
+                "group {name} tolerates no fault: it cannot make blocks while any of its {count} sealers is down, and the pause that you allowed ended at {until}. \
+ Set a later time in spec.local.pauseUntil of the Group"
             ),
         };
         Some((Rule::AnnouncedPauseOnly, why))

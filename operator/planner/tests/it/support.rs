@@ -60,6 +60,7 @@ fn in_cluster(node: &NodeName) -> Endpoint {
         folders: Folders::in_container(),
         dns_names: vec![format!("{node}.trade.svc"), node.to_string()],
         rpc_security: RpcSecurity::Tls,
+        remote_rpc: None,
         log: LogTarget::Console,
         container: Some(Container {
             image: Some("node:1".to_owned()),

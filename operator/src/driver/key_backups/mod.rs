@@ -10,12 +10,13 @@ use std::time::Duration;
 
 use althing_crds::v1alpha1::KeyBackupStatus;
 use althing_planner::backup::access::BACKUP_SECRET;
-use althing_planner::backup::restore::HOW_TO_COMPLETE;
+use althing_planner::backup::restore::how_to_complete;
 use althing_planner::backup::target::declared;
 use althing_planner::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, ObjectRef, Reason, abridge_list, conditions,
 };
 use althing_planner::kinds::inherited::check_allowed;
+use althing_planner::plan::Platform;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use tracing::warn;
@@ -29,7 +30,7 @@ use super::state::Reconciliation;
 use crate::apply::WriteError;
 use crate::child::ChildBuilder;
 use crate::key_backup::contents::stored;
-use crate::key_backup::decide::{Action, decide};
+use althing_key_backup::decide::{Action, decide};
 
 /// The delay after the first failure. It doubles with each further one.
 const RETRY_MIN: Duration = Duration::from_secs(2);
@@ -169,6 +170,7 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
     }
     let restore = transfer.restore_command();
     let required = |text: String| condition(ConditionStatus::False, Reason::RestoreRequired, text);
+    let how_to_complete = how_to_complete(Platform::Cluster);
     let action = decide(record, situation);
     let effect = match &action {
         Action::Rest => return Ok(Step::Settled(backed_up())),
@@ -184,7 +186,7 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
         Action::AwaitDecision(number) => {
             let text = if situation.is_restore_open {
                 format!(
-                    "the target's backup {} is newer than the restored one; to restore the newer backup, run {restore}; {HOW_TO_COMPLETE}",
+                    "the target's backup {} is newer than the restored one; to restore the newer backup, run {restore}; {how_to_complete}",
                     record.file_name(*number),
                 )
             } else {
@@ -193,7 +195,7 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
             return Ok(Step::Settled(required(text)));
         }
         Action::AwaitCompletion => {
-            let text = format!("no backup is written yet: {HOW_TO_COMPLETE}");
+            let text = format!("no backup is written yet: {how_to_complete}");
             return Ok(Step::Settled(required(text)));
         }
         Action::List => Box::pin(transfer.list(situation)).await?,
@@ -202,13 +204,7 @@ async fn act(transfer: &Transfer<'_>) -> anyhow::Result<Step> {
         Action::Put(upload) => Box::pin(transfer.put(situation, upload)).await?,
     };
     // The daily listing and a change of signed public data leave the condition true.
-    let is_saved = record
-        .last
-        .as_ref()
-        .zip(record.listing.as_ref())
-        .is_some_and(|(last, listing)| {
-            last.number == listing.newest && last.contents.digest == situation.contents.digest
-        });
+    let is_saved = record.has_saved(&situation.contents);
     Ok(match effect {
         Effect::Recorded => Step::Recorded {
             is_confirmed: matches!(action, Action::Put(_)),

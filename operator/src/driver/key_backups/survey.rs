@@ -17,13 +17,14 @@ use zeroize::Zeroizing;
 use crate::apply::{WriteError, Writer};
 use crate::child::ChildKind;
 use crate::driver::snapshot::NamespaceSnapshot;
-use crate::key_backup::archive::{Archive, Item, Kind, user_key_secrets};
+use crate::key_backup::archive::{Archive, Item, Kind};
 use crate::key_backup::contents::{fingerprints, genesis_title, saved_ledger_keys, stored, summarise};
-use crate::key_backup::decide::Situation;
-use crate::key_backup::recipients;
-use crate::key_backup::record::Record;
 use crate::names;
 use crate::secrets::private_key;
+use althing_key_backup::contents::user_key_secrets;
+use althing_key_backup::decide::Situation;
+use althing_key_backup::encryption;
+use althing_key_backup::record::Record;
 
 /// The maximum number of Secrets that are read only because the last backup has them. A tenant can edit that list.
 const FORMER_SECRETS_MAX: usize = 256;
@@ -137,7 +138,7 @@ impl Survey {
         }
         archive.set_record(record);
         let plaintext = Zeroizing::new(serde_json::to_vec(&archive)?);
-        let ciphertext = recipients::encrypt(&spec.recipients, &plaintext)?;
+        let ciphertext = encryption::encrypt(&spec.recipients, &plaintext)?;
         check_size(ciphertext.len())?;
         Ok(ciphertext)
     }

@@ -28,10 +28,10 @@ use crate::driver::snapshot::NamespaceSnapshot;
 use crate::driver::{backup_pods, user_secrets};
 use crate::key_backup::archive::Item;
 use crate::key_backup::contents::stored;
-use crate::key_backup::decide::{SUPERSEDED_MAX, Situation};
-use crate::key_backup::recipients;
-use crate::key_backup::record::{Backup, Listing, Record, Upload};
 use crate::names::{ORIGIN_FILE, annotation, label};
+use althing_key_backup::decide::{SUPERSEDED_MAX, Situation};
+use althing_key_backup::encryption;
+use althing_key_backup::record::{Backup, Listing, Record, Upload};
 
 /// The name of the pod that lists the target or uploads a backup.
 pub(super) const POD: &str = "althing-key-backup";
@@ -68,7 +68,7 @@ impl Transfer<'_> {
     /// Lists the target. If neither the target nor the namespace knows of a backup, creates the backup Secret.
     pub(super) async fn list(&self, situation: &Situation) -> anyhow::Result<Effect> {
         // A mistyped recipient is reported before any key is generated.
-        recipients::encrypt(&self.spec.recipients, &[])?;
+        encryption::encrypt(&self.spec.recipients, &[])?;
         let found = match Box::pin(self.run_pod("list", None)).await? {
             PodOutcome::Running { obstacle } => return Ok(Effect::Running(obstacle)),
             PodOutcome::Failed(why) => bail!("spec.backup.target cannot be listed: {why}"),
@@ -234,10 +234,8 @@ impl Transfer<'_> {
         }
         let name = upload.map(|it| self.record.file_name(it.backup.number));
         let mut args = key_backup_args(command, &access, name);
-        if upload.is_none() && !self.record.origin.is_empty() {
-            let last = self.record.last.as_ref().map_or(0, |it| it.number);
-            args.push(format!("--last={}", self.record.file_name(last)));
-            args.extend(self.record.hash.map(|hash| format!("--hash={hash:x}")));
+        if upload.is_none() {
+            args.extend(self.record.listing_options());
         }
         let parts = upload.map(Upload::part_names).unwrap_or_default();
         args.extend_from_slice(&parts);

@@ -20,6 +20,7 @@ spec:
           labels:
             severity: info
           annotations:
+            reason: CertificateExpiresSoon
             summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires in {{ $value | humanizeDuration }}"
             description: "It should have been renewed by now. A certificate cannot outlive its issuer. `kubectl althing doctor -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpiresin30days"
         - alert: AlthingRenewalNeeded
@@ -28,6 +29,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: CertificateExpiresSoon
             summary: "The chain certificate of {{ $labels.namespace }}/{{ $labels.name }} expires soon and is not renewed automatically"
             description: "Have the next one issued and roll over to it. After it expires, no node accepts a new connection from a peer. See docs/reference/alerts.md#althingrenewalneeded"
         - alert: AlthingCertificateExpiresIn7Days
@@ -38,6 +40,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: CertificateExpiresSoon
             summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires in {{ $value | humanizeDuration }}"
             description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing doctor -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpiresin7days"
         - alert: AlthingCertificateExpiresToday
@@ -45,6 +48,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: CertificateExpiresSoon
             summary: "The certificate of {{ $labels.kind }} {{ $labels.namespace }}/{{ $labels.name }} expires within a day, or has expired"
             description: "Peers refuse a node with an expired certificate. A certificate cannot outlive its issuer. `kubectl althing doctor -n {{ $labels.namespace }}` names an issuer that must be renewed first. See docs/reference/alerts.md#althingcertificateexpirestoday"
   
@@ -54,6 +58,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: CertificateExpiresSoon
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} presents a certificate ({{ $labels.use }}) that expires in {{ $value | humanizeDuration }}"
             description: "Either it was not renewed, or the node has not read the renewed one: compare with the date in `kubectl althing status -n {{ $labels.namespace }}`. See docs/reference/alerts.md#althingnodeholdsoldcertificate"
   
@@ -68,6 +73,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: SealersDown
             summary: "Group {{ $labels.namespace }}/{{ $labels.group }} stops if one more sealer fails"
             description: "Restore the unavailable sealers; until then the operator restarts no other sealer. `kubectl althing status -n {{ $labels.namespace }}` names them. See docs/reference/alerts.md#althingquorumatrisk"
         - alert: AlthingNoQuorum
@@ -78,6 +84,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: NoQuorum
             summary: "Group {{ $labels.group }} of {{ $labels.consortium }} in {{ $labels.namespace }} has no quorum: {{ $value }} sealers are live"
             description: "No blocks are produced until more sealers are available. `kubectl althing status -n {{ $labels.namespace }}` lists the unavailable ones. See docs/reference/alerts.md#althingnoquorum"
         - alert: AlthingGroupStalled
@@ -90,6 +97,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: ConsensusStalled
             summary: "Group {{ $labels.group }} of {{ $labels.consortium }} in {{ $labels.namespace }} produces no blocks although transactions are pending"
             description: "It has been at block {{ $value }} for five minutes. Too few sealers are live and connected, or they do not agree. `kubectl althing doctor -n {{ $labels.namespace }}` names the cause. See docs/reference/alerts.md#althinggroupstalled"
         - alert: AlthingGroupForked
@@ -97,6 +105,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: Forked
             summary: "Group {{ $labels.group }} has forked at block {{ $value }}, as {{ $labels.namespace }}/{{ $labels.node }} can prove"
             description: "Two different blocks are certified at one height, so acknowledged transactions may be lost. Stop the clients, call the other agencies, and vote no node out. See docs/reference/alerts.md#althinggroupforked"
         - alert: AlthingGroupHalted
@@ -105,6 +114,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: Halted
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has halted group {{ $labels.group }}"
             description: "Its disk is full, its ledger is damaged, its data belongs to another node, or a certified block gives a different result on this node. `kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}` says which. See docs/reference/alerts.md#althinggrouphalted"
         - alert: AlthingFaultyTransaction
@@ -112,6 +122,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: FaultyTransaction
             summary: "Transaction {{ $labels.transaction }} from {{ $labels.sender }} has triggered a fault in the execution of group {{ $labels.group }} (cause: {{ $labels.cause }})"
             description: "The node has left the transaction out, and the group continues. This is a bug to report. `kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}` has the details. See docs/reference/alerts.md#althingfaultytransaction"
         - alert: AlthingRecoveryRefused
@@ -120,6 +131,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: RecoveryRefused
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} does not follow a recovery of group {{ $labels.group }}"
             description: "The Group's spec.recovery is missing, outdated or invalid. If the group has continued, this node cannot catch up; if not, it waits for a quorum of the document's sealers. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep recovery_refused` names the reason. See docs/reference/alerts.md#althingrecoveryrefused"
         - alert: AlthingGenesisDiffers
@@ -129,6 +141,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: GenesisHashDiffers
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }}: group.{{ $labels.group }}.genesis differs from block 0"
             description: "The node uses block 0 and keeps running. `kubectl -n {{ $labels.namespace }} logs {{ $labels.node }}-0 | grep genesis_differs` names the field. The operator reverts an edit of ConfigMap {{ $labels.node }}-config; `kubectl althing doctor -n {{ $labels.namespace }}` says why it has not. See docs/reference/alerts.md#althinggenesisdiffers"
         - alert: AlthingManyViewChanges
@@ -157,6 +170,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: Unresponsive
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} does not answer"
             description: "`kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause. If it finds the node ready, check that a NetworkPolicy admits Prometheus. See docs/reference/alerts.md#althingnodedown"
         - alert: AlthingNodeNotRunning
@@ -165,6 +179,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: NotRunning
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has no running pod"
             description: "`kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause. See docs/reference/alerts.md#althingnodenotrunning"
         - alert: AlthingNodeVotedOut
@@ -173,6 +188,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: VotedOut
             summary: "Group {{ $labels.namespace }}/{{ $labels.name }} has voted a local node out"
             description: "The node no longer serves that group. `kubectl althing doctor -n {{ $labels.namespace }} group/{{ $labels.name }}` names it and the next step. See docs/reference/alerts.md#althingnodevotedout"
         - alert: AlthingNodeLagging
@@ -187,6 +203,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: NotInSync
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} is {{ $value }} blocks behind in group {{ $labels.group }}"
             description: "It is slow, disconnected, or still syncing. While it lags it counts as unavailable when a restart is decided. Begin with `kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}`. See docs/reference/alerts.md#althingnodelagging"
         - alert: AlthingNodeAlone
@@ -197,6 +214,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: NoPeers
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has no peer"
             description: "`kubectl althing doctor -n {{ $labels.namespace }}` names the addresses that it cannot dial and the refusals of its peers. See docs/reference/alerts.md#althingnodealone"
         - alert: AlthingClockOff
@@ -205,6 +223,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: ClockSkew
             summary: "The clock of {{ $labels.namespace }}/{{ $labels.node }} is {{ $value }} ms off the other sealers' of group {{ $labels.group }}"
             description: "Sealers check the timestamps of blocks. Repair the time service of its machine, which `kubectl -n {{ $labels.namespace }} get pod {{ $labels.node }}-0 -o wide` names. See docs/reference/alerts.md#althingclockoff"
         - alert: AlthingDiskSlow
@@ -238,6 +257,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: DiskFilling
             summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
             description: "Raise spec.storage.size of the node: volumes grow without a restart where their class allows it. See docs/reference/alerts.md#althingdiskfilling"
         - alert: AlthingDiskRunsOut
@@ -246,6 +266,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: DiskRunsOut
             summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} lasts {{ $value | printf \"%.1f\" }} days at the present rate"
             description: "Raise spec.storage.size of the node, or set retention.days in spec.settings. See docs/reference/alerts.md#althingdiskrunsout"
         - alert: AlthingDiskFull
@@ -254,6 +275,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: DiskFull
             summary: "The volume of node {{ $labels.namespace }}/{{ $labels.node }} has {{ $value | humanizePercentage }} left"
             description: "A node that cannot write halts its groups. Raise spec.storage.size of the node. See docs/reference/alerts.md#althingdiskfull"
         - alert: AlthingNotBackedUp
@@ -272,6 +294,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: BackupOverdue
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} has not backed up the newest transactions of group {{ $labels.group }}"
             description: "Its target is unreachable or full, its Secret is wrong, or its first backup is not complete. `kubectl althing doctor -n {{ $labels.namespace }}` says which. See docs/reference/alerts.md#althingbackupoverdue"
         - alert: AlthingDataKeyFailing
@@ -280,6 +303,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: DataKeyAtRisk
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} cannot use the key that wraps its data key"
             description: "The node waits for its data key, or would after a restart. `kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}` names the cause. See docs/reference/alerts.md#althingdatakeyfailing"
   
@@ -291,6 +315,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: StoreUnavailable
             summary: "Node {{ $labels.namespace }}/{{ $labels.node }} cannot use the database of group {{ $labels.group }}"
             description: "The server is unreachable or full, or its credentials, settings or contents are refused. The node neither votes nor commits until that ends. `kubectl althing doctor -n {{ $labels.namespace }} node/{{ $labels.node }}` says which. See docs/reference/alerts.md#althingstoreunavailable"
         - alert: AlthingStoreSlow
@@ -299,6 +324,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: StoreSlow
             summary: "The database of {{ $labels.namespace }}/{{ $labels.node }} is slow for group {{ $labels.group }}"
             description: "Every vote and block waits for it, so the node delays the rounds that need it. Check the server's disks, its standbys and the network link to it. See docs/reference/alerts.md#althingstoreslow"
         - alert: AlthingStoreFenced
@@ -307,6 +333,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: Fenced
             summary: "Another process has claimed the database of {{ $labels.namespace }}/{{ $labels.node }}, group {{ $labels.group }}"
             description: "This one neither votes nor commits, and is not replaced automatically. Find the other process that has the node's key, and end one of the two. See docs/reference/alerts.md#althingstorefenced"
         - alert: AlthingStoreCopyStalled
@@ -330,6 +357,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: SealersShareStore
             summary: "{{ $value }} sealers of group {{ $labels.group }} of {{ $labels.consortium }} use one database server"
             description: "That is more than the group can lose, so it stops when that server does. Give the sealers servers of their own. See docs/reference/alerts.md#althingsealerssharestore"
   
@@ -340,6 +368,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: Deficit
             summary: "Bridge {{ $labels.namespace }}/{{ $labels.bridge }} has less locked than it owes"
             description: "Its agents have stopped signing. Call the other agencies. `kubectl althing doctor -n {{ $labels.namespace }} bridge/{{ $labels.bridge }}` has the sums. See docs/reference/alerts.md#althingbridgedeficit"
         - alert: AlthingBridgeAgentStopped
@@ -356,6 +385,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: AgentDown
             summary: "The agent in pod {{ $labels.namespace }}/{{ $labels.pod }} does not answer"
             description: "Transfers wait once too few agents sign. `kubectl -n {{ $labels.namespace }} describe pod {{ $labels.pod }}` shows its state. See docs/reference/alerts.md#althingbridgeagentdown"
         - alert: AlthingBridgeAgentWithoutGas
@@ -364,6 +394,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: NoGas
             summary: "The agent of {{ $labels.agency }} for bridge {{ $labels.namespace }}/{{ $labels.bridge }} cannot pay for gas"
             description: "It signs, and leaves the delivery of withdrawals to others. Send coins of the foreign chain to its account, which is in status.signers of the Bridge. See docs/reference/alerts.md#althingbridgeagentwithoutgas"
         - alert: AlthingBridgeTransfersStuck
@@ -372,6 +403,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: TransfersStuck
             summary: "A final transfer of bridge {{ $labels.namespace }}/{{ $labels.bridge }} has waited for over half an hour"
             description: "It lacks signatures, or its destination refuses it. `kubectl althing bridge status -n {{ $labels.namespace }} --bridge {{ $labels.bridge }}` says which. See docs/reference/alerts.md#althingbridgetransfersstuck"
         - alert: AlthingBridgeFalseSignature
@@ -379,6 +411,7 @@ spec:
           labels:
             severity: critical
           annotations:
+            reason: FalseSignature
             summary: "A signer of bridge {{ $labels.namespace }}/{{ $labels.bridge }} has signed something false"
             description: "Its key may be stolen. Nothing is lost while fewer signers than the threshold do so. The condition Disturbed of the Bridge names the signer. See docs/reference/alerts.md#althingbridgefalsesignature"
   
@@ -390,6 +423,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: NoOperator
             summary: "No Althing operator answers"
             description: "Ledgers keep running without it. Nothing is renewed, repaired, upgraded or voted on meanwhile. `kubectl get deployments,pods -A -l app.kubernetes.io/name=althing-operator` shows its state. See docs/reference/alerts.md#althingoperatordown"
         - alert: AlthingNamespaceWithoutOperator
@@ -401,6 +435,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: NoOperator
             summary: "No operator reconciles the nodes of {{ $labels.namespace }}"
             description: "Its ledgers keep running; nothing is renewed, repaired or voted on. `kubectl get deployments -A -l app.kubernetes.io/name=althing-operator` lists the operators: one must be ready, watch this namespace, have its Role here, and run in the namespace that ConfigMap althing.operator names. See docs/reference/alerts.md#althingnamespacewithoutoperator"
         - alert: AlthingOperatorNotLeading
@@ -443,6 +478,7 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: UpgradeStopped
             summary: "An upgrade has stopped before {{ $labels.namespace }}/{{ $labels.node }}"
             description: "The new image has crashed on another node. `kubectl althing doctor -n {{ $labels.namespace }} {{ $labels.node }}` names it and the way back. See docs/reference/alerts.md#althingupgradestopped"
         - alert: AlthingRestartBlocked
@@ -451,5 +487,6 @@ spec:
           labels:
             severity: warning
           annotations:
+            reason: DisruptionBlocked
             summary: "A restart of {{ $labels.namespace }}/{{ $labels.node }} has waited for an hour: {{ $labels.rule }}"
             description: "`kubectl althing doctor -n {{ $labels.namespace }} {{ $labels.node }}` says what would unblock it. A group that tolerates no fault needs spec.local.pauseUntil. See docs/reference/alerts.md#althingrestartblocked"

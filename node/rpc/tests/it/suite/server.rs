@@ -48,6 +48,7 @@ pub(crate) fn config(limits: Limits) -> ServeConfig {
         listen: "127.0.0.1:0".parse().unwrap(),
         tls: None,
         channel: None,
+        local: None,
         token: AdminToken::generate(),
         tokens: Arc::default(),
         origins: Origins::Any,

@@ -186,7 +186,7 @@ impl StatusContext<'_> {
         }
         let up = self.sealers(snapshot).up();
         if up < snapshot.quorum() && !self.had_quorum(object) {
-            let text = format!("no quorum has been observed yet: {up} of {count} sealers are live");
+            let text = format!("the group has not yet had enough sealers to make blocks: {up} of {count} are live");
             return ConditionUpdate::new(
                 ConditionType::QuorumAtRisk,
                 ConditionStatus::Unknown,
@@ -465,7 +465,7 @@ fn name_of(sealer: &Sealer) -> String {
     match (&sealer.node, &sealer.id) {
         (Some(node), _) => node.to_string(),
         (None, Some(id)) => {
-            format!("{id}, which no manifest here names (removeNode of kubectl althing console votes it out)")
+            format!("{id}, which no manifest here names (the console's command removeNode votes it out)")
         }
         (None, None) => "a sealer whose nodeID is not known yet".to_owned(),
     }
@@ -565,8 +565,8 @@ fn group_in_sync(
         return not_run(ConditionType::InSync);
     }
     if vote_plan.is_none() && !group.entries.is_empty() {
-        let text = "too few own nodes that are in sync have reported the chain's state; if a sealer is down for good, \
-                    give it the role Free in spec.agreed.members";
+        let text = "the group's current members and settings are not known, because too few of your nodes are running and up to date. If a \
+ sealer is down for good, remove it with the role Free in spec.agreed.members";
         return in_sync(ConditionStatus::Unknown, Reason::NotObserved, text.to_owned());
     }
     let text = if group.entries.is_empty() {

@@ -203,7 +203,7 @@ impl StatusContext<'_> {
         found.extend(chain.as_ref().ok().map(|chain| self.renewal_needed(chain)));
         let mut status = self.status(object, found, details);
         if self.ctx.observed.restore.as_ref().is_some_and(|it| !it.is_complete) {
-            status.add_note(restore::HOW_TO_COMPLETE);
+            status.add_note(&restore::how_to_complete(self.ctx.observed.platform));
         }
         // The ledgers do not depend on the console's pod, so it leaves the Consortium ready.
         let has_console = console::declared(self.ctx.manifests).is_some_and(|(owner, _)| owner == name);

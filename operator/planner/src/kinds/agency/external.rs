@@ -269,7 +269,7 @@ pub(super) fn certify(
         if chain.consortium.registrar.is_some() {
             return kept_certificate(ctx, agency, chain);
         }
-        let text = "spec.external has a request and no certificate yet; this namespace is not the registrar and cannot issue one";
+        let text = "spec.external has a request and no certificate yet; only the registrar can issue one";
         return Err(PlanError::pending(Reason::AwaitingCertificate, text));
     };
     if request.common_name != agency.name.as_str() {

@@ -177,7 +177,7 @@ fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         return Err(PlanError::field(
             "spec.groupId",
             format!("{}, which Group {other} has", object.spec.group_id),
-            "a number that no other Group of this namespace has",
+            "a number that none of your other Groups has",
         ));
     }
     let ended = inventory::ended(ctx);

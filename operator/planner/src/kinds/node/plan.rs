@@ -208,6 +208,9 @@ fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> 
     for secret in secrets.iter().chain(variables.values()) {
         let key = (ObjectRef::Node(node.clone()), secret.clone());
         if let Some(fault) = ctx.observed.secret_faults.get(&key) {
+            if !ctx.observed.platform.may_gain_secrets() && *secret == target::generated_key() {
+                return Err(PlanError::pending(Reason::AwaitingKeyBackup, fault.clone()));
+            }
             let text = match secret.label {
                 Some(SecretLabel::Consortium) => format!("the Consortium's {}: {fault}", secret.field),
                 _ => format!("{}: {fault}", secret.field),

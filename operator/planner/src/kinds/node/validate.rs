@@ -90,6 +90,7 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
                     "an IP address without a port, such as 0.0.0.0",
                 ));
             }
+            spec.rpc.iter().try_for_each(check_rpc)?;
             p2p.service.iter().try_for_each(check_service)?;
             spec.backup.iter().try_for_each(target::check_node)?;
             NodeForm::Own(Box::new(OwnNodeSpec {
@@ -106,6 +107,21 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
         agency,
         form,
     })
+}
+
+/// Validates the address at which a node on one machine serves other machines.
+fn check_rpc(rpc: &althing_crds::v1alpha1::NodeRpc) -> Outcome<()> {
+    let Some(listen) = &rpc.listen else { return Ok(()) };
+    if !listen.parse::<std::net::SocketAddr>().is_ok_and(|it| it.port() != 0) {
+        let accepted = "an IP address with a port, such as 0.0.0.0:8443";
+        return Err(PlanError::field("spec.rpc.listen", format!("{listen:?}"), accepted));
+    }
+    if rpc.dns_names.is_empty() {
+        let accepted =
+            "the names or IPv4 addresses by which clients reach spec.rpc.listen, for the node's TLS certificate";
+        return Err(PlanError::field("spec.rpc.dnsNames", "nothing", accepted));
+    }
+    Ok(())
 }
 
 fn check_service(service: &PeerService) -> Outcome<()> {

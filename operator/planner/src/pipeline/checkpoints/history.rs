@@ -56,15 +56,18 @@ impl History {
     /// Returns a message for the status of a Group that has no known block after a restore.
     pub(super) fn note(self, ctx: &Context<'_>) -> Option<String> {
         ctx.observed.restore.as_ref()?;
+        let platform = ctx.observed.platform;
+        let program = platform.restore_program();
         match self {
-            Self::Presumed => Some(
+            Self::Presumed => Some(format!(
                 "the group may have had blocks before the restore, so it does not start at block 0 by itself. Only if no member and no \
-                 backup has a block, run `kubectl althing namespace start-group` for a new group, or `namespace restore` with \
+                 backup has a block, run `{program} start-group` for a new group, or `{program} restore` with \
                  --start-empty for one that existed (docs/guides/disaster-recovery.md)"
-                    .to_owned(),
-            ),
+            )),
+            Self::Denied if platform.has_node_folders() => None,
             Self::Denied => Some(
-                "the group is recorded as new; delete the pods of sealers that had it before that, one at a time".to_owned(),
+                "the group is recorded as new; delete the pods of sealers that had it before that, one at a time"
+                    .to_owned(),
             ),
             Self::New | Self::Known => None,
         }

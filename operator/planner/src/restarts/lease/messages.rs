@@ -29,7 +29,8 @@ pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&Agency
 /// Returns the message for when `agency` is just requesting the on-chain restart lease for `node`.
 pub(super) fn requested(group: &GroupName, node: &NodeName, agency: &AgencyName) -> String {
     format!(
-        "{agency} asks for the lease of group {group}, in which other agencies seal as well; {node} follows when the chain has granted it"
+        "the agencies of group {group} take turns to restart their sealers. {agency} has asked for its turn (the restart lease), \
+ and {node} follows when that is granted"
     )
 }
 
@@ -94,7 +95,7 @@ pub(super) fn not_granted(
     let missing: Vec<_> = missing.map(|id| name_of(context, id)).collect();
     let remedy = if shared.proofs_are_due(lease) && !missing.is_empty() {
         format!(
-            "bring back {}, which sent no liveness attestation within a minute",
+            "bring back {}, which has not confirmed within the last minute that it is running",
             missing.join(", ")
         )
     } else {

@@ -65,10 +65,10 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 3);
     let why = waits(&decided, 0);
-    assert!(why.contains("agency-0 asks for the lease of group group-1"), "{why}");
+    assert!(why.contains("agency-0 has asked for its turn"), "{why}");
     assert_eq!(
         describe_transactions(&taken),
-        ["agency-0 asks for the lease of group-1 for node-0: ConfigurationChanged"]
+        ["agency-0 asks group-1 for permission to restart node-0 (the restart lease): ConfigurationChanged"]
     );
     world.block(5_000, |_| true);
     let (decided, taken) = world.turn(0, 0, 3);
@@ -101,7 +101,7 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     let (_, taken) = world.turn(0, 0, 3);
     assert_eq!(
         describe_transactions(&taken),
-        ["agency-0 gives the lease of group-1 for node-0 back"]
+        ["agency-0 gives back the restart lease of group-1 for node-0, so other sealers may restart"]
     );
     world.block(5_000, |_| true);
     assert!(world.is_idle());
@@ -271,7 +271,7 @@ fn higher_lease_is_released_when_a_lower_one_is_missing() {
     assert_eq!(
         describe_transactions(&taken),
         [
-            "agency-0 asks for the lease of group-1 for node-0: ConfigurationChanged",
+            "agency-0 asks group-1 for permission to restart node-0 (the restart lease): ConfigurationChanged",
             "agency-0 announces that it will give back the restart lease of group-2 for node-0"
         ]
     );

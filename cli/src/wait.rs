@@ -1,15 +1,15 @@
-//! Paces a loop that polls the cluster, and tells the user what it waits for.
+//! Paces a loop that polls the nodes or the cluster, and tells the user what it waits for.
 
 use std::time::{Duration, Instant};
 
-use althing_cli::terminal::output;
-use althing_cli::terminal::output::printable_lines;
+use crate::terminal::output;
+use crate::terminal::output::printable_lines;
 use anyhow::ensure;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of one polling loop with a time limit.
-pub(crate) struct Wait {
+pub struct Wait {
     started: Instant,
     limit: Duration,
     /// The reason that was printed last.
@@ -17,7 +17,8 @@ pub(crate) struct Wait {
 }
 
 impl Wait {
-    pub(crate) fn new(limit: Duration) -> Self {
+    /// Begins a loop that may take `limit`.
+    pub fn new(limit: Duration) -> Self {
         Self {
             started: Instant::now(),
             limit,
@@ -26,7 +27,7 @@ impl Wait {
     }
 
     /// Prints `reason` if it has changed, and sleeps until the next attempt. Fails with `reason` after the time limit.
-    pub(crate) async fn pause(&mut self, reason: String) -> anyhow::Result<()> {
+    pub async fn pause(&mut self, reason: String) -> anyhow::Result<()> {
         ensure!(
             self.started.elapsed() < self.limit,
             "timed out after {:?}: {reason}",

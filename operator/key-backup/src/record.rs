@@ -1,5 +1,5 @@
-//! The durable state of a namespace's key backups. It is an annotation on the backup Secret, so it survives a restart of the
-//! operator, and every restore or copy of that Secret brings the matching state with it.
+//! The durable state of a namespace's key backups. It is stored with the generated encryption key, in the backup Secret or in
+//! the state directory, so every restore or copy of that key brings the matching state with it.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,11 @@ use althing_types::key_backup::{KeyBackupId, KeyBackups};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use crate::names::annotation;
-
 /// What the operator knows about the key backups of one namespace.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(crate) struct Record {
-    /// The UID of the Secret on which the operator has written this record. A Secret with another UID is new or restored.
+pub struct Record {
+    /// The UID of the Secret or state directory in which this record was written. One with another UID is new or restored.
     pub uid: String,
     /// The [`KeyBackupId::origin`] of all backups.
     pub origin: String,
@@ -33,7 +31,7 @@ pub(crate) struct Record {
 
 /// The description of one key backup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Backup {
+pub struct Backup {
     pub number: u32,
     pub time: Timestamp,
     pub contents: Contents,
@@ -41,7 +39,7 @@ pub(crate) struct Backup {
 
 /// A summary of the objects in a backup.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Contents {
+pub struct Contents {
     /// The hash of the target, the recipients and all data whose change needs a backup at once.
     pub digest: B256,
     /// The hash of the signed public data, which other agencies can change as often as they like.
@@ -52,18 +50,18 @@ pub(crate) struct Contents {
 
 /// A backup that is encrypted, and may or may not have reached the target.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Upload {
+pub struct Upload {
     pub backup: Backup,
     /// The hash of the ciphertext.
     pub hash: B256,
-    /// The number of ConfigMaps that hold the ciphertext.
+    /// The number of ConfigMaps or files that hold the ciphertext.
     pub parts: u8,
 }
 
 impl Upload {
     /// Returns the names of the ConfigMaps with the ciphertext, in order. A name is never reused for other bytes, because
     /// the kubelet caches immutable ConfigMaps.
-    pub(crate) fn part_names(&self) -> Vec<String> {
+    pub fn part_names(&self) -> Vec<String> {
         let hash = format!("{:x}", self.hash);
         let names = (0..self.parts).map(|part| format!("althing.key-backup.{hash:.16}.{part}"));
         names.collect()
@@ -72,7 +70,7 @@ impl Upload {
 
 /// What a target held at one time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Listing {
+pub struct Listing {
     /// The hash of `spec.backup.target`.
     pub target: B256,
     pub time: Timestamp,
@@ -81,15 +79,33 @@ pub(crate) struct Listing {
 }
 
 impl Record {
-    /// Reads the record from the annotations of the backup Secret. Without a readable one, no backup is known.
-    pub(crate) fn read(annotations: &BTreeMap<String, String>) -> Self {
-        let text = annotations.get(annotation::KEY_BACKUP);
+    /// Parses the result of [`Self::to_text`]. Without a readable record, no backup is known.
+    pub fn parse(text: Option<&String>) -> Self {
         text.and_then(|text| serde_json::from_str(text).ok())
             .unwrap_or_default()
     }
 
+    /// Returns the options with which `althing-node key-backup list` also checks the content of the last backup.
+    pub fn listing_options(&self) -> Vec<String> {
+        if self.origin.is_empty() {
+            return vec![];
+        }
+        let last = self.last.as_ref().map_or(0, |it| it.number);
+        let hash = self.hash.map(|hash| format!("--hash={hash:x}"));
+        [format!("--last={}", self.file_name(last))]
+            .into_iter()
+            .chain(hash)
+            .collect()
+    }
+
+    /// Returns whether the target's newest backup has everything in `contents` that needs a backup at once.
+    pub fn has_saved(&self, contents: &Contents) -> bool {
+        let both = self.last.as_ref().zip(self.listing.as_ref());
+        both.is_some_and(|(last, listing)| last.number == listing.newest && last.contents.digest == contents.digest)
+    }
+
     /// Returns the record that goes into `backup` itself, from which a restored namespace continues.
-    pub(crate) fn inside(&self, backup: &Backup) -> Self {
+    pub fn inside(&self, backup: &Backup) -> Self {
         Self {
             number: backup.number,
             last: Some(backup.clone()),
@@ -101,35 +117,35 @@ impl Record {
     }
 
     /// Serialises the record as JSON.
-    pub(crate) fn to_text(&self) -> String {
+    pub fn to_text(&self) -> String {
         serde_json::json!(self).to_string()
     }
 
     /// Returns the name of this origin's backup `number` in the target.
-    pub(crate) fn file_name(&self, number: u32) -> String {
+    pub fn file_name(&self, number: u32) -> String {
         let origin = self.origin.clone();
         KeyBackupId { origin, number }.file_name()
     }
 
     /// Returns the highest number of this origin in `found`, or 0.
-    pub(crate) fn newest_in(&self, found: &KeyBackups) -> u32 {
+    pub fn newest_in(&self, found: &KeyBackups) -> u32 {
         let own = found.newest.iter().find(|it| it.origin == self.origin);
         own.map_or(0, |it| it.number)
     }
 
     /// Returns the irreplaceable objects in the last backup, with their fingerprints.
-    pub(crate) fn saved(&self) -> &BTreeMap<String, String> {
+    pub fn saved(&self) -> &BTreeMap<String, String> {
         static NONE: BTreeMap<String, String> = BTreeMap::new();
         self.last.as_ref().map_or(&NONE, |it| &it.contents.keys)
     }
 
     /// Returns whether the target has a backup that this namespace is not known to have written.
-    pub(crate) fn is_behind(&self) -> bool {
+    pub fn is_behind(&self) -> bool {
         self.listing.as_ref().is_some_and(|it| it.newest > self.number)
     }
 
     /// Binds the record to a Secret that is new or restored.
-    pub(crate) fn adopt(&mut self, uid: &str, origin: String) {
+    pub fn adopt(&mut self, uid: &str, origin: String) {
         // The namespace from which a copy was taken may have written further backups.
         if !self.uid.is_empty() {
             self.listing = None;
@@ -140,7 +156,7 @@ impl Record {
     }
 
     /// Records a look at the target. `restore` is the id of the namespace's restore, if that is complete.
-    pub(crate) fn note_listing(&mut self, listing: Listing, restore: Option<&str>) {
+    pub fn note_listing(&mut self, listing: Listing, restore: Option<&str>) {
         // Completing a restore accepts the loss of whatever newer backups hold at that moment.
         if restore.is_some() && restore != self.restore.as_deref() {
             self.restore = restore.map(str::to_owned);
@@ -155,7 +171,7 @@ impl Record {
     }
 
     /// Records that the upload has been read back from the target.
-    pub(crate) fn confirm(&mut self, mut listing: Listing) {
+    pub fn confirm(&mut self, mut listing: Listing) {
         if let Some(Upload { backup, hash, .. }) = self.upload.take() {
             // A server's listing may lag behind its writes.
             listing.newest = listing.newest.max(backup.number);

@@ -1,4 +1,4 @@
-//! Decides whether a key backup may be restored into a namespace. This module performs no I/O.
+//! Decides whether a key backup may be restored into a namespace or a state directory. This module performs no I/O.
 //!
 //! Anybody can encrypt to a backup's recipients, so whoever can write to the target can offer keys of their own. They cannot
 //! forge a backup of a given origin, so the expected origin must come from the namespace or from the user, never from the target.
@@ -7,16 +7,79 @@
 //! Keys therefore go to another place only if the user declares the original stopped, and no evidence contradicts that.
 
 use althing_planner::backup::access::BACKUP_SECRET;
-use anyhow::{bail, ensure};
+use althing_planner::backup::target::of_node;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::plan::Platform;
+use althing_types::key_backup::KeyBackupId;
+use anyhow::{Context, bail, ensure};
 use jiff::{SignedDuration, Timestamp};
 
 const GUIDE: &str = "docs/guides/disaster-recovery.md";
 /// For how long another namespace's write to the target counts as evidence that it still runs.
 const QUIET_PERIOD: SignedDuration = SignedDuration::from_mins(15);
+/// The time that a node may need to upload a backup.
+const UPLOAD_TIME: SignedDuration = SignedDuration::from_secs(15);
+/// The longest interval between backups for which the target is watched.
+const WATCHED_INTERVAL_MAX: SignedDuration = SignedDuration::from_mins(1);
+
+/// The warning that every restore of a lost namespace or machine prints.
+pub const OLD_NODES_MUST_BE_OFF: &str = "the old nodes must be off, wherever they ran, and their disks must never start again. Two copies of a sealer can fork the ledger";
+
+/// Returns the warning for a restore of a backup that may not be the newest.
+pub fn stale_revocations(platform: Platform) -> String {
+    format!(
+        "your nodes will accept the client keys and tokens that were valid at the time of this backup, unless the manifests revoke \
+         them. If a key has been replaced or stolen since, run `{} lock-out AGENCY` after the restore",
+        platform.program()
+    )
+}
+
+/// Parses the name of a key backup on a command line.
+pub fn parse_backup_name(name: &str) -> Result<KeyBackupId, &'static str> {
+    KeyBackupId::parse(name).ok_or("expected ORIGIN-NUMBER.age, the name of an object in the target's folder keys/")
+}
+
+/// Fails unless the backup that was downloaded as `name` records that name. Anybody can encrypt to the recipients, and can copy
+/// an old backup to a higher number.
+pub fn check_name(name: &KeyBackupId, recorded: Option<&KeyBackupId>) -> anyhow::Result<()> {
+    ensure!(
+        recorded == Some(name),
+        "the key backup {} was not written under that name, so it is renamed or forged. Find out who can write to the target, \
+         and select an earlier backup with --backup NAME",
+        name.file_name()
+    );
+    Ok(())
+}
+
+/// Converts the time of a target's last write. Fails if the target could not be searched, which must not pass for silence.
+pub fn last_write(seconds: Option<i64>) -> anyhow::Result<Timestamp> {
+    seconds.and_then(|it| Timestamp::from_second(it).ok()).context(
+        "the backup target could not be searched for recent writes, which would show that the original still runs. Check that its \
+         credentials may list all objects, and repeat this command",
+    )
+}
+
+/// Returns how long to wait until a node that still runs would have written again after `last_write`, or `None` if that time
+/// has passed.
+pub fn time_to_watch(
+    manifests: &NamespaceManifests,
+    last_write: Timestamp,
+    now: Timestamp,
+) -> Option<std::time::Duration> {
+    let accesses = manifests.nodes.keys().filter_map(|node| of_node(manifests, node).ok()?);
+    let shortest = accesses.map(|it| it.config.interval_seconds).min();
+    let interval = shortest
+        .and_then(|it| i64::try_from(it).ok())
+        .map_or(WATCHED_INTERVAL_MAX, SignedDuration::from_secs);
+    let window = interval.min(WATCHED_INTERVAL_MAX) + UPLOAD_TIME;
+    let remaining = (window - now.duration_since(last_write)).min(window);
+    remaining.is_positive().then(|| remaining.unsigned_abs())
+}
 
 /// What a backup says about its source, and what the cluster and the user say.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Provenance<'a> {
+pub struct Provenance<'a> {
+    pub platform: Platform,
     /// Whether the backup is a file, whose storage the user trusts.
     pub is_file: bool,
     /// The backup's origin. Only a file can lack one.
@@ -47,23 +110,26 @@ pub(super) struct Provenance<'a> {
 
 impl Provenance<'_> {
     /// Fails if the backup may be forged.
-    pub(super) fn check_origin(&self) -> anyhow::Result<()> {
+    pub fn check_origin(&self) -> anyhow::Result<()> {
         let found = self.origin.unwrap_or("none");
-        let destination = self.destination;
+        let (destination, kind) = match self.platform {
+            Platform::Cluster => (format!("namespace {}", self.destination), "namespace"),
+            Platform::Machine => ("this state directory".to_owned(), "state directory"),
+        };
         // A file without an origin was written before the namespace had `spec.backup`.
         if let (Some(origin), Some(live)) = (self.origin, self.destination_origin) {
             ensure!(
                 origin == live,
-                "the backup's origin is {origin}, but that of namespace {destination} is {live}, so the backup is forged or of \
-                 another namespace. Check the namespace, and find out who can write to the backup's storage. If the operator \
-                 has just generated new keys, see {GUIDE}#restore-from-a-file"
+                "the backup's origin is {origin}, but that of {destination} is {live}, so the backup is forged or of \
+                 another {kind}. Check the {kind}, and find out who can write to the backup's storage. If new keys have just been \
+                 generated, see {GUIDE}#restore-from-a-file"
             );
         }
         if let Some(expected) = self.expected_origin {
             ensure!(
                 self.origin == Some(expected),
                 "the backup's origin is {found}, but --origin is {expected}. Unless that is mistyped, the backup is forged or of \
-                 another namespace. Find out who can write to the backup's storage"
+                 another {kind}. Find out who can write to the backup's storage"
             );
         } else if !self.is_file && self.destination_origin.is_none() {
             let accounts = match self.accounts {
@@ -81,9 +147,12 @@ impl Provenance<'_> {
     }
 
     /// Fails if restoring the backup may run a second copy of its sealers.
-    pub(super) fn check_single_copy(&self, now: Timestamp) -> anyhow::Result<()> {
+    pub fn check_single_copy(&self, now: Timestamp) -> anyhow::Result<()> {
         if self.is_original {
             return Ok(());
+        }
+        if self.platform == Platform::Machine {
+            return self.check_single_machine();
         }
         let source = self.source;
         ensure!(
@@ -121,6 +190,26 @@ impl Provenance<'_> {
              ({GUIDE}#restore-a-copied-namespace)",
             self.copied_volumes.join(", ")
         );
+        Ok(())
+    }
+
+    fn check_single_machine(&self) -> anyhow::Result<()> {
+        ensure!(
+            self.original_stopped.is_some(),
+            "two running copies of a node can fork the ledger, and this command cannot see the machine that wrote the backup. If its \
+             nodes, and those of every other copy, are stopped for good, add --original-stopped. To test a backup, add --dry-run"
+        );
+        ensure!(
+            self.running.is_empty(),
+            "the old nodes still run: {}. Two copies of a node can fork the ledger, so stop them for good, and repeat this command",
+            self.running.join(", ")
+        );
+        if let Some(time) = self.foreign_write {
+            bail!(
+                "the backup target received an object at {time}, while this command was watching it, so the old nodes seem to run. Stop \
+                 them, or whatever else writes there, and repeat this command"
+            );
+        }
         Ok(())
     }
 }

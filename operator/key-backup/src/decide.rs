@@ -12,11 +12,11 @@ const RECHECK_AFTER: SignedDuration = SignedDuration::from_hours(24);
 /// The minimum age of the last backup before a change of signed public data alone causes another one.
 const GOSSIP_PAUSE: SignedDuration = SignedDuration::from_mins(10);
 /// The highest number of somebody else's backup from which a namespace continues. A higher one could use up its numbers.
-pub(crate) const SUPERSEDED_MAX: u32 = u32::MAX / 2;
+pub const SUPERSEDED_MAX: u32 = u32::MAX / 2;
 
 /// The present state of a namespace, as far as it concerns key backups.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Situation {
+pub struct Situation {
     /// The UID of the backup Secret, if that exists.
     pub uid: Option<String>,
     /// What a backup would contain now.
@@ -38,7 +38,7 @@ pub(crate) struct Situation {
 
 /// The next action for the key backups of a namespace.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Action {
+pub enum Action {
     /// The target has everything.
     Rest,
     /// List the target.
@@ -58,7 +58,7 @@ pub(crate) enum Action {
 }
 
 /// Returns the next action. After the record has changed, the caller must ask again.
-pub(crate) fn decide(record: &Record, situation: &Situation) -> Action {
+pub fn decide(record: &Record, situation: &Situation) -> Action {
     let Some(uid) = &situation.uid else {
         return Action::List;
     };

@@ -1,0 +1,155 @@
+//! Key backups and restores on one machine (docs/guides/one-machine.md).
+
+use std::time::Duration;
+
+use althing_e2e::{MACHINE_FUNCTIONS, Shell};
+use althing_servers::S3;
+
+use crate::room;
+
+const SCRIPT: Duration = Duration::from_secs(600);
+
+/// Functions that write the manifests of a company with one node into the folder `ours`.
+const MANIFESTS: &str = r#"
+object() { printf -- '---\napiVersion: althing.dev/v1alpha1\nkind: %s\nmetadata: {name: %s}\nspec: {%s}\n' "$@"; }
+consortium() { object Consortium trade "chainId: 20260, registrar: {managed: {}}, $1" >ours/consortium.yaml; }
+bucket() {
+  consortium "backup: {recipients: [$(age-keygen -y backup.key)], schedule: {every: 5s},
+    target: {s3: {bucket: ledgers, prefix: mill, endpoint: '$1'}, credentialsSecretName: bucket}}"
+}
+group() {
+  object Group group-$1 "consortium: trade, groupId: $1, local: {pauseUntil: '$(date -u -d '+1 hour' +%FT%TZ)'}, genesis: {timestamp: '2026-01-01T00:00:00Z',
+    sealers: [mill-0], committee: {seats: [{agency: mill, weight: 1}], threshold: 50}}" >ours/group-$1.yaml
+}
+height() { althing console --group ${1:-1} getBlockNumber; }
+mkdir -p ours
+[ -e backup.key ] || {
+  age-keygen -o backup.key 2>/dev/null
+  { object Agency mill 'consortium: trade'; object Node mill-0 'agency: mill'; } >ours/mill.yaml
+  printf 'apiVersion: v1\nkind: Secret\nmetadata: {name: bucket}\nstringData: {access-key-id: %s, secret-access-key: %s}\n' \
+    "${ACCESS_KEY:-none}" "${SECRET_KEY:-none}" >ours/bucket.yaml
+  group 1
+}
+key=$ALTHING_STATE/default/identities/governance/mill/key.pem
+"#;
+
+fn shell_with(s3: &S3) -> Shell {
+    let mut shell = Shell::new().unwrap();
+    shell.set("ENDPOINT", format!("http://127.0.0.1:{}", s3.port()));
+    shell.set("ACCESS_KEY", S3::ACCESS_KEY);
+    shell.set("SECRET_KEY", S3::SECRET_KEY);
+    shell
+}
+
+async fn run(shell: &Shell, script: &str) {
+    let script = format!("{MACHINE_FUNCTIONS}{MANIFESTS}{script}");
+    println!("{}", shell.run_commands(&script, SCRIPT).await.unwrap());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bucket_brings_back_a_key_and_a_whole_state_directory() {
+    let _room = room::enter().await;
+    let s3 = S3::start("127.0.0.1").unwrap();
+    let script = r#"
+bucket $ENDPOINT
+althing up -f ours --dry-run
+althing up -f ours 2>&1 | tee up.txt
+origin=$(grep -oP 'of origin \K[0-9a-f]{32}' up.txt)
+althing machine restore --identity backup.key --dry-run
+
+# A lost key stops the backups, which would otherwise lose it too.
+cp $key saved.pem; rm $key
+eventually 'doctor | grep "no new key backup is written"'
+doctor
+althing machine restore --identity backup.key
+cmp $key saved.pem
+eventually 'althing doctor'
+
+althing backup now
+before=$(height) old=$(node mill-0) dead=$(supervisor)
+kill -KILL $dead; eventually '! runs $dead'
+rm -r "$ALTHING_STATE"
+trap 'kill -KILL $old' EXIT
+refused 'already holds the key backup' althing up -f ours
+[ ! -e $key ]
+restore='althing machine restore -f ours --identity backup.key'
+refused 'could have forged' $restore --original-stopped
+refused 'forged or of another' $restore --original-stopped --origin 00000000000000000000000000000000
+refused 'add --original-stopped' $restore --origin $origin
+refused 'old nodes still run' $restore --origin $origin --original-stopped
+kill -KILL $old; trap - EXIT; eventually '! runs $old'
+$restore --origin $origin --original-stopped --recover | tee restored.txt
+grep 'Group group-1 is running' restored.txt
+cmp $key saved.pem
+[ $(height) -gt $before ]
+
+# The recovery stays in force although the manifest lacks it, and a new group needs a declaration.
+althing up -f ours
+group 2
+refused 'start-group' althing up -f ours --timeout 5
+althing machine start-group group-2
+althing restart mill-0
+althing up -f ours
+group 3
+althing machine start-group group-3
+althing up -f ours
+"#;
+    run(&shell_with(&s3), script).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bucket_that_is_down_holds_back_only_new_keys() {
+    let _room = room::enter().await;
+    let mut s3 = S3::start("127.0.0.1").unwrap();
+    let shell = shell_with(&s3);
+    run(&shell, "consortium ''; althing up -f ours").await;
+    s3.kill().unwrap();
+    let script = r#"
+bucket $ENDPOINT
+refused 'cannot be listed' althing up -f ours
+killed=$(node mill-0); kill -KILL $killed
+eventually 'runs "$(node mill-0)" && [ "$(node mill-0)" != $killed ]'
+eventually 'doctor | grep "cannot be listed"'
+doctor
+object Node mill-1 'agency: mill' >ours/second.yaml
+refused 'cannot be listed' althing up -f ours
+[ ! -e "$ALTHING_STATE/default/identities/node/mill-1/certificate.pem" ]
+"#;
+    run(&shell, script).await;
+    s3.restart().unwrap();
+    let script = r#"
+eventually 'runs "$(node mill-1)" && althing backup now mill-0'
+eventually 'althing machine restore --identity backup.key --dry-run'
+"#;
+    run(&shell, script).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn file_and_folder_bring_back_a_machine_without_a_bucket() {
+    let _room = room::enter().await;
+    let script = r#"
+consortium ''
+mkdir backups
+sed -i "s|{agency: mill}|{agency: mill, backup: {target: {folder: $PWD/backups}, encryptionKeySecretName: own}}|" ours/mill.yaml
+printf 'apiVersion: v1\nkind: Secret\nmetadata: {name: own}\nstringData: {encryption-key: %s}\n' $(printf 'k%.0s' $(seq 32)) >ours/own.yaml
+althing up -f ours
+althing backup now
+before=$(height)
+althing machine backup trade.age --recipient "$(age-keygen -y backup.key)"
+cp $key saved.pem
+althing down --delete --yes
+rm ours/own.yaml
+age-keygen -o other.key 2>/dev/null
+refused 'does not decrypt' althing machine restore trade.age -f ours --identity other.key --original-stopped
+althing machine restore trade.age -f ours --identity backup.key --original-stopped --recover
+cmp $key saved.pem
+[ $(height) -gt $before ]
+
+# The file may be older than the last key.
+object Node mill-1 'agency: mill' >ours/second.yaml
+refused 'althing machine complete-restore' althing up -f ours
+althing machine complete-restore
+althing up -f ours
+"#;
+    run(&Shell::new().unwrap(), script).await;
+}
