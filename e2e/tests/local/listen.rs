@@ -41,7 +41,7 @@ refused 'spec.rpc.dnsNames' althing up -f sample
 sed -i "s/$port'}/$port', dnsNames: [ledger.bank.example]}/" sample/nodes.yaml
 althing up -f sample
 althing sdk bank --out sdk
-call() { local method=$1; shift; curl -sS --noproxy '*' --resolve ledger.bank.example:$port:127.0.0.9 -d '{"jsonrpc":"2.0","id":1,"method":"'$method'","params":['${PARAMS:-}']}' "$@"; }
+call() { local method=$1; shift; curl -sS -H 'Content-Type: application/json' --noproxy '*' --resolve ledger.bank.example:$port:127.0.0.9 -d '{"jsonrpc":"2.0","id":1,"method":"'$method'","params":['${PARAMS:-}']}' "$@"; }
 remote=https://ledger.bank.example:$port
 call eth_blockNumber --cacert sdk/ca.crt $remote/group/1 | grep '"result"'
 call eth_blockNumber --cacert sdk/ca.crt --cert sdk/sdk.crt --key sdk/sdk.key $remote/group/1 | grep '"result"'

@@ -171,7 +171,7 @@ sed -i 's/"version": "[^"]*"/"version": "0.0.9"/' "$ALTHING_STATE/supervisor.jso
 applied=$(cksum "$ALTHING_STATE"/*/applied.json)
 sed -i '0,/^spec:/s//spec:\n  settings: {log.level: debug}/' sample/nodes.yaml
 refused 'is of version 0.0.9' althing up -f sample
-refused 'version 0.0.9' althing doctor
+doctor | grep 'version 0.0.9'
 [ "$(cksum "$ALTHING_STATE"/*/applied.json)" = "$applied" ]
 "#)
     .await;

@@ -215,6 +215,7 @@ impl Declaration {
 
     /// Formats the planner's message about `object`. If the message begins with a field, its file and line come first.
     pub(super) fn describe(&self, object: &ObjectRef, message: &str) -> String {
+        let message = message.strip_prefix(&format!("{object}: ")).unwrap_or(message);
         let field = message.split([':', ' ']).next().filter(|it| it.starts_with("spec."));
         let place = field.and_then(|field| manifest::locate(&self.files, &object.to_string(), field));
         format!("{}{object}: {message}", place.map(|it| it + ": ").unwrap_or_default())

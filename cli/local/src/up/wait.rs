@@ -71,7 +71,7 @@ pub(super) async fn for_first_blocks(
                 for name in outside.iter().map(|(_, group)| group.label()) {
                     progress.done(&format!(
                         "none of your nodes is a member of {name} yet. Its members learn of your request once your nodes connect to theirs; if \
- they cannot, send them the output of althing bundle export --group {name}"
+                         they cannot, send them the output of althing bundle export --group {name}"
                     ));
                 }
                 for name in loading.iter().map(|(_, group)| group.label()) {
@@ -98,7 +98,7 @@ pub(super) async fn for_first_blocks(
                 missing.join("\n")
             );
         }
-        progress.waiting_since(started, &format!("waiting: {}", missing.join(", ")));
+        progress.waiting_since(started, &format!("waiting: {}", missing.join(". Also, ")));
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -79,6 +79,11 @@ impl ProcessPlan {
                 work.immediate.extend(restart_as_it_was(ctx, name));
             }
         }
+        for (name, planned) in &outcomes.nodes {
+            if matches!(planned, Err(PlanError::Pending(_))) && own.contains(name) && !is_suspended(name) {
+                work.immediate.extend(restart_as_it_was(ctx, name));
+            }
+        }
         for (name, found) in &ctx.observed.processes {
             // A node is stopped only if its manifest is gone. It keeps running if the manifest is invalid or waiting.
             if found.state != ProcessState::Stopped && !own.contains(name) {

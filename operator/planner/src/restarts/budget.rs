@@ -68,11 +68,11 @@ impl<'a> Budget<'a> {
         let why = match group.pause_until {
             None => format!(
                 "group {name} tolerates no fault: it cannot make blocks while any of its {count} sealers is down. To accept such a pause, set spec.local.pauseUntil \
- of the Group to the end of your maintenance window"
+                 of the Group to the end of your maintenance window"
             ),
             Some(until) => format!(
                 "group {name} tolerates no fault: it cannot make blocks while any of its {count} sealers is down, and the pause that you allowed ended at {until}. \
- Set a later time in spec.local.pauseUntil of the Group"
+                 Set a later time in spec.local.pauseUntil of the Group"
             ),
         };
         Some((Rule::AnnouncedPauseOnly, why))

@@ -238,12 +238,12 @@ fn wrong_bridge_keeps_its_agents_and_affects_nothing_else() {
         (owned_by(&seat.to_string()), "both the governance account of"),
         (json!({"contracts": null}), "deployed contracts (foreign: 0x2222"),
         (json!({"signers": signers("aa")}), "each Agency once"),
-        (json!({"signers": signers("ax")}), "Agency agency-x is not in"),
+        (json!({"signers": signers("ax")}), "Agency agency-x is not declared"),
         (
             json!({"signers": given(&address("4"))}),
             "the account of the agent's key",
         ),
-        (json!({"group": "none"}), "Group none is not in"),
+        (json!({"group": "none"}), "Group none is not declared"),
         (json!({"token": {"address": address("0")}}), "other than 0"),
         (
             json!({"allowList": ["0x607F4C5BB672230e8672085532f7e901544a7376"]}),

@@ -566,7 +566,7 @@ fn group_in_sync(
     }
     if vote_plan.is_none() && !group.entries.is_empty() {
         let text = "the group's current members and settings are not known, because too few of your nodes are running and up to date. If a \
- sealer is down for good, remove it with the role Free in spec.agreed.members";
+         sealer is down for good, remove it with the role Free in spec.agreed.members";
         return in_sync(ConditionStatus::Unknown, Reason::NotObserved, text.to_owned());
     }
     let text = if group.entries.is_empty() {

@@ -55,6 +55,15 @@ fn check(
         return Ok(());
     };
     let agency = agency_of(node, agencies)?;
+    let has_data = external.node_id.is_some() || external.address.is_some() || certificate.is_some();
+    if !has_data && external.attestation.is_none() {
+        let text = format!(
+            "its key and address have not arrived from {0} yet. They come through the nodes once {0} has applied this Node, or with \
+             a bundle from {0}",
+            node.agency
+        );
+        return Err(PlanError::pending(Reason::DependencyNotReady, text));
+    }
     if let Some(certificate) = certificate {
         let edition = edition::of_consortium(ctx, agency.consortium.as_str())?;
         edition::check_certificate("spec.external.certificate", &certificate.info, edition)?;

@@ -29,8 +29,8 @@ pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&Agency
 /// Returns the message for when `agency` is just requesting the on-chain restart lease for `node`.
 pub(super) fn requested(group: &GroupName, node: &NodeName, agency: &AgencyName) -> String {
     format!(
-        "the agencies of group {group} take turns to restart their sealers. {agency} has asked for its turn (the restart lease), \
- and {node} follows when that is granted"
+        "the agencies of group {group} take turns to restart their sealers, and {agency} has asked for its turn (the restart \
+             lease); {node} follows when that is granted"
     )
 }
 

@@ -197,7 +197,7 @@ fn group_rolls_only_in_pause_when_it_tolerates_no_fault() {
         let decided = over.decide_at(now() + SignedDuration::from_mins(5));
         let (rule, why) = blocked_by(&decided, 0).unwrap();
         assert_eq!(rule, Rule::AnnouncedPauseOnly);
-        assert!(why.contains("expired at 2026-06-01T12:05:00Z"), "{why}");
+        assert!(why.contains("ended at 2026-06-01T12:05:00Z"), "{why}");
     }
 }
 
