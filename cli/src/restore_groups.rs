@@ -12,7 +12,7 @@ use serde::Serialize;
 use crate::describe_error;
 use crate::recover::sign_restored;
 use crate::resume::{Step, next_step};
-use crate::status::StatusClient;
+use crate::status::{ChainRole, GroupState, NamespaceStatus, StatusClient};
 use crate::wait::Wait;
 
 /// How often the signing of a group's recovery is repeated. It queries the nodes again, and one that has just started may
@@ -149,10 +149,13 @@ pub async fn recover(
                     ),
                     None => "is running".to_owned(),
                 }),
-                Step::Shared => Outcome::done(format!(
-                    "has members elsewhere, from which your nodes catch up. If those members lack a quorum, recover the group together \
-                     with their agencies ({MANUAL_RECOVERY})"
-                )),
+                Step::Shared => match group.map(|it| shared_outcome(&status, it)) {
+                    Some(Ok(outcome)) => outcome,
+                    reason => {
+                        waiting.push((name, reason.and_then(Result::err).unwrap_or_default()));
+                        continue;
+                    }
+                },
                 Step::Empty => Outcome::stalled(format!(
                     "has no block in the backups. If no other member has its blocks either, you can start it empty at block 0: run this command again with --start-empty {name} \
                      (docs/guides/disaster-recovery.md#start-a-new-group-after-a-restore)"
@@ -177,6 +180,37 @@ pub async fn recover(
             return Ok(outcomes);
         }
     }
+}
+
+/// Says whether a group with members of other agencies goes on by itself. Fails with the reason if that is not known yet.
+fn shared_outcome(status: &NamespaceStatus, group: &GroupState) -> Result<Outcome, String> {
+    let sealers = || status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer);
+    let own = sealers().filter(|(node, _)| node.is_own).count();
+    if own == 0 || group.sealers.len() >= group.quorum + own {
+        return Ok(Outcome::done(format!(
+            "has members elsewhere, from which your nodes catch up. If those members lack a quorum, recover the group together \
+             with their agencies ({MANUAL_RECOVERY})"
+        )));
+    }
+    if let Some((node, _)) = sealers().find(|(node, it)| node.is_own && it.height.is_none()) {
+        return Err(format!("Node {} has not opened its ledger", node.name));
+    }
+    if group.sealers.len() >= group.quorum + sealers().filter(|(_, it)| it.abstains).count() {
+        return Ok(Outcome::done(
+            "has members elsewhere, and enough sealers that can vote".to_owned(),
+        ));
+    }
+    let names: Vec<_> = sealers().map(|(node, _)| node.name.as_str()).collect();
+    let words = format!(
+        "recover {} --restored --sealers {} --as AGENCY",
+        group.label(),
+        names.join(",")
+    );
+    Ok(Outcome::stalled(format!(
+        "needs a joint recovery: your sealers have lost the record of their votes, and the other sealers are too few to make a block. \
+         Once your nodes have caught up, run this, and have the other agencies sign its output ({MANUAL_RECOVERY}):\n  {}",
+        status.platform.command(&status.namespace, &words)
+    )))
 }
 
 /// Formats a recovery document as the YAML of a field in a Group's `spec`.

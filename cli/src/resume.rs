@@ -48,7 +48,7 @@ pub fn next_step(status: &NamespaceStatus, group: &GroupState, installed: Option
     if !group.sealers.iter().chain(&group.observers).all(is_local) {
         // A ledger without blocks knows only the founders, some of which may have left long ago.
         return Step::Refuse(if group.height == Some(0) {
-            "no block was restored, and one of its founding members has no Node in this namespace. If no copy of its blocks is left, \
+            "no block was restored, and one of its founding members is not among your Nodes. If no copy of its blocks is left, \
              recover it by hand with the remaining founding sealers, which are the only ones that block 0 knows"
         } else {
             "a member is not among your Nodes, and may have later blocks"

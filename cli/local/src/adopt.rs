@@ -1,12 +1,14 @@
 //! `althing adopt`: declares that a copy of a state directory replaces its original.
 
 use althing_cli::terminal::output;
-use althing_local_edge::{LocalEdge, LocalSettings, LocalView, NODE_BINARY};
+use althing_local_edge::{Archive, LocalEdge, LocalSettings, LocalView, NODE_BINARY};
 use anyhow::ensure;
 use clap::Args;
 
 use crate::args::GlobalArgs;
+use crate::machine::original::running_nodes;
 use crate::state;
+use crate::up::Declaration;
 
 #[derive(Debug, Args)]
 pub(crate) struct Options {
@@ -22,8 +24,8 @@ pub(crate) struct Options {
 ///
 /// # Errors
 ///
-/// Fails without the declaration, and if a node of the original still runs on this machine.
-pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
+/// Fails without the declaration, and if a node of the original still answers.
+pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool> {
     let directory = state::directory(global)?;
     let view = LocalView::new(&directory);
     state::namespace(&view)?;
@@ -36,6 +38,16 @@ pub(crate) fn run(global: &GlobalArgs, options: &Options) -> anyhow::Result<bool
         "two copies of a node that both run can sign conflicting blocks, which forks the ledger. Stop the original's nodes, make \
          sure that nothing starts them again, not even a reboot, and then repeat this command with --original-stopped"
     );
+    if let Some(declaration) = Declaration::applied(&view)? {
+        let manifests = declaration.manifests();
+        let keys = Archive::of(view.layout(), &declaration.all, &manifests.namespace)?;
+        let running = running_nodes(&keys, manifests).await;
+        ensure!(
+            running.is_empty(),
+            "the original still runs: {}. Nothing was changed; stop it with althing down first",
+            running.join(", ")
+        );
+    }
     LocalEdge::open_even_a_copy(LocalSettings::new(&directory, NODE_BINARY))?.adopt(options.keep_data)?;
     output::text(&format!(
         "{} now replaces its original. Its nodes are stopped; start them with althing up\n",

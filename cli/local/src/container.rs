@@ -7,7 +7,9 @@ use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::Path;
 use std::process::{Child, Command};
+use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::Semaphore;
 
 use althing_cli::ExitStatus;
 use althing_cli::command::{Program as _, Selection};
@@ -27,6 +29,8 @@ use crate::{state, up};
 const WEB_PORT: u16 = 8080;
 /// The folder of the image that has the sample's manifests.
 const SAMPLE: &str = "/usr/share/althing/quickstart";
+/// The maximum number of connections that are passed on to one port. The node's limit leaves room for its supervisor.
+const CONNECTIONS_MAX: usize = 64;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 fn is_in_container() -> bool {
@@ -118,12 +122,14 @@ async fn publish(port: u16) {
         }
     };
     tokio::spawn(async move {
-        loop {
+        let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+        while let Ok(permit) = Arc::clone(&permits).acquire_owned().await {
             let Ok((mut outside, _)) = listener.accept().await else {
                 tokio::time::sleep(POLL_INTERVAL).await;
                 continue;
             };
             tokio::spawn(async move {
+                let _permit = permit;
                 let mut inside = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
                 inside.set_nodelay(true)?;
                 outside.set_nodelay(true)?;

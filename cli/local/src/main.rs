@@ -125,7 +125,7 @@ async fn run(global: &GlobalArgs, command: Command) -> anyhow::Result<ExitStatus
         Command::Machine(command) => Box::pin(machine::run(global, &command)).await,
         Command::Up(options) => Box::pin(up::run(global, &options)).await,
         Command::Down(options) => down::run(global, &options).await,
-        Command::Adopt(options) => adopt::run(global, &options),
+        Command::Adopt(options) => adopt::run(global, &options).await,
         Command::Supervise => {
             let state = state::directory(global)?;
             let registration = althing_local_edge::Registration::take(&state, supervisor::VERSION, false)?;

@@ -85,7 +85,7 @@ pub(crate) async fn run(state: &Path, registration: Registration) -> anyhow::Res
         }
         if std::env::var_os(CONTAINER_VARIABLE).is_some() {
             // The container's end would kill them, before their last backup.
-            let stopped = supervisor.work.map(|mut it| it.edge.stop_all()).transpose()?;
+            let stopped = supervisor.work.map(|mut it| it.edge.interrupt_all()).transpose()?;
             log(&format!("stopped {} nodes", stopped.map_or(0, |it| it.nodes.len())));
         } else {
             log("the supervisor ends, and the nodes keep running");

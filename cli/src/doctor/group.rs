@@ -8,7 +8,7 @@ use althing_types::store::StoreState;
 use super::finding::{Finding, UP};
 use super::location::Subject;
 use super::undeclared;
-use crate::status::{ChainRole, GroupState, NamespaceStatus, NodeHealth, Platform};
+use crate::status::{ChainRole, GroupState, MemberState, NamespaceStatus, NodeHealth, NodeState, Platform};
 
 /// Checks the membership of every group that has not forked.
 pub(super) fn examine(status: &NamespaceStatus, admissions: &[Admission]) -> Vec<Finding> {
@@ -105,13 +105,25 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
             awaited.join(", ")
         );
     }
+    let sealers = || status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer);
+    let is_new = group.height == Some(0) && status.known_height(group.id, &[]) <= Some(0);
+    if is_new && sealers().any(|(node, _)| !node.is_own) && sealers().all(|(node, it)| !node.is_own || it.abstains) {
+        return format!(
+            "a new group begins once its sealers are ready, so ask the other agencies to run {0} doctor. An agency that has restored \
+             its keys must first declare the group new, with `{1} start-group`. If the group has had blocks before, see \
+             docs/guides/disaster-recovery.md",
+            status.platform.program(),
+            status.platform.restore_program()
+        );
+    }
     if steps.is_empty() {
         let here = match status.platform {
             Platform::Machine => "this machine",
             Platform::Cluster => "your nodes' pods",
         };
         steps = format!(
-            "ask the agencies of the silent sealers to run doctor; if their nodes run, check the addresses and firewalls between {here} and the other sealers, and that p2p.max_nodes_limit leaves each sealer a connection slot for each of the others\n"
+            "ask the agencies of the sealers named above to run doctor: one that is connected may have lost its disk. If their nodes run \
+             and are not connected, check the addresses and firewalls between {here} and the other sealers, and that p2p.max_nodes_limit leaves each sealer a connection slot for each of the others\n"
         );
     }
     steps += &format!(
@@ -120,10 +132,12 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     );
     let mut hosts = status.hosts(group.id);
     if hosts.any(|(_, member)| member.abstains || member.is_below_checkpoint()) {
-        let sealers = status
-            .hosts(group.id)
-            .filter(|(node, it)| it.role == ChainRole::Sealer && (it.height.is_some() || node.is_hidden()));
-        let sealers: Vec<_> = sealers.map(|(node, _)| node.name.as_str()).collect();
+        let is_kept = |node: &NodeState, member: &MemberState| {
+            let is_connected_partner = !node.is_own && node.state != NodeHealth::Unreached;
+            is_connected_partner || member.height.is_some() || node.is_hidden()
+        };
+        let kept = sealers().filter(|(node, member)| is_kept(node, member));
+        let sealers: Vec<_> = kept.map(|(node, _)| node.name.as_str()).collect();
         let name = group.label();
         let own = sealers.join(",");
         let others = if sealers.len() < group.sealers.len() {

@@ -67,6 +67,7 @@ pub async fn examine(
     findings.extend(backend.examine(observation, status).await?);
     drop_repeated_conditions(&mut findings, status);
     drop_effects_of_a_restore(&mut findings);
+    drop_effects_of_a_wait(&mut findings);
     for_platform(&mut findings, status);
     findings.sort_by_key(rank);
     Ok(findings)
@@ -94,6 +95,20 @@ fn drop_effects_of_a_restore(findings: &mut Vec<Finding>) {
     } else if findings.iter().any(|it| it.reason == Reason::RestoreRequired) {
         findings.retain(|it| it.reason != Reason::AwaitingKeyBackup);
     }
+}
+
+/// Removes the findings that only follow from an ordinary wait for a partner, because their remedies would mislead.
+fn drop_effects_of_a_wait(findings: &mut Vec<Finding>) {
+    let others = findings
+        .iter()
+        .filter(|it| it.is_recorded && it.reason != Reason::NotRunHere);
+    let explained: Vec<_> = others.map(|it| it.location.subject.clone()).collect();
+    let awaits_certificate = findings.iter().any(|it| it.reason == Reason::AwaitingCertificate);
+    findings.retain(|it| match it.reason {
+        Reason::NotRunHere => !awaits_certificate && !explained.contains(&it.location.subject),
+        Reason::DependencyNotReady => !awaits_certificate,
+        _ => true,
+    });
 }
 
 /// Adapts the remedies, locations and commands of findings to the platform.

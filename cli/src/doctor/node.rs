@@ -53,10 +53,10 @@ fn isolated(status: &NamespaceStatus, node: &NodeState) -> Option<Finding> {
 }
 
 /// Reports a node that responds but is not ready. Returns `None` if one of the node's groups has halted or forked,
-/// because each of those is a problem of its own.
+/// or if it waits for a vote, because each of those has a finding of its own.
 fn not_ready(status: &NamespaceStatus, node: &NodeState) -> Option<Finding> {
     let why = match node.not_ready.as_deref()? {
-        _ if node.groups.iter().any(|it| it.halted || it.forked) => return None,
+        _ if node.groups.iter().any(|it| it.halted || it.forked) || status.awaits_partners(node) => return None,
         "" => "the node gives no reason".to_owned(),
         reason => format!("the node says: {reason}"),
     };

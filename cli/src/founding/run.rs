@@ -202,10 +202,7 @@ impl Session<'_> {
             }
             progress.waiting_since(started, &format!("waiting: {why}"));
             tokio::time::sleep(POLL_INTERVAL).await;
-            // No operator runs in the background on a machine, so each poll has to reconcile the manifests again.
-            if self.backend.platform() == Platform::Machine {
-                self.backend.apply(self.dir, &[], false).await?;
-            }
+            self.backend.catch_up().await?;
         };
         progress.finish();
         found

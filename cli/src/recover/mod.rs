@@ -309,12 +309,8 @@ impl RecoveryContext {
             .clone();
         let index = inventory.index;
         let survivor = newest_survivor(backend, &group, !options.needs_safety_checks()).await?;
-        let survivor = survivor.with_context(|| {
-            format!(
-                "no running node of {} answers for group {group}; {}",
-                index.namespace, index.remedy
-            )
-        })?;
+        let survivor =
+            survivor.with_context(|| format!("none of your nodes answers for group {group}; {}", index.remedy))?;
         let genesis = GenesisDocument::of(backend.genesis(&group).await?).ok();
         let genesis = genesis.with_context(|| format!("the recorded genesis of group {group} is not valid"))?;
         Ok(Self {
@@ -380,8 +376,7 @@ impl RecoveryContext {
             (None, Err(_)) => {
                 let names: Vec<_> = self.index.nodes.keys().map(NodeName::as_str).collect();
                 bail!(
-                    "--sealers {text}: this is neither a Node of {} nor a nodeID of 128 hex digits; the Nodes here are {}",
-                    self.index.namespace,
+                    "--sealers {text}: this is neither the name of a Node nor a nodeID of 128 hex digits; the Nodes here are {}",
                     names.join(", ")
                 )
             }

@@ -174,7 +174,7 @@ impl StatusClient {
     /// Fails if `status` shows no responding member, or if the request cannot be delivered.
     pub async fn read(&self, status: &NamespaceStatus, group: GroupId, request: &Value) -> anyhow::Result<Value> {
         let source = status.group(group).and_then(|found| found.source.as_ref());
-        let node = source.with_context(|| format!("no member of group {group} in {} answers", status.namespace))?;
+        let node = source.with_context(|| format!("none of your members of group {group} answers",))?;
         let answer = self
             .backend
             .post(node, &format!("/group/{group}"), request, Access::Public)
@@ -221,6 +221,6 @@ impl StatusClient {
                 }
             };
         }
-        Err(refused.unwrap_or_else(|| anyhow!("no node of {} answers for group {group}", status.namespace)))
+        Err(refused.unwrap_or_else(|| anyhow!("none of your nodes answers for group {group}",)))
     }
 }

@@ -421,6 +421,15 @@ impl NamespaceStatus {
         self.members(id).filter(|(_, member)| member.is_hosted())
     }
 
+    /// Returns whether a running node is in none of its groups yet, and other agencies have still to vote it in. Until then it gets
+    /// no blocks, so it may not become ready.
+    pub fn awaits_partners(&self, node: &NodeState) -> bool {
+        let mut pending = self.approvals.iter().filter(|it| it.subject == node.name.as_str());
+        node.state.is_running()
+            && node.groups.iter().all(MemberState::is_outside)
+            && pending.any(|it| it.votes < it.needed)
+    }
+
     /// Returns the highest block of a group that is known to have existed, even if no ledger here has it any more. The
     /// sources are the checkpoints and the records of backups that this namespace's nodes report. A checkpoint does not
     /// count if one of `recoveries` has abandoned its block.

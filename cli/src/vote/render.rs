@@ -68,14 +68,20 @@ fn block(approval: &Approval, platform: Platform, paint: Painter) -> String {
 fn change(approval: &Approval) -> String {
     let Approval { subject, from, to, .. } = approval;
     if let Some(owner) = &approval.owner {
-        return format!("{subject} of {owner}: {from} → {to}");
+        return format!("{subject} of {owner}: {} → {}", role(from), role(to));
     }
     match approval.ballot.as_ref().map(|ballot| &ballot.request) {
         Some(ChangeRequest::Weight(..)) => format!("the seat of {subject} in the committee: weight {from} → {to}"),
         Some(ChangeRequest::Threshold(_)) => format!("the threshold of the committee: {from}% → {to}%"),
         Some(ChangeRequest::Role(node, _)) if subject.len() > SUBJECT_LETTERS => {
-            format!("node {}…: {from} → {to}", node.short())
+            format!("node {}…: {} → {}", node.short(), role(from), role(to))
         }
+        Some(ChangeRequest::Role(..)) => format!("{subject}: {} → {}", role(from), role(to)),
         _ => format!("{subject}: {from} → {to}"),
     }
+}
+
+/// Explains the one role whose name does not explain itself.
+fn role(name: &str) -> &str {
+    if name == "Free" { "Free (not a member)" } else { name }
 }

@@ -55,6 +55,7 @@ bucket $ENDPOINT
 althing up -f ours --dry-run
 althing up -f ours 2>&1 | tee up.txt
 origin=$(grep -oP 'of origin \K[0-9a-f]{32}' up.txt)
+! grep 'cannot make blocks' up.txt || exit 1
 althing machine restore --identity backup.key --dry-run
 
 # A lost key stops the backups, which would otherwise lose it too.
@@ -63,6 +64,14 @@ eventually 'doctor | grep "no new key backup is written"'
 doctor
 althing machine restore --identity backup.key
 cmp $key saved.pem
+eventually 'althing doctor'
+
+# A damaged backup secret keeps no node down, and can be restored.
+secret=$ALTHING_STATE/default/backup/secret.json killed=$(node mill-0)
+echo '{' >$secret; kill -KILL $killed
+eventually 'runs "$(node mill-0)" && [ "$(node mill-0)" != $killed ]'
+refused 'move it away' althing machine restore --identity backup.key --origin $origin
+rm $secret; althing machine restore --identity backup.key --origin $origin
 eventually 'althing doctor'
 
 althing backup now
@@ -76,7 +85,7 @@ restore='althing machine restore -f ours --identity backup.key'
 refused 'could have forged' $restore --original-stopped
 refused 'forged or of another' $restore --original-stopped --origin 00000000000000000000000000000000
 refused 'add --original-stopped' $restore --origin $origin
-refused 'old nodes still run' $restore --origin $origin --original-stopped
+refused "old nodes still run.*process $old" $restore --origin $origin --original-stopped
 kill -KILL $old; trap - EXIT; eventually '! runs $old'
 $restore --origin $origin --original-stopped --recover | tee restored.txt
 grep 'Group group-1 is running' restored.txt
@@ -110,6 +119,12 @@ refused 'cannot be listed' althing up -f ours
 killed=$(node mill-0); kill -KILL $killed
 eventually 'runs "$(node mill-0)" && [ "$(node mill-0)" != $killed ]'
 eventually 'doctor | grep "cannot be listed"'
+# The node also comes back after its container was stopped.
+(ALTHING_CONTAINER=1 exec althing up --foreground >service.log 2>&1) & service=$!
+eventually 'grep "cannot be listed" service.log'
+stopped=$(node mill-0); kill $service; wait $service; ! runs $stopped || exit 1
+refused 'cannot be listed' althing up -f ours
+runs $(node mill-0)
 doctor
 object Node mill-1 'agency: mill' >ours/second.yaml
 refused 'cannot be listed' althing up -f ours
@@ -152,4 +167,26 @@ althing machine complete-restore
 althing up -f ours
 "#;
     run(&Shell::new().unwrap(), script).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn bucket_keeps_a_replaced_machine_from_starting() {
+    let _room = room::enter().await;
+    let s3 = S3::start("127.0.0.1").unwrap();
+    let script = r#"
+bucket $ENDPOINT
+origin=$(althing up -f ours 2>&1 | grep -oP 'of origin \K[0-9a-f]{32}')
+old=$(node mill-0) dead=$(supervisor); kill -KILL $dead $old; eventually '! runs $dead && ! runs $old'
+trap 'althing down --state new --yes' EXIT
+althing machine restore --state new -f ours --identity backup.key --origin $origin --original-stopped --recover
+althing up --state new; althing down --state new --yes
+
+(exec althing up --foreground >service.log 2>&1) & service=$!
+eventually 'grep "restored on another machine" service.log'
+eventually 'doctor | grep "no node is started"'
+kill $service; wait $service
+refused 'restored on another machine' althing up
+[ $(node mill-0) = $old ]
+"#;
+    run(&shell_with(&s3), script).await;
 }

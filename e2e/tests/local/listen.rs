@@ -39,6 +39,10 @@ plain=$(status | grep -o 'http://127.0.0.1:[0-9]*' | head -1); port=${plain##*:}
 sed -i "0,/^spec:/s//spec:\n  rpc: {listen: '127.0.0.9:$port'}/" sample/nodes.yaml
 refused 'spec.rpc.dnsNames' althing up -f sample
 sed -i "s/$port'}/$port', dnsNames: [ledger.bank.example]}/" sample/nodes.yaml
+first=$(node bank-0)
+sed 's/127.0.0.9/0.0.0.0/' sample/nodes.yaml >colliding.yaml; cp -r sample colliding; mv colliding.yaml colliding/nodes.yaml
+refused 'is already the local JSON-RPC port of bank-0' althing up -f colliding
+[ $(node bank-0) = $first ]
 althing up -f sample
 althing sdk bank --out sdk
 call() { local method=$1; shift; curl -sS -H 'Content-Type: application/json' --noproxy '*' --resolve ledger.bank.example:$port:127.0.0.9 -d '{"jsonrpc":"2.0","id":1,"method":"'$method'","params":['${PARAMS:-}']}' "$@"; }

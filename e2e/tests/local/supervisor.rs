@@ -84,6 +84,15 @@ refused 'votes that the copy does not know' althing adopt --original-stopped --s
 althing adopt --original-stopped --keep-data --state copy
 althing up --state copy
 althing doctor --state copy
+
+# Last night's state is put back in place, by new files and by overwriting.
+althing down --state copy; tar cf night.tar copy/quickstart
+althing up --state copy; althing down --state copy
+mkdir night; tar xf night.tar -C night; cp -a night/copy/quickstart/. copy/quickstart
+refused 'earlier state of its files was put back' althing up --state copy
+rm -r copy/quickstart; tar xf night.tar
+althing down --state copy
+refused 'earlier state of its files was put back' althing up --state copy
 "#)
     .await;
 }
@@ -203,5 +212,22 @@ eventually 'status | grep -E "^1 .* 4 of 4"'
     run(&format!(
         "cat >inner.sh <<'END'\n{MACHINE_FUNCTIONS}{script}END\nunshare --mount bash -e -u -o pipefail -x inner.sh"
     ))
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn founding_commands_do_not_undo_down() {
+    run(r#"
+a init grain --agency farm -f farm
+a invite mill -f farm
+b join mill-invitation.yaml -f mill
+a down --yes
+a admit mill-application.yaml --phrase "$(cat mill/application-phrase.txt)" -f farm
+(a status || true) 2>&1 | grep 'no node runs'
+# Waiting for the welcome file is one finding.
+[ $(b doctor | grep -c '^warning') = 1 ]
+a up --timeout 1 || true
+b accept mill-welcome.yaml --phrase "$(cat farm/phrase.txt)" -f mill
+"#)
     .await;
 }

@@ -59,6 +59,18 @@ pub(super) fn create_once(path: &Path, bytes: &[u8], mode: Mode) -> Result<bool,
     }
 }
 
+/// Replaces a file by a new one whose content `describe` derives from that new file's own metadata.
+pub(super) fn replace_describing(path: &Path, describe: impl Fn(&fs::Metadata) -> Vec<u8>) -> Result<(), LocalError> {
+    let temporary = write_temporary(path, b"", Mode::Private)?;
+    let fill = || {
+        let mut file = OpenOptions::new().write(true).open(&temporary)?;
+        file.write_all(&describe(&file.metadata()?))?;
+        file.sync_all()?;
+        fs::rename(&temporary, path)
+    };
+    finish(path, &temporary, fill().map_err(|e| LocalError::file("write", path, e)))
+}
+
 fn write_temporary(path: &Path, bytes: &[u8], mode: Mode) -> Result<PathBuf, LocalError> {
     static COUNTER: AtomicU64 = AtomicU64::new(0);
     let folder = path.parent().unwrap_or_else(|| Path::new("."));

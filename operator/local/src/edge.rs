@@ -12,7 +12,7 @@ use crate::durable::Mode;
 use crate::error::LocalError;
 use crate::key_backup::restore::{Comparison, Decision};
 use crate::key_backup::writer::Writer;
-use crate::key_backup::{archive::Archive, stored, survey};
+use crate::key_backup::{archive::Archive, stored, survey, takeover};
 use crate::layout::Layout;
 use crate::lock::Turn;
 use crate::nodes::Runner;
@@ -44,6 +44,13 @@ const HSM_RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// Describes the process listening on a loopback port; `None` if the port is free.
 pub fn listener_on(port: u16) -> Option<String> {
     (!process::port::is_free(LOOPBACK, port)).then(|| process::port::holder(port))
+}
+
+/// Does the same as [`listener_on`], but ignores the node in `folder`, which its supervisor may have just started.
+pub fn other_listener_on(port: u16, folder: &Path) -> Option<String> {
+    let description = listener_on(port)?;
+    let holder = process::port::holder_pid(port).and_then(ProcessId::of);
+    (!holder.is_some_and(|it| it.runs_in(folder)) && !process::port::is_free(LOOPBACK, port)).then_some(description)
 }
 
 /// The settings for running nodes on this machine: the state directory, the node's executable, ports and timeouts.
@@ -132,6 +139,8 @@ pub struct LocalEdge {
     /// What the last key backup has, if the manifests declare backups. `place` finds that out for `observe` too.
     saved_keys: Option<althing_planner::plan::SavedKeys>,
     key_backups: Writer,
+    /// Whether a node was seen running, or the backup target was asked whether another machine has taken over.
+    may_start: bool,
     /// The only nodes whose processes may be started or stopped, if [`Self::restrict_to`] has named some.
     only: Option<BTreeSet<NodeName>>,
     /// A node whose restart is planned on trial, without a stored request.
@@ -230,6 +239,7 @@ impl LocalEdge {
             secret_faults: BTreeMap::new(),
             saved_keys: None,
             key_backups: Writer::default(),
+            may_start: false,
             only: None,
             trial_restart: None,
             locks: None,
@@ -447,6 +457,23 @@ impl LocalEdge {
     ///
     /// Fails if the process records are inaccessible, or if a process survives SIGKILL.
     pub fn stop_all(&mut self) -> Result<StopReport, LocalError> {
+        self.stop_all_with(Runner::stop)
+    }
+
+    /// Does the same as [`Self::stop_all`] before a container ends. The nodes' records stay, so that even a node that cannot be
+    /// planned at present starts again as it was.
+    ///
+    /// # Errors
+    ///
+    /// Fails for the reasons of [`Self::stop_all`].
+    pub fn interrupt_all(&mut self) -> Result<StopReport, LocalError> {
+        self.stop_all_with(Runner::end)
+    }
+
+    fn stop_all_with(
+        &mut self,
+        stop_node: fn(&Runner, &Namespace, &NodeName) -> Result<Option<ProcessId>, LocalError>,
+    ) -> Result<StopReport, LocalError> {
         let supervisor = supervisor::end_background(self.layout())?;
         let view = LocalView::new(self.layout().root());
         let nodes: Vec<_> = view
@@ -463,7 +490,7 @@ impl LocalEdge {
         let ended = std::thread::scope(|scope| {
             let stops: Vec<_> = nodes
                 .iter()
-                .map(|(namespace, node)| scope.spawn(move || runner.stop(namespace, node)))
+                .map(|(namespace, node)| scope.spawn(move || stop_node(runner, namespace, node)))
                 .collect();
             // The result of a thread that panicked is skipped.
             stops
@@ -547,10 +574,12 @@ impl PlaceNodes for LocalEdge {
                 // A dry run shows what happens once the backups have succeeded.
                 stored::BackupSecret::create(self.layout(), namespace)?;
             } else {
-                self.saved_keys = Some(survey::saved_keys(&Archive::of(self.layout(), all, namespace)?));
+                // An unreadable file is reported with the key backups, and must not keep a node from being restarted.
+                let present = Archive::of(self.layout(), all, namespace);
+                self.saved_keys = Some(present.map(|it| survey::saved_keys(&it)).unwrap_or_default());
             }
         }
-        let with_generated = user_secrets::with_generated(self.layout(), all, namespace)?;
+        let with_generated = user_secrets::with_generated(self.layout(), all, namespace);
         self.secret_faults = user_secrets::faults(&with_generated, namespace);
         let mut placement = place::place(&self.runner.layout, self.first, all, namespace)?;
         for (node, endpoint) in &mut placement {
@@ -616,8 +645,22 @@ impl Apply for LocalEdge {
     }
 
     fn write_secrets(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
-        let all = user_secrets::with_generated(self.layout(), all, &plan.namespace)?;
+        let all = user_secrets::with_generated(self.layout(), all, &plan.namespace);
         user_secrets::write(self.layout(), &all, plan)
+    }
+
+    fn check_starts(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
+        if self.may_start {
+            return Ok(());
+        }
+        if LocalView::new(self.layout().root()).live_processes().is_empty() {
+            if !plan.steps.iter().any(|it| matches!(it, Step::StartProcess(_))) {
+                return Ok(());
+            }
+            takeover::check(&self.runner, all, &plan.namespace, self.children.backs_off)?;
+        }
+        self.may_start = true;
+        Ok(())
     }
 
     fn back_up_keys(&mut self, all: &Manifests, plan: &mut NamespacePlan, now: Timestamp) {

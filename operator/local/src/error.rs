@@ -65,6 +65,14 @@ pub enum LocalError {
         folder.display()
     )]
     CopiedData { folder: PathBuf },
+    /// The backup target shows that the keys were restored on another machine.
+    #[error(
+        "no node is started, because the backup target holds {backup}, which this state directory has not written. Its keys were \
+         probably restored on another machine, and two copies of a node can fork the ledger. If so, run althing down here, and delete \
+         this state directory. Only if no other copy has ever run, find out who can write to the target, and run althing machine \
+         supersede-backup {backup}"
+    )]
+    TakenOver { backup: String },
     /// A restore has not written all of its files.
     #[error("a restore of the keys was interrupted, so nothing is started; run althing machine restore again")]
     RestoreInterrupted,
@@ -154,12 +162,15 @@ pub enum LocalError {
         /// The requested value of `--port-offset`.
         found: u16,
     },
+    /// A node is to serve other machines on a port that has another purpose.
+    #[error("Node/{node}: spec.rpc.listen: {port} is already {user}; choose another port, such as 8443 or 8444")]
+    RpcListenTaken { node: NodeName, port: u16, user: String },
     /// The same port is assigned to two nodes.
     #[error("{first} and {second} both ask for port {port}; give one of them another in its manifest")]
     PortTwice {
-        /// The first node with the port, as `namespace/name`.
+        /// The first node with the port.
         first: String,
-        /// The second node with the port, as `namespace/name`.
+        /// The second node with the port.
         second: String,
         port: u16,
     },

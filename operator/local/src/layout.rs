@@ -30,6 +30,7 @@
 //!     statuses.json               the statuses written last
 //!     backup/                     for the Consortium's spec.backup: secret.json (0600, made once), record.json,
 //!                                 upload.age, supersedes, and the target's credentials
+//!     stamp.json                  replaced at each start and stop of a node; shows that an earlier state was put back
 //!     restore.json                the last restore, and the user's decisions about it
 //!     restoring                   an empty marker that exists while a restore is writing files
 //! ```

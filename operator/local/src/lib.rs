@@ -64,7 +64,7 @@ mod view;
 
 pub use agents::LocalAgent;
 pub use dry_run::{DryRun, dry_run};
-pub use edge::{LocalEdge, LocalReports, LocalSettings, StopReport, listener_on, store_applied};
+pub use edge::{LocalEdge, LocalReports, LocalSettings, StopReport, listener_on, other_listener_on, store_applied};
 pub use error::LocalError;
 pub use key_backup::archive::Archive;
 pub use key_backup::restore::{Comparison, Decision};

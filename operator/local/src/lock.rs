@@ -111,6 +111,8 @@ impl Turn {
 /// Opens a lock file, and creates it if it does not exist.
 pub(super) fn open(path: &Path) -> Result<File, LocalError> {
     let mut options = OpenOptions::new();
+    // Whoever can read a file can lock it, and another user could then hold up the supervisor.
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let opened = options.read(true).write(true).create(true).truncate(false).open(path);
     opened.map_err(|error| LocalError::file("lock", path, error))
 }

@@ -79,6 +79,7 @@ impl Runner {
         }
         children.note_start(&self.layout.node(namespace, node), Instant::now());
         self.check_ports(process)?;
+        super::origin::renew_stamp(&self.layout, namespace)?;
         durable::make_folder(&self.layout.data(namespace, node))?;
         let crashed = before.filter(|found| found.process.image() == process.image());
         let mut record = ProcessRecord {
@@ -166,7 +167,13 @@ impl Runner {
     /// Stops a node and removes its process record, but keeps its keys, files and data. Returns the terminated process,
     /// or `None` if the node was not running.
     pub(super) fn stop(&self, namespace: &Namespace, node: &NodeName) -> Result<Option<ProcessId>, LocalError> {
-        let path = self.layout.process(namespace, node);
+        let process = self.end(namespace, node)?;
+        durable::remove(&self.layout.process(namespace, node))?;
+        Ok(process)
+    }
+
+    /// Does the same as [`Self::stop`], but keeps the record, as a crash or a reboot would.
+    pub(super) fn end(&self, namespace: &Namespace, node: &NodeName) -> Result<Option<ProcessId>, LocalError> {
         let Some(record) = record::read(&self.layout, namespace, node)? else {
             return Ok(None);
         };
@@ -179,7 +186,8 @@ impl Runner {
                 pid: id.pid,
             });
         }
-        durable::remove(&path)?;
+        // A node must stop even on a full disk, and in a copy.
+        let _ = super::origin::renew_stamp(&self.layout, namespace);
         Ok(process)
     }
 }

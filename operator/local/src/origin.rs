@@ -1,13 +1,16 @@
 //! Tells a state directory from its copies. Two machines that run the same keys would sign conflicting blocks.
 //!
 //! A state directory records the machine that it is on, and the creation time of one of its files, which no copying program
-//! can set. A clone of a whole disk that keeps `/etc/machine-id`, such as a snapshot of a virtual machine, has the same
-//! values and is not detected.
+//! can set. Each namespace also has a *stamp*: a file that states its own creation time, and is replaced whenever a node starts
+//! or stops. It shows when an earlier state has been put back in place. A clone or snapshot of a whole disk that keeps
+//! `/etc/machine-id` has the same values, and is not detected.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
+use althing_planner::name::Namespace;
 use serde::{Deserialize, Serialize};
 
 use super::durable::{self, Mode};
@@ -15,6 +18,9 @@ use super::{Layout, LocalError};
 
 /// The environment variable that is set in the container image.
 pub const CONTAINER_VARIABLE: &str = "ALTHING_CONTAINER";
+
+/// The name of the stamp in a namespace's folder.
+const STAMP: &str = "stamp.json";
 
 /// Where a state directory is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,7 +31,7 @@ struct Origin {
     id: String,
     /// The content of `/etc/machine-id`. It is `None` in a container, where it would change with the image.
     machine: Option<String>,
-    /// The creation time of the file `format`, if the file system has such times.
+    /// The creation time of the file `format` or of the stamp, if the file system has such times.
     created: Option<SystemTime>,
     inode: u64,
 }
@@ -34,14 +40,18 @@ impl Origin {
     fn present(layout: &Layout) -> Result<Self, LocalError> {
         let path = layout.format();
         let file = fs::metadata(&path).map_err(|error| LocalError::file("examine", &path, error))?;
+        Ok(Self::of(&file))
+    }
+
+    fn of(file: &fs::Metadata) -> Self {
         let machine = fs::read_to_string("/etc/machine-id").unwrap_or_default();
         let is_known = !machine.trim().is_empty() && std::env::var_os(CONTAINER_VARIABLE).is_none();
-        Ok(Self {
+        Self {
             id: String::new(),
             machine: is_known.then(|| machine.trim().to_owned()),
             created: file.created().ok(),
             inode: file.ino(),
-        })
+        }
     }
 
     /// Says what shows that a directory with this origin is a copy of the one that has recorded `original`.
@@ -65,20 +75,56 @@ pub(super) fn require_original(layout: &Layout) -> Result<(), LocalError> {
     let why = match durable::read_json::<Origin>(&layout.origin())? {
         Some(recorded) if layout.format().exists() => Origin::present(layout)?.difference(&recorded),
         _ => {
-            let folders = durable::entries(layout.root())?.into_iter();
-            let mut keys = folders.map(|name| layout.root().join(name).join("identities"));
+            let mut keys = namespace_folders(layout)?.into_iter().map(|it| it.join("identities"));
             keys.any(|it| it.is_dir())
                 .then_some("its keys were copied from elsewhere")
         }
     };
+    let mut stamps = namespace_folders(layout)?.into_iter().map(|it| it.join(STAMP));
+    let why = why.or_else(|| {
+        let is_put_back = stamps.any(|it| is_foreign_stamp(&it));
+        is_put_back.then_some("an earlier state of its files was put back")
+    });
     why.map_or(Ok(()), |why| {
         let path = layout.root().to_owned();
         Err(LocalError::Copy { path, why })
     })
 }
 
+fn namespace_folders(layout: &Layout) -> Result<Vec<PathBuf>, LocalError> {
+    let names = durable::entries(layout.root())?.into_iter();
+    let folders = names.filter_map(|name| Some(layout.namespace(&Namespace::new(name).ok()?)));
+    Ok(folders.filter(|it| it.is_dir()).collect())
+}
+
+/// Returns whether a stamp exists, and describes another file than itself.
+fn is_foreign_stamp(path: &Path) -> bool {
+    // One descriptor serves for both, because a node may start meanwhile.
+    let compare = || {
+        let file = fs::File::open(path).ok()?;
+        let stated: Origin = serde_json::from_reader(&file).ok()?;
+        Origin::of(&file.metadata().ok()?).difference(&stated)
+    };
+    compare().is_some()
+}
+
+fn write_stamp(folder: &Path) -> Result<(), LocalError> {
+    let describe = |file: &fs::Metadata| serde_json::json!(Origin::of(file)).to_string().into_bytes();
+    durable::replace_describing(&folder.join(STAMP), describe)
+}
+
+/// Replaces the stamp of a namespace, so that no copy from before now passes for the original. That of a copy stays.
+pub(super) fn renew_stamp(layout: &Layout, namespace: &Namespace) -> Result<(), LocalError> {
+    require_original(layout)?;
+    write_stamp(&layout.namespace(namespace))
+}
+
 /// Records the state directory as the original.
 pub(super) fn record(layout: &Layout) -> Result<(), LocalError> {
+    let mut stamped = namespace_folders(layout)?
+        .into_iter()
+        .filter(|it| it.join(STAMP).exists());
+    stamped.try_for_each(|it| write_stamp(&it))?;
     let origin = Origin {
         id: super::keys::random_hex::<16>()?,
         ..Origin::present(layout)?

@@ -1,7 +1,8 @@
 //! Assigns listen addresses and ports to the nodes on this machine. Nodes listen on loopback unless `spec.p2p.listen`
 //! or `spec.rpc.listen` is set, and each gets the base ports plus its own offset.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use althing_crds::v1alpha1::{Node, NodeSpec};
 
@@ -31,6 +32,7 @@ pub(super) fn place(
     let before = allocation.clone();
     allocation.allocate(&requests, first, |port| !is_free(LOOPBACK, port))?;
     let ports = allocation.all(&requests)?;
+    check_remote_rpc(all, &ports)?;
     if allocation != before {
         durable::write_json(&path, &allocation, Mode::Public)?;
     }
@@ -39,6 +41,42 @@ pub(super) fn place(
     Ok(own
         .filter_map(|((_, node), ports)| Some((node.clone(), endpoint(spec(&node)?, ports))))
         .collect())
+}
+
+/// Fails if the port in a `spec.rpc.listen` is also that of another listener at the same address.
+fn check_remote_rpc(all: &Manifests, ports: &BTreeMap<(Namespace, NodeName), Ports>) -> Result<(), LocalError> {
+    let mut listeners: Vec<(SocketAddr, String)> = vec![];
+    let mut remote = vec![];
+    for ((namespace, node), ports) in ports {
+        let endpoint = endpoint(&all.namespaces[namespace].nodes[node].spec, *ports);
+        let p2p = endpoint.p2p_listen.parse().unwrap_or(LOOPBACK);
+        let channel = endpoint.remote_rpc.map_or(LOOPBACK, |it| it.ip());
+        for (purpose, address, port) in [
+            ("p2p", p2p, ports.p2p),
+            ("channel", channel, ports.channel),
+            ("local JSON-RPC", LOOPBACK, ports.rpc),
+            ("metrics", LOOPBACK, ports.metrics),
+        ] {
+            listeners.push((SocketAddr::new(address, port), format!("the {purpose} port of {node}")));
+        }
+        remote.extend(endpoint.remote_rpc.map(|it| (it, node)));
+    }
+    for (address, node) in remote {
+        let collides = |other: &SocketAddr| {
+            let is_same_host =
+                other.ip() == address.ip() || other.ip().is_unspecified() || address.ip().is_unspecified();
+            is_same_host && other.port() == address.port()
+        };
+        if let Some((_, user)) = listeners.iter().find(|(other, _)| collides(other)) {
+            return Err(LocalError::RpcListenTaken {
+                node: node.clone(),
+                port: address.port(),
+                user: user.clone(),
+            });
+        }
+        listeners.push((address, format!("in spec.rpc.listen of {node}")));
+    }
+    Ok(())
 }
 
 /// Builds the endpoint of a node. The ports without TLS always stay on loopback. An invalid address is ignored here, because

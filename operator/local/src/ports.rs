@@ -88,7 +88,7 @@ impl PortAllocation {
             let Some(found) = self.ports_of(namespace, node, *request) else {
                 continue;
             };
-            let name = format!("{namespace}/{node}");
+            let name = node.to_string();
             for port in found.all() {
                 if let Some(first) = owners.insert(port, name.clone()) {
                     return Err(LocalError::PortTwice {
@@ -172,7 +172,7 @@ mod tests {
         ]);
         allocation.allocate(&requested, Ports::FIRST, |_| false).unwrap();
         let error = allocation.all(&requested).unwrap_err().to_string();
-        assert!(error.contains("trade/a and trade/b both ask for port 9000"), "{error}");
+        assert!(error.contains("a and b both ask for port 9000"), "{error}");
     }
 
     #[test]

@@ -15,23 +15,19 @@ use super::durable::{self, Mode};
 use super::key_backup::stored::BackupSecret;
 use super::{Layout, LocalError};
 
-/// Adds the Secret with the generated key of the ledger backups to `all`, if that key exists.
-pub(super) fn with_generated<'a>(
-    layout: &Layout,
-    all: &'a Manifests,
-    namespace: &Namespace,
-) -> Result<Cow<'a, Manifests>, LocalError> {
+/// Adds the Secret with the generated key of the ledger backups to `all`, if that key exists and can be read.
+pub(super) fn with_generated<'a>(layout: &Layout, all: &'a Manifests, namespace: &Namespace) -> Cow<'a, Manifests> {
     let mut all = Cow::Borrowed(all);
     let name = (namespace.clone(), BACKUP_SECRET.to_owned());
     // No backup would have a key that the manifests supply under this name.
     if all.secrets.contains_key(&name) {
         all.to_mut().secrets.remove(&name);
     }
-    if let Some(secret) = BackupSecret::read(layout, namespace)? {
+    if let Ok(Some(secret)) = BackupSecret::read(layout, namespace) {
         let secret = Secret::with_entry(althing_types::backup::KEY_FILE, secret.encryption_key.as_bytes());
         all.to_mut().secrets.insert(name, secret);
     }
-    Ok(all)
+    all
 }
 
 /// Finds the named Secrets that are missing from the manifests or lack a necessary key.
@@ -68,7 +64,7 @@ pub(super) fn fault(all: &Manifests, namespace: &Namespace, secret: &UserSecret)
     let Some(found) = all.secrets.get(&(namespace.clone(), name.clone())) else {
         if name == BACKUP_SECRET {
             return Some(
-                "the key of the ledger backups is not generated until the backup target has been checked".to_owned(),
+                "the key of the ledger backups is not available until the backup target has been checked, or the key restored".to_owned(),
             );
         }
         let hint = secret.required_key.map(|key| format!(", with {key} in its stringData"));

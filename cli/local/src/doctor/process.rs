@@ -2,7 +2,7 @@
 
 use althing_cli::doctor::{Finding, Subject, UP};
 use althing_cli::status::NodeHealth;
-use althing_local_edge::listener_on;
+use althing_local_edge::other_listener_on;
 use althing_planner::health::status::Reason;
 
 use super::log;
@@ -38,7 +38,7 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
     let mut findings = Vec::new();
     let ports = node.process.ports;
     for (purpose, port) in [("p2p", ports.p2p), ("rpc", ports.rpc), ("metrics", ports.metrics)] {
-        if let Some(holder) = listener_on(port) {
+        if let Some(holder) = other_listener_on(port, &node.folder) {
             findings.push(
                 Finding::new(
                     Subject::port(snapshot.name(), purpose, port),

@@ -1,6 +1,7 @@
 //! `althing machine`, which saves and restores the keys and records of a state directory. Its subcommands are those of
 //! `kubectl althing namespace`.
 
+pub(crate) mod original;
 mod restore;
 
 use std::fs::File;
@@ -66,7 +67,8 @@ pub(crate) async fn run(global: &GlobalArgs, command: &Command) -> anyhow::Resul
             Decision::StartGroup(GroupName::new(group).context("GROUP must be the name of a Group")?),
             format!(
                 "A Group named {group} may now start at block 0. This has no effect on a group of which a block is known. If you have \
-                 already applied the new Group, restart its sealers with althing restart."
+                 already applied the new Group, restart its sealers with althing restart. In a group of fewer than four sealers, that needs \
+                 its spec.local.pauseUntil."
             ),
         ),
         Command::SupersedeBackup { backup } => (

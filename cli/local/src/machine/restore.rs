@@ -1,15 +1,13 @@
 //! `althing machine restore`: checks where a key backup comes from, writes its files, and starts the nodes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
 use std::io::Write;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use althing_cli::peer_probe::answering_nodes;
 use althing_cli::restore_groups::{self, RecoverArgs};
 use althing_cli::status::{Platform, StatusClient};
 use althing_cli::terminal::output::{self, Format, printable_lines};
@@ -18,8 +16,7 @@ use althing_key_backup::provenance::{self, Provenance, parse_backup_name};
 use althing_local_edge::{Archive, Comparison, LocalEdge, LocalSettings, LocalView, download_key_backup};
 use althing_planner::backup::restore::how_to_complete;
 use althing_planner::backup::target::declared;
-use althing_planner::name::{GroupName, NodeName};
-use althing_planner::plan::PublicKey;
+use althing_planner::name::GroupName;
 use althing_types::key_backup::KeyBackupId;
 use anyhow::{Context, ensure};
 use clap::Args;
@@ -101,9 +98,11 @@ pub(super) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     } else {
         if comparison.is_rebuilding() {
             output::warning(provenance::OLD_NODES_MUST_BE_OFF);
-            if !options.is_newest() {
-                output::warning(provenance::stale_revocations(Platform::Machine));
+            // Even the target's newest backup is old if somebody has deleted the later ones.
+            if let Some((number, time)) = archive.number_and_time() {
+                output::note(format!("this is key backup {number}, written at {time:.0}"));
             }
+            output::warning(provenance::stale_revocations(Platform::Machine));
         }
         restore_secrets(&archive, &declaration, &path)?;
         LocalEdge::open(settings.clone())?.restore(&archive, options.is_newest())?;
@@ -124,6 +123,7 @@ pub(super) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     }
 
     if !options.dry_run && (comparison.is_empty || options.groups.recover) {
+        LocalEdge::open(settings.clone())?.set_down(false)?;
         let started = up::apply(&settings, &path, false, START_TIMEOUT).await;
         started
             .context("the keys are restored, but the nodes have not started; remove the cause and run althing up")?;
@@ -209,7 +209,7 @@ async fn check(
     if !comparison.is_empty {
         return Ok(());
     }
-    let running = answering_nodes(former_addresses(archive, declaration)).await;
+    let running = super::original::running_nodes(archive, declaration.manifests()).await;
     let mut foreign_write = None;
     if running.is_empty() && declared(declaration.manifests()).is_some() {
         foreign_write = watch_target(settings, declaration, options).await?;
@@ -220,24 +220,6 @@ async fn check(
         ..provenance
     };
     provenance.check_single_copy(Timestamp::now())
-}
-
-/// Returns the addresses at which the backup's nodes would answer if they still ran. That includes this machine, because deleting
-/// a state directory does not end its processes.
-fn former_addresses(archive: &Archive, declaration: &Declaration) -> Vec<(NodeName, PublicKey, String)> {
-    let mut all = vec![];
-    for (name, key, port) in archive.nodes() {
-        let manifest = declaration.manifests().nodes.get(&name);
-        let p2p = manifest.and_then(|it| it.spec.p2p.clone()).unwrap_or_default();
-        let listen = p2p.listen.and_then(|it| it.parse::<IpAddr>().ok());
-        let host = listen.filter(|it| !it.is_unspecified());
-        let host = host.unwrap_or(IpAddr::V4(Ipv4Addr::LOCALHOST));
-        let port = p2p.port.and_then(|it| u16::try_from(it).ok()).or(port);
-        let here = port.map(|port| SocketAddr::new(host, port).to_string());
-        let addresses: BTreeSet<_> = p2p.advertise.into_iter().chain(here).collect();
-        all.extend(addresses.into_iter().map(|address| (name.clone(), key, address)));
-    }
-    all
 }
 
 /// Returns the time of a write that the target has received while it was watched. It is watched only if its last write is so

@@ -30,10 +30,9 @@ pub(crate) async fn apply(
 /// How much of an `up` is done.
 #[derive(Clone, Copy)]
 enum Scope {
-    Everything {
-        until_blocks: bool,
-    },
-    /// The program and the settings stay as the last `up` has left them, and so does a state directory that is down.
+    /// A supervisor is started too. Only `up` undoes `down`, or changes the settings of an earlier run.
+    Everything { until_blocks: bool },
+    /// No supervisor is started.
     OnlyManifests,
 }
 
@@ -96,7 +95,17 @@ async fn apply_declaration(
         let mut edge = LocalEdge::open(settings.clone())?;
         clock::check(&mut edge, manifests, false)?;
         match scope {
-            Scope::Everything { .. } => hand_over(&mut edge, &declaration)?,
+            Scope::Everything { .. } if view.node_binary().is_none() => hand_over(&mut edge, &declaration)?,
+            Scope::Everything { until_blocks } => {
+                source::record_checked(&mut edge, &declaration)?;
+                if !view.is_down() && view.supervisor().is_none() {
+                    crate::supervisor::provide(&edge)?;
+                }
+                anyhow::ensure!(
+                    !(until_blocks && view.is_down()),
+                    "althing down has stopped your nodes, and this command needs them; run althing up, and repeat it"
+                );
+            }
             Scope::OnlyManifests => source::record(&view, &declaration)?,
         }
         if view.is_down() {

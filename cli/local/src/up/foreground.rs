@@ -42,6 +42,6 @@ fn record(settings: &LocalSettings, view: &LocalView, path: Option<&Path>) -> an
     };
     let declaration = Declaration::read(path, view)?;
     engines::check(settings, &declaration)?;
-    edge.record_settings()?;
-    source::record(view, &declaration)
+    source::record_checked(&mut edge, &declaration)?;
+    Ok(edge.record_settings()?)
 }

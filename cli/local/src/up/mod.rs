@@ -120,7 +120,14 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         let has_agents = agents::wait(&view, timeout, &mut progress).await?;
         let until_agreed =
             declares_changes(manifests) || !remaining.leases.is_empty() || !remaining.rollovers.is_empty();
-        if until_agreed || has_agents || has_partners(manifests) || has_recovered_group(&view, manifests).await? {
+        // What the first rounds were waiting for may have happened since.
+        let is_outdated = !remaining.waiting.is_empty() || !remaining.undecided.is_empty();
+        if until_agreed
+            || is_outdated
+            || has_agents
+            || has_partners(manifests)
+            || has_recovered_group(&view, manifests).await?
+        {
             let mut edge = LocalEdge::open(settings.clone())?;
             converge::converge(
                 &mut edge,
@@ -168,9 +175,8 @@ fn hold_supervisor(view: &LocalView) -> anyhow::Result<Option<Turn>> {
 /// Makes `declaration` what the supervisor works on, and makes sure that one runs. That comes before the first step, so that
 /// the supervisor completes a change that is interrupted, instead of undoing it.
 fn hand_over(edge: &mut LocalEdge, declaration: &Declaration) -> anyhow::Result<()> {
+    source::record_checked(edge, declaration)?;
     edge.record_settings()?;
-    source::record(&LocalView::new(edge.layout().root()), declaration)?;
-    edge.forget_key_backup_condition(&declaration.namespace)?;
     edge.set_down(false)?;
     supervisor::provide(edge)
 }

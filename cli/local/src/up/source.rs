@@ -3,13 +3,22 @@
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
 
-use althing_local_edge::LocalView;
+use althing_local_edge::{LocalEdge, LocalView};
+use althing_planner::edge::PlaceNodes;
 use althing_planner::manifest::{NamespaceManifests, SourceFile};
 use althing_planner::name::Namespace;
 use anyhow::Context;
 use serde_json::Value;
 
 use super::manifests::{Declaration, parse};
+
+/// Does the same as [`record`], unless the nodes' ports collide: the supervisor could then do nothing at all.
+pub(super) fn record_checked(edge: &mut LocalEdge, declaration: &Declaration) -> anyhow::Result<()> {
+    let placed = edge.place(&declaration.all, &declaration.namespace);
+    placed.context("nothing was changed")?;
+    record(&LocalView::new(edge.layout().root()), declaration)?;
+    Ok(edge.forget_key_backup_condition(&declaration.namespace)?)
+}
 
 /// Records the path and the content of the manifests, with which the supervisor then works.
 pub(super) fn record(view: &LocalView, declaration: &Declaration) -> anyhow::Result<()> {

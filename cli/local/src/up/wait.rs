@@ -151,7 +151,10 @@ async fn send(view: &LocalView, group: &GroupState, height: u64) -> bool {
 
 /// Returns a message for each node that is neither ready nor suspended, and for each group that lacks its first blocks.
 fn missing<'a>(statuses: &[NamespaceStatus], groups: impl Iterator<Item = &'a GroupState>) -> Vec<String> {
-    let nodes = render::own_nodes(statuses).filter(|node| !node.state.is_as_declared());
+    let nodes = statuses.iter().flat_map(|status| {
+        let unready = status.own_nodes().filter(|node| !node.state.is_as_declared());
+        unready.filter(|node| !status.awaits_partners(node))
+    });
     let nodes = nodes.map(|node| match &node.not_ready {
         Some(why) if !why.is_empty() => format!("{} is not ready: {why}", node.name),
         _ => format!("{} is {}", node.name, node.state.as_str()),

@@ -23,8 +23,7 @@ impl Session {
             (Some(agency), _) => Ok(agency.clone()),
             (None, [only]) => Ok((*only).clone()),
             (None, []) => Err(anyhow!(
-                "no agency's governance key is in {}; sign with a key file, by --key or loadAccount (newAccount makes one)",
-                index.namespace
+                "you have no agency's governance key here; sign with a key file, by --key or loadAccount (newAccount makes one)",
             )),
             (None, several) => {
                 let names: Vec<_> = several.iter().map(|agency| agency.as_str()).collect();

@@ -157,8 +157,7 @@ impl Session {
                 known => known.join(", "),
             };
             format!(
-                "no node {name:?} runs in {}{}; those that do: {known_or_none}",
-                self.index.namespace,
+                "no node {name:?} runs here{}; those that do: {known_or_none}",
                 althing_planner::name::suggestion(name, nodes.iter().map(|it| &it.name))
             )
         })
@@ -171,7 +170,7 @@ impl Session {
 
     fn cryptography(&self) -> anyhow::Result<Cryptography> {
         let edition = self.backend.inventory()?.edition;
-        edition.with_context(|| format!("no genesis of a group is recorded in {}", self.index.namespace))
+        edition.context("no genesis of a group is recorded here")
     }
 
     fn own_agency(&self, name: &str) -> anyhow::Result<AgencyName> {
@@ -195,7 +194,7 @@ impl Session {
         let mut nodes = self.nodes()?;
         let index = &self.index;
         if nodes.is_empty() {
-            return Err(anyhow!("no node of {} runs; {}", index.namespace, index.remedy));
+            return Err(anyhow!("none of your nodes runs; {}", index.remedy));
         }
         nodes.sort_by_key(|node| !node.groups.iter().any(|(id, _)| *id == self.group));
         Ok(nodes)

@@ -20,12 +20,16 @@ const SCRIPT: Duration = Duration::from_secs(600);
 /// Stands for a service manager, which starts the supervisor again whenever it ends.
 const SERVICE: &str = "for _ in $(seq 10); do althing up --foreground >>service.log 2>&1 || true; done";
 
-/// Replaces the node's certificate by one that is valid for a day, and whose last third begins in half a minute.
+/// Replaces the node's certificate by one that is due for renewal. The supervisor is paused until the node presents it.
 const AGE_CERTIFICATE: &str = r#"
+kill -STOP $(supervisor)
 identities=$ALTHING_STATE/default/identities
-LD_PRELOAD=$FAKETIME_LIBRARY FAKETIME=-$((16 * 3600 - 30)) openssl x509 -days 1 -in $identities/node/mill-0/certificate.pem \
+openssl x509 -x509toreq -copy_extensions copy -in $identities/node/mill-0/certificate.pem -key $identities/node/mill-0/key.pem -out aged.csr
+LD_PRELOAD=$FAKETIME_LIBRARY FAKETIME=-20h openssl x509 -req -in aged.csr -copy_extensions copy -days 1 \
   -CA $identities/agency-ca/mill/certificate.pem -CAkey $identities/agency-ca/mill/key.pem -set_serial 7 -out aged.pem
-cp aged.pem $identities/node/mill-0/aged; mv $identities/node/mill-0/{aged,certificate.pem}
+cp aged.pem $identities/node/mill-0/certificate.pem
+chain=$ALTHING_STATE/default/nodes/mill-0/conf/node.crt
+{ cat aged.pem; sed '1,/END CERTIFICATE/d' $chain; } >chain.pem; cp chain.pem $chain
 "#;
 
 /// Waits until the running node has taken up the short certificate, and then a renewed one.
@@ -34,6 +38,7 @@ first=$(node mill-0)
 metrics=$(status -o json | grep -oP 'http://127.0.0.1:\d+/metrics')
 days() { echo $((($(curl -s $metrics | awk '/^althing_certificate_not_after_seconds/ { printf "%d\n", $2 }' | sort -n | head -1) - $(date +%s)) / 86400)); }
 eventually '[ $(days) = 0 ]'
+kill -CONT $(supervisor)
 eventually '[ $(days) -gt 300 ]'
 [ $(node mill-0) = $first ]
 "#;

@@ -211,6 +211,11 @@ impl Archive {
         })
     }
 
+    /// Returns the number of the last backup in the target when this one was written, which may be itself, and its time.
+    pub fn number_and_time(&self) -> Option<(u32, jiff::Timestamp)> {
+        self.record.last.as_ref().map(|it| (it.number, it.time))
+    }
+
     /// Returns the name and public key of each node whose key is in the backup, with the port for peers that was assigned to it.
     pub fn nodes(&self) -> Vec<(NodeName, PublicKey, Option<u16>)> {
         let nodes = self.private_keys().filter_map(|(identity, key)| {

@@ -71,7 +71,9 @@ impl<'a> Comparison<'a> {
         Ok(Self {
             archive,
             writes: files,
-            origin: BackupSecret::read(layout, namespace)?.map(|it| it.origin()),
+            origin: BackupSecret::read(layout, namespace)
+                .unwrap_or_default()
+                .map(|it| it.origin()),
             is_original,
             is_empty,
             is_foreign: shared.is_empty() && !newer.is_empty(),

@@ -54,7 +54,8 @@ pub(crate) fn saved_keys(present: &Archive) -> SavedKeys {
 fn contents(present: &Archive, spec: &ConsortiumBackup) -> Contents {
     let mut digest = Keccak256::new();
     let mut gossip = Keccak256::new();
-    digest.update(json!([spec.target, spec.recipients, present.secrets]).to_string());
+    // With the directory's id in the digest, a restored or adopted directory writes a backup at once (`takeover`).
+    digest.update(json!([present.directory, spec.target, spec.recipients, present.secrets]).to_string());
     for (path, kind, text) in present.classified() {
         let (hasher, hash) = match kind {
             FileKind::Incidental => continue,

@@ -13,6 +13,17 @@ pub(crate) fn is_free(address: IpAddr, port: u16) -> bool {
 
 /// Describes the process listening on a port.
 pub(crate) fn holder(port: u16) -> String {
+    match holder_pid(port) {
+        Some(pid) => {
+            let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
+            format!("process {pid} ({})", name.trim())
+        }
+        None => "a process of another user".to_owned(),
+    }
+}
+
+/// Returns the process listening on a port, if it belongs to this user.
+pub(crate) fn holder_pid(port: u16) -> Option<u32> {
     let sockets = sockets_on(port);
     let has_it = |pid: &u32| {
         let Ok(open) = fs::read_dir(format!("/proc/{pid}/fd")) else {
@@ -21,13 +32,7 @@ pub(crate) fn holder(port: u16) -> String {
         open.flatten()
             .any(|file| fs::read_link(file.path()).is_ok_and(|to| sockets.contains(&*to.to_string_lossy())))
     };
-    match pid::all().into_iter().find(has_it) {
-        Some(pid) => {
-            let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
-            format!("process {pid} ({})", name.trim())
-        }
-        None => "a process of another user".to_owned(),
-    }
+    pid::all().into_iter().find(has_it)
 }
 
 /// Returns the sockets that listen on a port, in the form `socket:[inode]` that the links in `/proc/<pid>/fd` use.

@@ -75,6 +75,11 @@ pub trait Apply: Observe {
         Ok(())
     }
 
+    /// Fails if the nodes that the plan starts may be running elsewhere. The default implementation accepts every plan.
+    fn check_starts(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
+        Ok(())
+    }
+
     /// Takes the next action for the key backups, and adds their state to the plan's statuses. The default implementation
     /// does nothing.
     fn back_up_keys(&mut self, _all: &Manifests, _plan: &mut NamespacePlan, _now: Timestamp) {}
@@ -146,6 +151,7 @@ pub fn round<E: Edge>(
         plan = plan_once(edge, all, manifests, now)?;
     }
     plan.steps.retain(|step| edge.is_wanted(step));
+    edge.check_starts(all, &plan)?;
     // Store the specs first, because files derived from them stay behind if a later step fails.
     edge.keep_accepted(&plan.namespace, &plan.desired.accepted)?;
     let records = plan

@@ -180,7 +180,7 @@ impl Effect {
 
 impl fmt::Display for SealerTolerance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} sealers, faults tolerated: {}", self.sealers, self.faults)
+        write!(f, "{} sealers, of which {} may fail", self.sealers, self.faults)
     }
 }
 
@@ -188,8 +188,8 @@ impl Effect {
     /// Describes the effect for voters, with agencies shown by name.
     pub fn describe(&self, names: Names<'_>) -> String {
         match self {
-            Self::Sealers { now, then } if now == then => format!("{now} as before"),
-            Self::Sealers { now, then } => format!("{then} instead of {now}"),
+            Self::Sealers { now, then } if now == then => format!("the group still has {now}"),
+            Self::Sealers { now, then } => format!("the group will have {then}; now it has {now}"),
             Self::Committee { now, then } => format!(
                 "a change needs {} of {} votes instead of {} of {}; votes on other pending changes must be cast again",
                 then.needed, then.all, now.needed, now.all
@@ -284,7 +284,7 @@ mod tests {
         let of_four = leaves(4, FaultModel::Byzantine);
         assert_eq!(
             of_four.describe(names),
-            "3 sealers, faults tolerated: 0 instead of 4 sealers, faults tolerated: 1"
+            "the group will have 3 sealers, of which 0 may fail; now it has 4 sealers, of which 1 may fail"
         );
         assert!(of_four.lowers_tolerance() && !leaves(4, FaultModel::Crash).lowers_tolerance());
     }

@@ -176,7 +176,7 @@ impl fmt::Display for GovernanceTransaction {
             Call::RequestLease(request) => {
                 write!(
                     f,
-                    "{agency} asks {group} for permission to restart {subject} (the restart lease): {}",
+                    "{agency} asks {group} for permission to take {subject} down (the restart lease; reason: {})",
                     request.reason
                 )
             }

@@ -68,7 +68,7 @@ catalogue! {
     }
     PartlyApplied: Warning, Plan {
         headline: "a part of its manifest is not in effect", "未完全按清单运行";
-        remedy: "take the step that the message names, or remove the cause that it gives",
+        remedy: "follow the advice above; the rest of the manifest is in effect meanwhile",
             "请按详细信息采取措施，或排除其中指出的原因。";
     }
     ReferenceMissing: Warning, Plan {
@@ -78,7 +78,7 @@ catalogue! {
     }
     DependencyNotReady: Warning, Plan {
         headline: "it waits for another object", "依赖的对象尚未就绪";
-        remedy: "solve the problem of the object that the message names",
+        remedy: "wait, or act on the finding about the object that is named above",
             "请先让详细信息中指出的对象就绪。";
     }
     ManifestsUnreadable: Warning, Platform {
@@ -94,14 +94,16 @@ catalogue! {
         headline: "one of its private keys is missing", "私钥丢失";
         remedy: "restore the Secret with the original key from a backup",
             "请从备份中恢复原密钥。";
-        on_a_machine: "restore the key's file from a backup (docs/guides/disaster-recovery.md)";
+        on_a_machine: "put the original key back with althing machine restore --identity FILE; move a damaged file away first \
+            (docs/guides/one-machine.md)";
     }
     KeyUnreadable: Problem, Plan {
         headline: "the key cannot be read", "无法读取密钥";
         remedy: "correct the Secret as the message says; if the lost key is that of applications, administrators or a \
             channel, delete the Secret, then restore it or let the operator generate a new key",
             "请按详细信息修正该密钥，或从备份中恢复。";
-        on_a_machine: "restore the key's file from a backup (docs/guides/disaster-recovery.md)";
+        on_a_machine: "put the original key back with althing machine restore --identity FILE; move a damaged file away first \
+            (docs/guides/one-machine.md)";
     }
     KeyMismatch: Problem, Plan {
         headline: "the key is not the expected one", "密钥与记录不符";
@@ -573,7 +575,7 @@ catalogue! {
     }
     AwaitingKeyBackup: Warning, Plan {
         headline: "it waits until its keys are backed up", "正在等待密钥备份";
-        remedy: "wait, unless the Consortium's condition KeysBackedUp is false",
+        remedy: "wait a minute, unless there is also a finding that the keys cannot be backed up",
             "请等待；如果密钥备份失败，请先处理该问题。";
     }
     KeyBackupFailed: Problem, Plan {

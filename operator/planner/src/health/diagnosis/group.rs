@@ -165,6 +165,8 @@ impl GroupCheck<'_> {
         // Partners count as possible voters while no local sealer votes, as in a new group that waits for one of them.
         let cannot_start = self.height == 0 && live.len() < self.quorum && !self.silent.is_empty();
         let live = if is_short { *possible } else { live.len() };
+        // A sealer that the group is said to wait for must not be counted as live too.
+        let live = live.min(self.group.sealers.len().saturating_sub(self.silent.len()));
         (is_short || cannot_start).then(|| self.problem(Reason::NoQuorum, &(self.count(live) + &self.silent_note())))
     }
 

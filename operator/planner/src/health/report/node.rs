@@ -258,11 +258,12 @@ impl StatusContext<'_> {
         }
         if let Some((group, late)) = self.groups_reported(name).find(|(_, group)| !group.takes_part()) {
             let why = late.not_ready.as_deref().unwrap_or("it is not in sync yet");
-            return in_sync(
-                ConditionStatus::False,
-                Reason::NotInSync,
-                &format!("group {group}: {why}"),
-            );
+            let why = if why.starts_with("group ") {
+                why.to_owned()
+            } else {
+                format!("group {group}: {why}")
+            };
+            return in_sync(ConditionStatus::False, Reason::NotInSync, &why);
         }
         let group_as = |role| self.groups_reported(name).find(|(_, it)| it.role == Some(role));
         // A node runs a group until its next restart, also after the request to join has been taken back.

@@ -68,7 +68,7 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     assert!(why.contains("agency-0 has asked for its turn"), "{why}");
     assert_eq!(
         describe_transactions(&taken),
-        ["agency-0 asks group-1 for permission to restart node-0 (the restart lease): ConfigurationChanged"]
+        ["agency-0 asks group-1 for permission to take node-0 down (the restart lease; reason: ConfigurationChanged)"]
     );
     world.block(5_000, |_| true);
     let (decided, taken) = world.turn(0, 0, 3);
@@ -271,7 +271,7 @@ fn higher_lease_is_released_when_a_lower_one_is_missing() {
     assert_eq!(
         describe_transactions(&taken),
         [
-            "agency-0 asks group-1 for permission to restart node-0 (the restart lease): ConfigurationChanged",
+            "agency-0 asks group-1 for permission to take node-0 down (the restart lease; reason: ConfigurationChanged)",
             "agency-0 announces that it will give back the restart lease of group-2 for node-0"
         ]
     );
