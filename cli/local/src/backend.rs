@@ -215,12 +215,18 @@ pub(crate) fn configured_nodes(folder: &Path) -> anyhow::Result<Vec<ConfiguredNo
     }
     let entries = std::fs::read_dir(folder).with_context(|| format!("list {}", folder.display()))?;
     let nodes = entries.flatten().filter_map(|entry| {
+        let mut files = std::fs::read_dir(entry.path().join("conf"))
+            .into_iter()
+            .flatten()
+            .flatten();
+        let has_group = files.any(|it| it.path().extension().is_some_and(|it| it == "genesis"));
         Some(ConfiguredNode {
             name: NodeName::new(entry.file_name().to_str()?).ok()?,
             has_store: entry.path().join("store").exists(),
-            has_backups: [SECRET_FOLDER, generated_key().folder]
-                .iter()
-                .any(|it| entry.path().join(it).join(KEY_FILE).exists()),
+            has_backups: has_group
+                && [SECRET_FOLDER, generated_key().folder]
+                    .iter()
+                    .any(|it| entry.path().join(it).join(KEY_FILE).exists()),
         })
     });
     let mut nodes: Vec<_> = nodes.collect();

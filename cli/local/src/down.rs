@@ -65,7 +65,10 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     let mut stores = vec![];
     if options.delete {
         stores = nodes_with_stores(&LocalView::new(&directory));
-        std::fs::remove_dir_all(&directory).with_context(|| format!("remove {}", directory.display()))?;
+        // A service's user may empty its state directory, but not remove it.
+        let is_empty = || directory.read_dir().is_ok_and(|mut it| it.next().is_none());
+        let removed = std::fs::remove_dir_all(&directory).or_else(|error| if is_empty() { Ok(()) } else { Err(error) });
+        removed.with_context(|| format!("remove {}", directory.display()))?;
     }
     progress.finish();
     let names = stopped.nodes.iter();

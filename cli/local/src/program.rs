@@ -94,7 +94,8 @@ impl Program for GlobalArgs {
             ));
         }
         if format == Format::Table && LocalView::new(&directory).nodes()?.is_empty() {
-            let advice = if render::own_nodes(statuses).any(|node| node.state == NodeHealth::Suspended) {
+            let is_suspended = render::own_nodes(statuses).any(|node| node.state == NodeHealth::Suspended);
+            let advice = if is_suspended && !LocalView::new(&directory).is_down() {
                 "to resume, remove any spec.suspend from the manifests and run"
             } else {
                 "start some with"

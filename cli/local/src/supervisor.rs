@@ -49,6 +49,16 @@ pub(crate) fn provide(edge: &LocalEdge) -> anyhow::Result<()> {
     Ok(edge.replace_supervisor(&std::env::current_exe()?, &arguments)?)
 }
 
+/// Warns if the supervisor's service is stopped, because what a command starts then runs outside that service.
+pub(crate) fn warn_of_stopped_service(view: &LocalView) {
+    if view.has_stopped_service() {
+        output::warning(
+            "the supervisor's service is not running, so nodes that start now run outside it, without its limits. Start the service, \
+             for example with systemctl start althing, and then restart those nodes with althing restart",
+        );
+    }
+}
+
 /// Returns whether the supervisor runs in the foreground. Fails if it does, and is of another version.
 pub(crate) fn is_service(view: &LocalView) -> anyhow::Result<bool> {
     let Some(found) = view.supervisor().filter(|it| it.is_service) else {
@@ -139,6 +149,8 @@ impl Supervisor {
 
     /// Runs a round if one is due, a process has ended or a command has changed something.
     async fn tick(&mut self) {
+        // `althing down` waits for this while it has the turn.
+        self.work.iter_mut().for_each(|it| it.edge.reap());
         let is_changed = self.loaded.as_ref().is_some_and(|it| *it != self.view.request_times());
         let has_ended = self.processes.iter().any(|it| !it.is_alive());
         if !is_changed && !has_ended && Instant::now() < self.due {

@@ -106,7 +106,7 @@ fn drop_effects_of_a_wait(findings: &mut Vec<Finding>) {
     let awaits_certificate = findings.iter().any(|it| it.reason == Reason::AwaitingCertificate);
     findings.retain(|it| match it.reason {
         Reason::NotRunHere => !awaits_certificate && !explained.contains(&it.location.subject),
-        Reason::DependencyNotReady => !awaits_certificate,
+        Reason::DependencyNotReady | Reason::GenesisUnconfirmed => !awaits_certificate,
         _ => true,
     });
 }

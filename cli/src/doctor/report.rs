@@ -82,7 +82,7 @@ fn text(causes: &[RootCause<'_>], width: usize, paint: Painter) -> String {
         let lines = cause
             .consequences
             .iter()
-            .map(|it| field(paint, "causes", &format!("{}: {}", it.location, it.what), width));
+            .map(|it| field(paint, "result", &format!("{}: {}", it.location, it.what), width));
         cause.finding.text(width, paint) + &lines.collect::<String>()
     });
     paragraphs.collect::<Vec<_>>().join("\n")
@@ -194,7 +194,7 @@ mod tests {
         assert_eq!(
             printed(None).unwrap(),
             "PROBLEM  b, group 1: its database is unavailable\n  do     start it\n  \
-             causes group 1: it cannot make blocks, because too few sealers are live\n\n\
+             result group 1: it cannot make blocks, because too few sealers are live\n\n\
              PROBLEM  a: it could not load its changed files, and goes on with the earlier ones\n  do     correct\n"
         );
     }

@@ -112,7 +112,7 @@ pub(crate) fn check_verified(keys: &[UnverifiedKey], platform: Platform, group: 
 /// Returns the warning that marks `keys` as unverified.
 pub(super) fn warning(keys: &[UnverifiedKey]) -> String {
     format!(
-        "unverified key: no manifest here names {}, so it could belong to anybody",
+        "unverified key: the change concerns {}, which no manifest here names, so it could belong to anybody",
         abridge_list(keys.iter()).join(", ")
     )
 }

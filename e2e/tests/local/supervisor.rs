@@ -49,7 +49,10 @@ refused 'already has a supervisor' althing up --foreground
 # The service starts what commands ask for.
 althing restart importer-0
 [ $(parent $(node importer-0)) = $service ]
-althing down
+althing stop importer-0
+althing down >down.txt 2>&1
+! grep zombies down.txt || exit 1
+refused 'althing down has stopped all nodes' althing doctor
 kill $service; wait $service
 (exec althing up --foreground >service.log 2>&1) & service=$!
 eventually 'grep "althing down has stopped the nodes" service.log'
@@ -228,6 +231,17 @@ a admit mill-application.yaml --phrase "$(cat mill/application-phrase.txt)" -f f
 [ $(b doctor | grep -c '^warning') = 1 ]
 a up --timeout 1 || true
 b accept mill-welcome.yaml --phrase "$(cat farm/phrase.txt)" -f mill
+"#)
+    .await;
+}
+
+/// It needs root, to be refused.
+#[tokio::test(flavor = "multi_thread")]
+async fn root_leaves_another_users_state_directory_alone() {
+    run(r#"
+install -d -o 65532 theirs
+refused 'belongs to the user with id 65532' althing up -f sample --state theirs
+[ -z "$(ls theirs)" ]
 "#)
     .await;
 }

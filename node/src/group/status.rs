@@ -262,13 +262,13 @@ fn abstention(consensus: &ConsensusStatus) -> Option<String> {
         .abstaining_through
         .filter(|through| consensus.sealing && *through >= consensus.height)?;
     let end = match through {
-        u64::MAX => "until a quorum of the other sealers has committed a transaction that it submits".to_owned(),
+        u64::MAX => "until enough other sealers have made a block without it".to_owned(),
         _ => format!("through block {through}"),
     };
     Some(format!(
-        "it has no usable record of its earlier votes, or has joined late, so it abstains {end}. If too few other sealers can vote, \
-         give this node its old disk back (unless it has an external database), or recover the group \
-         (docs/guides/disaster-recovery.md)"
+        "it is new, or has lost the record of the blocks that it has signed, so it abstains from signing {end}. That needs no action \
+         while the other sealers can make blocks. If they cannot, give this node its old disk back (unless it has an external \
+         database), or recover the group (docs/guides/disaster-recovery.md)"
     ))
 }
 

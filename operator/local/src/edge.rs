@@ -246,6 +246,11 @@ impl LocalEdge {
         })
     }
 
+    /// Removes the child processes that have ended from the process table.
+    pub fn reap(&mut self) {
+        self.children.reap();
+    }
+
     /// Prepares a supervisor's edge for its next round. Fails if a newer program has changed the directory's format.
     pub fn begin_round(&mut self) -> Result<(), LocalError> {
         self.children.reap();

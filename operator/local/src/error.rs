@@ -76,6 +76,13 @@ pub enum LocalError {
     /// A restore has not written all of its files.
     #[error("a restore of the keys was interrupted, so nothing is started; run althing machine restore again")]
     RestoreInterrupted,
+    /// The command runs as root, and the state directory belongs to another user.
+    #[error(
+        "{} belongs to the user with id {owner}, who could not read files that root writes. Nothing was changed; run this command \
+         as that user, for example with sudo -u '#{owner}'",
+        path.display()
+    )]
+    OtherOwner { path: PathBuf, owner: u32 },
     /// Another supervisor runs on the state directory.
     #[error("{} already has a supervisor (process {holder}); stop its service first, or use it with althing up", path.display())]
     Supervised {

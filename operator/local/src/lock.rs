@@ -28,7 +28,7 @@ impl Lock {
     /// Locks the state directory, creating it if needed, and checks its format version. Fails at once if another
     /// process holds the lock.
     pub(super) fn take(layout: &Layout) -> Result<Self, LocalError> {
-        durable::make_folder(layout.root())?;
+        make_own_root(layout)?;
         let path = layout.lock();
         let mut file = open(&path)?;
         if flock(&file, FlockOperation::NonBlockingLockExclusive).is_err() {
@@ -73,7 +73,7 @@ impl Turn {
     ///
     /// Fails if the directory is inaccessible, or if the round does not end within two minutes.
     pub fn of_command(layout: &Layout) -> Result<Self, LocalError> {
-        durable::make_folder(layout.root())?;
+        make_own_root(layout)?;
         let turn = Self::take(layout, FlockOperation::NonBlockingLockShared, ROUND_TIMEOUT)?;
         turn.ok_or_else(|| LocalError::SupervisorHangs {
             holder: super::supervisor::running(layout)
@@ -106,6 +106,20 @@ impl Turn {
     pub fn end_background_supervisor(&self) -> Result<(), LocalError> {
         super::supervisor::end_background(&self.layout).map(drop)
     }
+}
+
+/// Creates the state directory if it does not exist. Fails if root is about to change that of another user, whose supervisor
+/// could then no longer read its files.
+pub(super) fn make_own_root(layout: &Layout) -> Result<(), LocalError> {
+    let path = layout.root();
+    durable::make_folder(path)?;
+    let folder = std::fs::metadata(path).map_err(|error| LocalError::file("examine", path, error))?;
+    let owner = std::os::unix::fs::MetadataExt::uid(&folder);
+    if owner != 0 && rustix::process::geteuid().is_root() {
+        let path = path.to_owned();
+        return Err(LocalError::OtherOwner { path, owner });
+    }
+    Ok(())
 }
 
 /// Opens a lock file, and creates it if it does not exist.

@@ -48,7 +48,16 @@ pub(super) fn running(layout: &Layout) -> Option<SupervisorStatus> {
         return None;
     }
     let status: SupervisorStatus = durable::read_json(&layout.supervisor_status()).ok()??;
-    status.process.is_alive().then_some(status)
+    // The boot id is not compared: in a system container, a sandboxed service sees another one than a shell does.
+    let process =
+        ProcessId::of(status.process.pid).filter(|it| it.start_ticks == status.process.start_ticks && it.is_alive())?;
+    Some(SupervisorStatus { process, ..status })
+}
+
+/// Returns whether the last supervisor was a service, whether or not it still runs.
+pub(super) fn was_service(layout: &Layout) -> bool {
+    let status = durable::read_json::<SupervisorStatus>(&layout.supervisor_status());
+    status.is_ok_and(|it| it.is_some_and(|it| it.is_service))
 }
 
 /// Ends the supervisor, unless it is a service. The caller must hold a turn, so that no round is interrupted.
@@ -96,7 +105,7 @@ impl Registration {
     /// Fails if another supervisor runs, or if the directory is inaccessible.
     pub fn take(state: &Path, version: &str, is_service: bool) -> Result<Self, LocalError> {
         let layout = Layout::new(state);
-        durable::make_folder(state)?;
+        lock::make_own_root(&layout)?;
         let lock = lock::open(&layout.supervisor_lock())?;
         if !lock::wait_for(&lock, FlockOperation::NonBlockingLockExclusive, LOCK_TIMEOUT) {
             return Err(LocalError::Supervised {

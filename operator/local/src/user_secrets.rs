@@ -69,7 +69,7 @@ pub(super) fn fault(all: &Manifests, namespace: &Namespace, secret: &UserSecret)
         }
         let hint = secret.required_key.map(|key| format!(", with {key} in its stringData"));
         return Some(format!(
-            "Secret {name} is not among the manifests; add it{}",
+            "a Secret named {name} is not among the manifests; add it{}",
             hint.unwrap_or_default()
         ));
     };

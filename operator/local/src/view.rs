@@ -73,6 +73,11 @@ impl LocalView {
         super::supervisor::running(self.layout())
     }
 
+    /// Returns whether the supervisor was a service the last time that one ran, and none runs now.
+    pub fn has_stopped_service(&self) -> bool {
+        self.supervisor().is_none() && super::supervisor::was_service(self.layout())
+    }
+
     /// Returns whether `althing down` has stopped everything since the last `althing up`.
     pub fn is_down(&self) -> bool {
         self.layout().down().exists()

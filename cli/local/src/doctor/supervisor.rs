@@ -13,6 +13,12 @@ pub(crate) fn examine(view: &LocalView) -> anyhow::Result<Vec<Finding>> {
     if let Err(LocalError::Copy { why, .. }) = view.require_original() {
         return Ok(vec![finding(Reason::NamespaceCopied, format!("{root}: {why}"))]);
     }
+    let stopped_before = view.namespaces()?.into_iter().filter_map(|it| view.requests(&it).ok());
+    // Such a node is the only one in the status, which would otherwise pass for a healthy one.
+    if view.is_down() && stopped_before.flat_map(|it| it.stopped).next().is_some() {
+        let found = finding(Reason::NotRunning, "althing down has stopped all nodes".to_owned());
+        return Ok(vec![found.advising("althing up starts them".to_owned()).fixed_by(UP)]);
+    }
     let Some(supervisor) = view.supervisor() else {
         let is_needed = !view.nodes()?.is_empty();
         let why = "it was ended, or the machine has restarted; nodes that still run are not affected";

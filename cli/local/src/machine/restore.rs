@@ -162,6 +162,9 @@ fn read_archive(settings: &LocalSettings, declaration: &Declaration, options: &O
         read().with_context(|| format!("read {}", file.display()))?
     } else {
         let wanted = options.backup.as_ref();
+        output::line_to_stderr(
+            "asking spec.backup.target for the key backup; an unresponsive target takes minutes to time out",
+        );
         let (downloaded, ciphertext) = download_key_backup(&settings.node_binary, &declaration.all, namespace, wanted)?;
         let name = downloaded.id.file_name();
         output::line_to_stderr(&format!("downloaded the key backup {name}"));

@@ -169,6 +169,7 @@ fn hold_supervisor(view: &LocalView) -> anyhow::Result<Option<Turn>> {
     if supervisor::is_service(view)? {
         return Ok(None);
     }
+    supervisor::warn_of_stopped_service(view);
     Ok(Some(Turn::of_command(view.layout())?))
 }
 

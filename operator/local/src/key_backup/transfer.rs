@@ -29,7 +29,7 @@ pub(crate) fn command(
     arguments: &[String],
 ) -> anyhow::Result<Command> {
     let backup = all.namespaces.get(namespace).and_then(declared);
-    let (_, backup) = backup.context("the Consortium has no spec.backup; add it, or name a backup file")?;
+    let (_, backup) = backup.context("the Consortium's manifest has no spec.backup, so there is no bucket to restore from; add that field, or give a file that althing machine backup has written as the first argument")?;
     let access = of_keys(backup).map_err(anyhow::Error::msg)?;
     for secret in &access.secrets {
         if let Some(fault) = user_secrets::fault(all, namespace, secret) {

@@ -134,7 +134,7 @@ impl Writer {
             Ok(Effect::Found(name)) => restore_required(format!(
                 "the backup target already holds the key backup {name}, so no new keys are generated. If it belongs to a member that \
                  still runs, choose another prefix in spec.backup.target. If it is the backup of a lost machine, make sure that its \
-                 nodes are stopped for good, and run {RESTORE} --origin ORIGIN --original-stopped, with the origin from your own notes \
+                 nodes are stopped for good, and run {RESTORE} --origin ORIGIN --original-stopped, with the origin that althing up printed when you set up backups \
                  (docs/guides/disaster-recovery.md)"
             )),
             Ok(_) if let Some(failure) = &self.failure => return failure.condition.clone(),

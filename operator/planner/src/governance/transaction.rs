@@ -170,14 +170,13 @@ impl fmt::Display for GovernanceTransaction {
             Call::RequestLease(request) if request.reason == RETURNING => {
                 write!(
                     f,
-                    "{agency} announces that it will give back the restart lease of {group} for {subject}"
+                    "{agency} tells {group} that {subject} no longer needs its turn to be down (the restart lease)"
                 )
             }
-            Call::RequestLease(request) => {
+            Call::RequestLease(_) => {
                 write!(
                     f,
-                    "{agency} asks {group} for permission to take {subject} down (the restart lease; reason: {})",
-                    request.reason
+                    "{agency} asks {group} for a turn to take {subject} down, so that not too many sealers are down at once (the restart lease)"
                 )
             }
             Call::ReturnLease { .. } => write!(

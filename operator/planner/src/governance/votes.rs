@@ -187,7 +187,10 @@ impl Comparison<'_> {
         match (entry.number_on(self.state()).cmp(&next), is_decided) {
             (Ordering::Less, true) => self.advance_approved(entry, &subject, &to),
             (Ordering::Less, false) => {
-                let why = format!("change {} is outdated; the next change has number {next}", entry.number);
+                let why = format!(
+                    "the entry's change number {} is outdated, because that change has been made; to vote for this value, set change to {next}",
+                    entry.number
+                );
                 self.record_inactive(entry, Stage::StaleManifest, why);
             }
             (Ordering::Greater, _) => {

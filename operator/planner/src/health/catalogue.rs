@@ -585,7 +585,7 @@ catalogue! {
     }
     RestoreRequired: Problem, Plan {
         headline: "the backup has keys that may be missing here", "需要先恢复密钥";
-        remedy: "restore the keys as the message says (docs/guides/disaster-recovery.md)",
+        remedy: "follow the advice above that fits your case (docs/guides/disaster-recovery.md)",
             "请按 `docs/guides/disaster-recovery.md` 恢复密钥。";
     }
     NamespaceCopied: Problem, Plan {

@@ -402,8 +402,7 @@ fn is_not_run(snapshot: &GroupSnapshot) -> bool {
 }
 
 fn not_run(kind: ConditionType) -> ConditionUpdate {
-    let text = "none of your nodes runs the group, so its state is not known here; a node that is a member needs its entry in \
-        spec.agreed.members";
+    let text = "your manifests declare the group, and make none of your nodes a member of it, so its health cannot be checked here";
     ConditionUpdate::new(kind, ConditionStatus::Unknown, Reason::NotRunHere, text)
 }
 
@@ -559,7 +558,7 @@ fn group_in_sync(
         } else {
             Reason::ChainDiffers
         };
-        return in_sync(ConditionStatus::False, reason, differences.join("; "));
+        return in_sync(ConditionStatus::False, reason, differences.join(". Also, "));
     }
     if vote_plan.is_none() && is_not_run(snapshot) {
         return not_run(ConditionType::InSync);

@@ -68,7 +68,9 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     assert!(why.contains("agency-0 has asked for its turn"), "{why}");
     assert_eq!(
         describe_transactions(&taken),
-        ["agency-0 asks group-1 for permission to take node-0 down (the restart lease; reason: ConfigurationChanged)"]
+        [
+            "agency-0 asks group-1 for a turn to take node-0 down, so that not too many sealers are down at once (the restart lease)"
+        ]
     );
     world.block(5_000, |_| true);
     let (decided, taken) = world.turn(0, 0, 3);
@@ -95,7 +97,7 @@ fn disruption_takes_and_releases_lease_when_group_is_shared() {
     let (_, taken) = world.turn(0, 0, 3);
     assert_eq!(
         describe_transactions(&taken),
-        ["agency-0 announces that it will give back the restart lease of group-1 for node-0"]
+        ["agency-0 tells group-1 that node-0 no longer needs its turn to be down (the restart lease)"]
     );
     world.block(5_000, |_| true);
     let (_, taken) = world.turn(0, 0, 3);
@@ -271,8 +273,8 @@ fn higher_lease_is_released_when_a_lower_one_is_missing() {
     assert_eq!(
         describe_transactions(&taken),
         [
-            "agency-0 asks group-1 for permission to take node-0 down (the restart lease; reason: ConfigurationChanged)",
-            "agency-0 announces that it will give back the restart lease of group-2 for node-0"
+            "agency-0 asks group-1 for a turn to take node-0 down, so that not too many sealers are down at once (the restart lease)",
+            "agency-0 tells group-2 that node-0 no longer needs its turn to be down (the restart lease)"
         ]
     );
 }
