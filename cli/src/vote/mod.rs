@@ -73,7 +73,9 @@ fn warn_of_gaps(status: &NamespaceStatus) -> usize {
         output::warning(gap);
     }
     let read = status.groups.iter().filter(|group| group.chain.is_some()).count();
-    if read == 0 && !status.gaps.contains(&Gap::PortForward) {
+    if status.groups.is_empty() && status.own_nodes().any(|it| it.state.is_running()) {
+        output::line_to_stderr("your nodes are not in any group yet, so there is nothing to vote on");
+    } else if read == 0 && !status.gaps.contains(&Gap::PortForward) {
         output::line_to_stderr(&format!("none of your nodes answers; {}", status.index.remedy));
     }
     read

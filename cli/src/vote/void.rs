@@ -36,8 +36,15 @@ impl fmt::Display for Voided {
         write!(f, "{}: ", self.group)?;
         match (&self.error, self.withdrawn.as_slice()) {
             (Some(error), _) => write!(f, "earlier votes may still count: {error}"),
-            (None, []) => write!(f, "earlier votes are void; there was no pending vote to withdraw"),
-            (None, withdrawn) => write!(f, "earlier votes are void; withdrawn: {}", withdrawn.join("; ")),
+            (None, []) => write!(
+                f,
+                "no vote was pending. Any vote that was signed earlier and is not in a block yet can no longer count"
+            ),
+            (None, withdrawn) => write!(
+                f,
+                "these votes are withdrawn, as is any that was signed earlier and is not in a block yet: {}",
+                withdrawn.join("; ")
+            ),
         }
     }
 }

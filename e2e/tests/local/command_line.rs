@@ -298,7 +298,7 @@ async fn person_with_a_seat_votes_with_a_key_file() {
     let vote = format!("althing vote {} --key", open[0]["id"]);
     sample.run("althing console newAccount stranger.pem").await;
     sample.refuses(&format!("{vote} stranger.pem"), &["has no seat"]).await;
-    assert_says(&sample.run(&format!("{vote} person.pem")).await, &["2 of 3"]);
+    assert_says(&sample.run(&format!("{vote} person.pem")).await, &["2 of the 3"]);
 }
 
 #[tokio::test]

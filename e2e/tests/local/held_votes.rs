@@ -37,7 +37,7 @@ async fn withdraw_all_ends_open_votes_and_voids_those_that_were_held_back() {
     let said = run(command.args(["vote", "--withdraw-all", "--as", "agency-a"]), PATIENCE)
         .await
         .unwrap();
-    assert!(said.contains("group-1: earlier votes are void; withdrawn: "), "{said}");
+    assert!(said.contains("group-1: these votes are withdrawn"), "{said}");
     assert!(said.contains("75"), "{said}");
 
     let output = send(&rpc, &stolen, 1, abi::ADDRESS, held).await;

@@ -245,3 +245,15 @@ refused 'belongs to the user with id 65532' althing up -f sample --state theirs
 "#)
     .await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn doctor_reports_an_outdated_change_number() {
+    run(r#"
+echo '  agreed: {systemConfig: [{key: tx_count_limit, value: "2000", change: 1}]}' >>sample/groups.yaml
+althing up -f sample
+sed -i 's/"2000"/"3000"/' sample/groups.yaml
+althing up -f sample
+doctor | tr -s ' \n' ' ' | grep 'set change to 2'
+"#)
+    .await;
+}

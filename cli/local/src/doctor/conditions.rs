@@ -3,6 +3,7 @@
 
 use althing_cli::doctor::{Finding, Subject};
 use althing_cli::status::NamespaceStatus;
+use althing_planner::governance::{Change, Stage};
 use althing_planner::health::reason::Origin;
 use althing_planner::health::severity::Severity;
 use althing_planner::health::status::{Condition, ConditionType, ObjectRef, ObjectStatus, Reason};
@@ -44,8 +45,15 @@ fn is_outdated(status: &NamespaceStatus, recorded: &ObjectStatus, condition: &Co
             .groups
             .iter()
             .any(|it| it.name.as_ref() == Some(name) && it.chain.is_some());
-        let mut changes = recorded.details.changes.iter();
-        is_read && changes.any(|it| !it.id.is_empty()) && status.approvals.iter().all(|it| it.group != *name)
+        let changes = &recorded.details.changes;
+        // An entry with a wrong change number is never voted on.
+        let was_open = |it: &Change| {
+            !it.id.is_empty() && !matches!(it.stage, Stage::StaleManifest | Stage::TooEarly | Stage::Refused)
+        };
+        is_read
+            && !changes.is_empty()
+            && changes.iter().all(was_open)
+            && status.approvals.iter().all(|it| it.group != *name)
     };
     match (&recorded.object, condition.reason) {
         (ObjectRef::Group(name), Reason::ChainDiffers | Reason::PermissionDiffers) => is_decided(name),

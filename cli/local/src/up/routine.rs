@@ -21,6 +21,13 @@ impl Routine {
         match (kind(step), step) {
             (Some(kind), _) => *self.made.entry(kind).or_default() += 1,
             (None, Step::StartProcess(process)) => self.started.push(process.node.to_string()),
+            (None, Step::AmendProcess(process)) => {
+                self.report(progress);
+                progress.done(&format!(
+                    "gave {} its changed groups, which needs no restart",
+                    process.node
+                ));
+            }
             (None, _) => {
                 self.report(progress);
                 progress.done(&step.to_string());
@@ -56,7 +63,7 @@ const fn kind(step: &Step) -> Option<(u8, &'static str)> {
         Step::IssueCertificate(_) | Step::StoreCertificate { .. } => (2, "certificate"),
         Step::Attest(_) => (3, "signed record"),
         Step::RecordGenesis(_) => (4, "group"),
-        Step::WriteFile(_) => (5, "file"),
+        Step::WriteFile(_) => (5, "node configuration file"),
         _ => return None,
     })
 }

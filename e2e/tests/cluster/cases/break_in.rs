@@ -150,13 +150,13 @@ async fn follow_the_page(case: &Case, reader: &Reader) -> anyhow::Result<()> {
     let start = Instant::now();
     let said = reader.types(&commands("## Lock the intruder out")?).await?;
     report_time("the lock-out", start.elapsed(), Duration::from_secs(60))?;
-    for words in [
-        "every running node: bank-0",
-        "group-1: earlier votes are void",
-        "group-2: earlier votes are void",
-    ] {
+    for words in ["every running node: bank-0", "group-1: ", "group-2: "] {
         ensure!(said.replace("\n  ", " ").contains(words), "{said}");
     }
+    ensure!(
+        said.replace("\n  ", " ").matches("that was signed earlier").count() == 2,
+        "{said}"
+    );
     reader.types(&commands("## Reconnect your applications")?).await?;
     case.eventually("the second CA key to be in use", CONVERGED, || async {
         let status = case.get("agency/bank").await?.context("the Agency")?["status"].take();

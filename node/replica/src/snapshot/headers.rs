@@ -38,7 +38,8 @@ pub(super) async fn ancestor(fetch: &mut Fetch, height: u64) -> Result<Option<B2
         let suits = |status: &Status| (status.available.oldest.header..=status.height).contains(&last);
         if fetch.peers(suits).is_empty() {
             return Err(Break::Stalled(format!(
-                "no connected member has block {last}; either its holders are down, or the checkpoint is wrong, or the block is lost \
+                "no connected member has block {last} for this node. That is normal until the node is connected and has been voted into \
+                 the group. Otherwise the members that have the block are down, or the checkpoint is wrong \
                  (docs/guides/history.md)"
             )));
         }

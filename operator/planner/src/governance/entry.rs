@@ -60,7 +60,9 @@ impl Entry {
 /// Why an entry of `spec.agreed` cannot be turned into a change request.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Unresolved {
-    #[error("{field}: the nodeID of Node {node} is not known yet")]
+    #[error(
+        "{field}: the nodeID of Node {node} is not known yet. Check that name; if it is right, its agency must first apply the Node"
+    )]
     UnknownNode { field: String, node: String },
     #[error("{field}: the governance account of Agency {agency} is not known yet")]
     UnknownAccount { field: String, agency: String },

@@ -94,7 +94,8 @@ catalogue! {
         headline: "one of its private keys is missing", "私钥丢失";
         remedy: "restore the Secret with the original key from a backup",
             "请从备份中恢复原密钥。";
-        on_a_machine: "put the original key back with althing machine restore --identity FILE; move a damaged file away first \
+        on_a_machine: "restore the original key with althing machine restore --identity backup.key, where backup.key is the private key \
+            that decrypts your backups; if the key's file is damaged, move it away first \
             (docs/guides/one-machine.md)";
     }
     KeyUnreadable: Problem, Plan {
@@ -102,7 +103,8 @@ catalogue! {
         remedy: "correct the Secret as the message says; if the lost key is that of applications, administrators or a \
             channel, delete the Secret, then restore it or let the operator generate a new key",
             "请按详细信息修正该密钥，或从备份中恢复。";
-        on_a_machine: "put the original key back with althing machine restore --identity FILE; move a damaged file away first \
+        on_a_machine: "restore the original key with althing machine restore --identity backup.key, where backup.key is the private key \
+            that decrypts your backups; if the key's file is damaged, move it away first \
             (docs/guides/one-machine.md)";
     }
     KeyMismatch: Problem, Plan {
@@ -210,8 +212,7 @@ catalogue! {
     }
     GenesisUnconfirmed: Warning, Plan {
         headline: "the other members have not confirmed its genesis yet", "其他机构尚未确认创世配置";
-        remedy: "have the named agencies apply the same Group; if no node of theirs is connected, import their bundles, \
-            or compare the genesis hash with theirs and pin it in spec.genesis.hash",
+        remedy: "ask the agencies that are named above to apply the same Group manifest",
             "请让相关机构应用相同的群组清单，或核对哈希后写入 `spec.genesis.hash`。";
     }
     GenesisRecordDiffers: Problem, Plan {

@@ -373,9 +373,9 @@ fn certificate_from_elsewhere(
         if identity != ctx.agency_ca(&agency.name) {
             return Err(replacement::awaits_registrar(&key));
         }
-        let text = "status.certificateSigningRequest waits for the registrar to sign it. If you ran `join`, send the registrar the \
-            application file and run `accept` on the welcome file that you get back; otherwise put the signed certificate into \
-            spec.certificate";
+        let text = "its certificate is not signed yet. If you ran `join`, send the application file to the agency that invited you, and \
+            run `accept` on the welcome file that you get back. Otherwise have the registrar sign status.certificateSigningRequest, and \
+            put the result into spec.certificate";
         return Err(PlanError::pending(Reason::AwaitingCertificate, text));
     };
     let field = "spec.certificate";

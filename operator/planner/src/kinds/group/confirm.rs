@@ -38,7 +38,7 @@ pub(super) fn conflicting_hash(
         _ => None,
     };
     let fields = fields.map_or_else(
-        || "compare spec.genesis with theirs, field by field, or import the file of their bundle export --for, which names the fields".to_owned(),
+        || "ask them for their Group manifest, and compare spec.genesis field by field".to_owned(),
         |fields| format!("differing fields: {fields}"),
     );
     let advice = if is_other_chain {
@@ -47,10 +47,17 @@ pub(super) fn conflicting_hash(
         ""
     };
     let name = &group.name;
+    let if_recorded = if ctx.observed.genesis.contains_key(name) {
+        format!(
+            ". If that is you, first delete Group {name} (with spec.local.allowDelete), and then the recorded genesis (ConfigMap \
+             {name}-genesis, or genesis/{name}.json of the state directory)"
+        )
+    } else {
+        String::new()
+    };
     let text = format!(
-        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {advice}Before it applies a corrected \
-         manifest, the agency with the wrong genesis must delete Group {name} (with spec.local.allowDelete) and then the recorded genesis \
-         (ConfigMap {name}-genesis, or genesis/{name}.json of the state directory)",
+        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {advice}Agree which version is right; \
+         whoever has the other one must correct their manifest{if_recorded}",
         other.hash
     );
     let cause = NotReadyCause::new(Reason::GenesisHashDiffers, text);
@@ -91,9 +98,9 @@ pub(super) fn unconfirmed(
         unsigned.join(", ")
     };
     let text = format!(
-        "the genesis of Group {} has hash {}, which is not confirmed yet: Node {external} belongs to another agency, whose nodes send that \
-         agency's signed genesis hash once it has applied the same manifest. If the nodes are not connected, import the bundle with the \
-         signed hash of {unsigned}, or compare the hash with them and pin it in spec.genesis.hash",
+        "the genesis of Group {}, which includes another agency's Node {external}, is not confirmed yet. It waits for {unsigned} to \
+         apply the same Group manifest. If your nodes cannot reach theirs, check with them that they also have the hash {}, and put \
+         it into spec.genesis.hash",
         group.name, genesis.hash
     );
     Some(NotReadyCause::new(Reason::GenesisUnconfirmed, text))
