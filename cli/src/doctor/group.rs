@@ -122,8 +122,9 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
             Platform::Cluster => "your nodes' pods",
         };
         steps = format!(
-            "ask the agencies of the sealers named above to run doctor: one that is connected may have lost its disk. If their nodes run \
-             and are not connected, check the addresses and firewalls between {here} and the other sealers, and that p2p.max_nodes_limit leaves each sealer a connection slot for each of the others\n"
+            "ask the agencies of the sealers named above to run doctor, which also finds a sealer that is connected but cannot sign. If their \
+             nodes run and are not connected, check the addresses and firewalls between {here} and them, and that \
+             p2p.max_nodes_limit is at least the number of sealers\n"
         );
     }
     steps += &format!(

@@ -89,7 +89,7 @@ fn finding(status: &NamespaceStatus, problem: &Problem, log: &str) -> Option<Fin
         // Somebody has asked for this, so it is no failure.
         (Reason::SealersDown, _, Some(id)) if are_only_suspended_down(status, status.group(id)?) => Finding {
             severity: Severity::Warning,
-            ..finding.advising("they are stopped on request; start them when the group should tolerate failures again")
+            ..finding.advising("they were stopped on purpose, with the command stop or with spec.suspend; start them again when your maintenance is done")
         },
         (Reason::SignerUnavailable, ..) => finding.fixed_by(UP),
         _ => finding,

@@ -467,7 +467,7 @@ mod tests {
         assert!(
             abstention(&abstaining(Some(u64::MAX)))
                 .unwrap()
-                .contains("until a quorum")
+                .contains("until enough other sealers")
         );
     }
 }

@@ -64,7 +64,8 @@ pub(super) fn fault(all: &Manifests, namespace: &Namespace, secret: &UserSecret)
     let Some(found) = all.secrets.get(&(namespace.clone(), name.clone())) else {
         if name == BACKUP_SECRET {
             return Some(
-                "the key of the ledger backups is not available until the backup target has been checked, or the key restored".to_owned(),
+                "spec.backup takes effect for this node once the bucket has answered and your keys are saved there"
+                    .to_owned(),
             );
         }
         let hint = secret.required_key.map(|key| format!(", with {key} in its stringData"));

@@ -44,6 +44,8 @@ pub(crate) fn examine(
         findings.extend(groups.filter_map(|group| genesis::examine(&snapshot, group)));
     }
     findings.extend(conditions::examine(status, &observation.statuses));
+    // Without a supervisor, no backup is under way.
+    findings.retain(|it| is_supervised || it.reason != althing_planner::health::status::Reason::AwaitingKeyBackup);
     Ok(findings)
 }
 

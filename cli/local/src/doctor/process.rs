@@ -61,7 +61,7 @@ fn examine_stopped(snapshot: &NodeSnapshot<'_>) -> Vec<Finding> {
         "it ended without an error in its log: it was killed, or the machine has restarted".to_owned()
     };
     let start = if snapshot.is_supervised {
-        "the supervisor starts it again within five minutes, and althing up at once"
+        "althing up starts it now; otherwise the supervisor does so within five minutes"
     } else {
         "althing up starts it"
     };

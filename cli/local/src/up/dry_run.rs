@@ -49,7 +49,7 @@ pub(super) async fn run(settings: &LocalSettings, declaration: &Declaration, for
     }
     let secrets = from_secrets.iter().map(|file| Action {
         action: "update",
-        what: format!("{} from the Secrets in the manifests", file.display()),
+        what: format!("{}, which holds a new or changed secret", file.display()),
     });
     let actions: Vec<_> = data(&written)
         .chain(secrets)
