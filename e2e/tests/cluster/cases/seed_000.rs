@@ -126,7 +126,7 @@ async fn d_joins(b: &Home, c: &Home, d: &Home) -> anyhow::Result<()> {
     }
     let seat = seat_asked_for(b).await?;
     for (home, says) in [
-        (b, "recorded: 1 of 2"),
+        (b, "recorded: the change has 1 of the 2"),
         (c, "passed: agency-d is to have a seat of weight 1"),
     ] {
         let voted = home.voter().await?.run(&["vote", &seat]).await?;

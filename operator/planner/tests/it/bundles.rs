@@ -474,7 +474,7 @@ fn a_group_on_whose_hash_all_agencies_agree_needs_no_pin() {
     let plan = fixture.read_by(&mut MemoryEdge::default(), &unresponsive);
     let (reason, message) = reason_and_message(&plan, &group_1());
     assert_eq!(reason, Reason::GenesisUnconfirmed);
-    assert!(message.contains("signed hash of agency-a"), "{message}");
+    assert!(message.contains("It waits for agency-a"), "{message}");
 }
 
 #[test]

@@ -292,7 +292,10 @@ fn lease_is_released_and_retaken_when_request_ends_and_returns() {
     world.block(5_000, |_| true);
     world.members[0].outdated = true;
     let (decided, taken) = world.turn(0, 0, 9);
-    assert!(waits(&decided, 0).contains("agency-0 asks"), "a marked lease is none");
+    assert!(
+        waits(&decided, 0).contains("agency-0 has asked"),
+        "a marked lease is none"
+    );
     assert_eq!(taken.transactions.len(), 1);
     world.block(5_000, |_| true);
     assert_eq!(verdict(&world.turn(0, 0, 9).0, 0), Ok(()));

@@ -378,7 +378,10 @@ fn an_older_number_is_inert_and_shown_as_a_stale_manifest() {
     assert!(plan.transactions.is_empty());
     assert_eq!(stages(&plan)[0], Stage::StaleManifest);
     let (truth, _, why) = in_sync(&plan);
-    assert!(truth == ConditionStatus::False && why.contains("number 3"), "{why}");
+    assert!(
+        truth == ConditionStatus::False && why.contains("set change to 3"),
+        "{why}"
+    );
 }
 
 #[test]
