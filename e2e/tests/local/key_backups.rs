@@ -183,10 +183,54 @@ althing up --state new; althing down --state new --yes
 
 (exec althing up --foreground >service.log 2>&1) & service=$!
 eventually 'grep "restored on another machine" service.log'
-eventually 'doctor | grep "no node is started"'
+eventually 'doctor | grep "no node runs here"'
 kill $service; wait $service
 refused 'restored on another machine' althing up
 [ $(node mill-0) = $old ]
+"#;
+    run(&shell_with(&s3), script).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replaced_machine_that_boots_during_an_outage_stops_when_the_bucket_is_back() {
+    let _room = room::enter().await;
+    let mut s3 = S3::start("127.0.0.1").unwrap();
+    let shell = shell_with(&s3);
+    let script = r#"
+bucket $ENDPOINT
+origin=$(althing up -f ours 2>&1 | grep -oP 'of origin \K[0-9a-f]{32}')
+old=$(node mill-0) dead=$(supervisor); kill -KILL $dead $old; eventually '! runs $dead && ! runs $old'
+trap 'althing down --state new --yes' EXIT
+althing machine restore --state new -f ours --identity backup.key --origin $origin --original-stopped --recover --start-empty group-1
+althing up --state new
+"#;
+    run(&shell, script).await;
+    s3.kill().unwrap();
+    run(&shell, "althing up || true; runs $(node mill-0)").await;
+    s3.restart().unwrap();
+    let script = r#"
+eventually '! runs "$(node mill-0)"'
+eventually 'doctor | grep "no node runs here"'
+"#;
+    run(&shell, script).await;
+    s3.kill().unwrap();
+    run(&shell, "refused 'restored on another machine' althing up").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_that_a_stranger_has_planted_keeps_no_node_from_starting() {
+    let _room = room::enter().await;
+    let s3 = S3::start("127.0.0.1").unwrap();
+    let script = r#"
+bucket $ENDPOINT
+origin=$(althing up -f ours 2>&1 | grep -oP 'of origin \K[0-9a-f]{32}')
+althing down --yes
+# The stranger repeats a genuine backup under a higher number.
+s3() { curl --fail --silent --aws-sigv4 aws:amz:us-east-1:s3 --user $ACCESS_KEY:$SECRET_KEY -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@"; }
+s3 --output genuine.age $ENDPOINT/ledgers/mill/keys/$origin-0000000001.age
+s3 --upload-file genuine.age $ENDPOINT/ledgers/mill/keys/$origin-0000000099.age
+althing up || true
+runs $(node mill-0)
 "#;
     run(&shell_with(&s3), script).await;
 }

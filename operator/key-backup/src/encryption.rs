@@ -3,18 +3,65 @@
 //! The program `age` is needed only for SSH keys, protected identity files and plugins such as those of hardware keys. The
 //! plaintext passes through pipes then, and is never written to a file.
 
+use std::collections::HashSet;
 use std::io::{Read, Write};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::str::FromStr;
 
-use age::{Decryptor, Encryptor, Identity, IdentityFile, Recipient};
+use age::{Decryptor, EncryptError, Encryptor, Identity, IdentityFile, Recipient};
+use age_core::format::{FileKey, Stanza};
+use alloy_primitives::{hex, keccak256};
 use anyhow::{Context, anyhow, ensure};
 use zeroize::Zeroizing;
 
+/// The type of the stanza in an age header that holds an [`AuthorTag`]. Decryption ignores stanzas of unknown types.
+const AUTHOR_STANZA: &str = "althing-author";
+
+/// Shows that somebody who has the secret of an origin has written a backup with a certain number. It can be checked
+/// without decrypting the backup, and says nothing about the backup's content.
+#[derive(Clone, Debug)]
+pub struct AuthorTag(String);
+
+impl AuthorTag {
+    /// Computes the tag of the backup `number` of the origin with this secret.
+    pub fn new(origin_secret: &str, number: u32) -> Self {
+        let keyed = Zeroizing::new(format!("{AUTHOR_STANZA} {origin_secret} {number}"));
+        Self(hex::encode(keccak256(keyed.as_bytes())))
+    }
+
+    /// Returns whether the age header of `ciphertext` has this tag.
+    pub fn is_in(&self, ciphertext: &[u8]) -> bool {
+        let wanted = format!("-> {AUTHOR_STANZA} {}", self.0);
+        let lines = ciphertext.split(|byte| *byte == b'\n');
+        let mut header = lines.take_while(|line| !line.starts_with(b"---"));
+        header.any(|line| line == wanted.as_bytes())
+    }
+}
+
+/// A recipient whose stanzas are followed by an [`AuthorTag`].
+struct Tagged(Box<dyn Recipient>, AuthorTag);
+
+impl Recipient for Tagged {
+    fn wrap_file_key(&self, key: &FileKey) -> Result<(Vec<Stanza>, HashSet<String>), EncryptError> {
+        let (mut stanzas, labels) = self.0.wrap_file_key(key)?;
+        stanzas.push(Stanza {
+            tag: AUTHOR_STANZA.to_owned(),
+            args: vec![self.1.0.clone()],
+            body: vec![],
+        });
+        Ok((stanzas, labels))
+    }
+}
+
 /// Encrypts `plaintext` so that each of `recipients` can decrypt it. Fails if one of them is not a supported public key.
-#[allow(deprecated, reason = "age-keygen creates classic keys by default")]
 pub fn encrypt(recipients: &[String], plaintext: &[u8]) -> anyhow::Result<Vec<u8>> {
+    encrypt_tagged(recipients, None, plaintext)
+}
+
+/// Does the same as [`encrypt`], and puts `author` into the header.
+#[allow(deprecated, reason = "age-keygen creates classic keys by default")]
+pub fn encrypt_tagged(recipients: &[String], author: Option<AuthorTag>, plaintext: &[u8]) -> anyhow::Result<Vec<u8>> {
     let mut parsed = vec![];
     for (index, text) in recipients.iter().enumerate() {
         let recipient = parse::<age::x25519::Recipient>(text)
@@ -26,6 +73,11 @@ pub fn encrypt(recipients: &[String], plaintext: &[u8]) -> anyhow::Result<Vec<u8
                 "spec.backup.recipients[{index}] is mistyped or not supported; accepted: a public key from age-keygen"
             )
         })?);
+    }
+    if let Some(author) = author
+        && let Some(last) = parsed.pop()
+    {
+        parsed.push(Box::new(Tagged(last, author)));
     }
     let encryptor = Encryptor::with_recipients(parsed.iter().map(|it| &**it as &dyn Recipient));
     let encryptor = encryptor.map_err(|error| anyhow!("spec.backup.recipients: {error}"))?;
@@ -94,7 +146,10 @@ mod tests {
     fn each_recipient_can_decrypt_and_a_mistyped_one_is_refused() {
         let identities = [age::pq::Identity::generate(), age::pq::Identity::generate()];
         let mut recipients: Vec<_> = identities.iter().map(|it| it.to_public().to_string()).collect();
-        let encrypted = encrypt(&recipients, b"keys").unwrap();
+        let encrypted = encrypt_tagged(&recipients, Some(AuthorTag::new("secret", 7)), b"keys").unwrap();
+        let tags = [("secret", 7), ("secret", 8), ("other", 7)];
+        let found = tags.map(|(secret, number)| AuthorTag::new(secret, number).is_in(&encrypted));
+        assert_eq!(found, [true, false, false]);
         let file = tempfile::NamedTempFile::new().unwrap();
         let decrypt_with = |identity: &age::pq::Identity| {
             std::fs::write(file.path(), identity.to_string().expose_secret()).unwrap();

@@ -141,6 +141,7 @@ pub struct LocalEdge {
     key_backups: Writer,
     /// Whether a node was seen running, or the backup target was asked whether another machine has taken over.
     may_start: bool,
+    takeover: takeover::Watch,
     /// The only nodes whose processes may be started or stopped, if [`Self::restrict_to`] has named some.
     only: Option<BTreeSet<NodeName>>,
     /// A node whose restart is planned on trial, without a stored request.
@@ -240,6 +241,7 @@ impl LocalEdge {
             saved_keys: None,
             key_backups: Writer::default(),
             may_start: false,
+            takeover: takeover::Watch::default(),
             only: None,
             trial_restart: None,
             locks: None,
@@ -655,17 +657,28 @@ impl Apply for LocalEdge {
     }
 
     fn check_starts(&mut self, all: &Manifests, plan: &NamespacePlan) -> Result<(), LocalError> {
-        if self.may_start {
-            return Ok(());
-        }
-        if LocalView::new(self.layout().root()).live_processes().is_empty() {
-            if !plan.steps.iter().any(|it| matches!(it, Step::StartProcess(_))) {
-                return Ok(());
+        let namespace = &plan.namespace;
+        let is_supervisor = self.children.backs_off;
+        self.may_start = self.may_start || !LocalView::new(self.layout().root()).live_processes().is_empty();
+        let starts = plan.steps.iter().any(|it| matches!(it, Step::StartProcess(_)));
+        let wait = match (self.may_start, starts, is_supervisor) {
+            (false, true, true) => takeover::Wait::Retries,
+            (false, true, false) => takeover::Wait::OneAttempt,
+            (_, _, true) => takeover::Wait::No,
+            (_, _, false) => return Ok(()),
+        };
+        let checked = self.takeover.check(&self.runner, (all, namespace), wait);
+        if matches!(checked, Err(LocalError::TakenOver { .. })) {
+            self.may_start = false;
+            for found in record::all(self.layout(), namespace)? {
+                self.runner.end(namespace, &found.process.node)?;
             }
-            takeover::check(&self.runner, all, &plan.namespace, self.children.backs_off)?;
+            self.runner.stop_agents(namespace, |_| true)?;
+            return checked;
         }
-        self.may_start = true;
-        Ok(())
+        self.may_start |= starts;
+        // A damaged record is reported with the key backups, and must not keep a node from being restarted.
+        if wait == takeover::Wait::No { Ok(()) } else { checked }
     }
 
     fn back_up_keys(&mut self, all: &Manifests, plan: &mut NamespacePlan, now: Timestamp) {

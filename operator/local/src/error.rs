@@ -67,10 +67,9 @@ pub enum LocalError {
     CopiedData { folder: PathBuf },
     /// The backup target shows that the keys were restored on another machine.
     #[error(
-        "no node is started, because the backup target holds {backup}, which this state directory has not written. Its keys were \
-         probably restored on another machine, and two copies of a node can fork the ledger. If so, run althing down here, and delete \
-         this state directory. Only if no other copy has ever run, find out who can write to the target, and run althing machine \
-         supersede-backup {backup}"
+        "no node runs here, because the keys of this state directory were restored on another machine, which has written the key \
+         backup {backup}. Two copies of a node can fork the ledger, so run althing down here, and delete this state directory. \
+         Only if the other machine has never started a node, and never will, run althing machine supersede-backup {backup}"
     )]
     TakenOver { backup: String },
     /// A restore has not written all of its files.

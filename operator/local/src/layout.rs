@@ -29,7 +29,7 @@
 //!     requests.json               the nodes that `althing stop` has stopped, and the pending restarts
 //!     statuses.json               the statuses written last
 //!     backup/                     for the Consortium's spec.backup: secret.json (0600, made once), record.json,
-//!                                 upload.age, supersedes, and the target's credentials
+//!                                 upload.age, supersedes, takeover, and the target's credentials
 //!     stamp.json                  replaced at each start and stop of a node; shows that an earlier state was put back
 //!     restore.json                the last restore, and the user's decisions about it
 //!     restoring                   an empty marker that exists while a restore is writing files
@@ -280,6 +280,11 @@ impl Layout {
     /// Returns the path of the file with the name of the key backup that a user has given up.
     pub fn superseded_backup(&self, namespace: &Namespace) -> PathBuf {
         self.backup(namespace).join("supersedes")
+    }
+
+    /// Returns the file with the name of a key backup that shows that another machine has taken over.
+    pub fn takeover(&self, namespace: &Namespace) -> PathBuf {
+        self.backup(namespace).join("takeover")
     }
 
     /// Returns the path of the file that records the last restore.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_key_backup::contents::origin_of;
+use althing_key_backup::encryption::AuthorTag;
 use althing_key_backup::record::Record;
 use althing_planner::name::{GroupName, Namespace};
 use althing_planner::plan::Restore;
@@ -48,6 +49,10 @@ impl BackupSecret {
 
     pub(crate) fn origin(&self) -> String {
         origin_of(&self.origin_secret)
+    }
+
+    pub(crate) fn author_tag(&self, number: u32) -> AuthorTag {
+        AuthorTag::new(&self.origin_secret, number)
     }
 }
 

@@ -4,6 +4,7 @@ use std::io::Read;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use althing_planner::backup::target::{declared, of_keys};
@@ -16,9 +17,9 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use crate::nodes::POLL_INTERVAL;
 use crate::{durable, user_secrets};
 
-/// The time after which a listing or an upload is given up.
+/// The time after which a transfer is given up.
 const DEADLINE: Duration = Duration::from_secs(120);
-/// How long a round waits for a listing or an upload. A slow target must not delay the repair of a node.
+/// How long a round waits for a transfer. A slow target must not delay the repair of a node.
 const PATIENCE: Duration = Duration::from_millis(300);
 
 /// Writes the credentials of the Consortium's target below `folder`, and returns the command that uses them there.
@@ -49,24 +50,47 @@ pub(crate) fn command(
     Ok(command)
 }
 
-/// A listing or an upload that runs in the background. It is killed when this value is dropped.
+/// A listing, an upload or a download that runs in the background. It is killed when this value is dropped.
 #[derive(Debug)]
 pub(crate) struct Transfer {
     child: Child,
+    /// The thread that reads the standard output, because a download does not fit into a pipe.
+    output: Option<JoinHandle<String>>,
     started: Instant,
 }
 
 impl Transfer {
     pub(crate) fn start(mut command: Command) -> anyhow::Result<Self> {
         let child = command.spawn();
+        let mut child = child.with_context(|| format!("start {}", command.get_program().display()))?;
+        let pipe = child.stdout.take();
         Ok(Self {
-            child: child.with_context(|| format!("start {}", command.get_program().display()))?,
+            child,
+            output: Some(std::thread::spawn(|| text_of(pipe))),
             started: Instant::now(),
         })
     }
 
-    /// Returns the backups that the target holds afterwards, or `None` while the transfer is running.
+    /// Returns the backups that the target holds after a listing or an upload, or `None` while that is running.
     pub(crate) fn outcome(&mut self) -> anyhow::Result<Option<KeyBackups>> {
+        let result = self.output()?.map(|it| serde_json::from_str(&it));
+        result.transpose().context("read the result of althing-node key-backup")
+    }
+
+    /// Returns the description and the ciphertext of a downloaded backup, or `None` while the download is running.
+    pub(crate) fn downloaded(&mut self) -> anyhow::Result<Option<(DownloadedKeyBackup, Vec<u8>)>> {
+        let Some(output) = self.output()? else { return Ok(None) };
+        // The result follows the lines of base64.
+        let (lines, result) = output.rsplit_once('\n').unwrap_or(("", &output));
+        let ciphertext = BASE64_STANDARD.decode(lines.replace('\n', ""));
+        let unreadable = || anyhow!("the output of althing-node key-backup cannot be read");
+        Ok(Some((
+            serde_json::from_str(result).map_err(|_| unreadable())?,
+            ciphertext.map_err(|_| unreadable())?,
+        )))
+    }
+
+    fn output(&mut self) -> anyhow::Result<Option<String>> {
         let asked = Instant::now();
         let status = loop {
             match self.child.try_wait()? {
@@ -77,8 +101,8 @@ impl Transfer {
             }
         };
         ensure!(status.success(), "{}", failure(&text_of(self.child.stderr.take())));
-        let result = serde_json::from_str(&text_of(self.child.stdout.take()));
-        result.map(Some).context("read the result of althing-node key-backup")
+        let output = self.output.take().and_then(|it| it.join().ok());
+        Ok(Some(output.unwrap_or_default()))
     }
 }
 
@@ -121,20 +145,10 @@ pub fn download_key_backup(
     let folder = folder.context("make a temporary folder")?;
     let name = wanted.map(|it| format!("--name={}", it.file_name()));
     let arguments: Vec<_> = ["get".to_owned()].into_iter().chain(name).collect();
-    let ended = command(node_binary, folder.path(), (all, namespace), &arguments)?.output();
-    let ended = ended.with_context(|| format!("start {}", node_binary.display()))?;
-    ensure!(
-        ended.status.success(),
-        "the key backup cannot be downloaded: {}",
-        failure(&String::from_utf8_lossy(&ended.stderr))
-    );
-    // The result follows the lines of base64.
-    let output = String::from_utf8_lossy(&ended.stdout);
-    let (lines, result) = output.rsplit_once('\n').unwrap_or(("", &output));
-    let ciphertext = BASE64_STANDARD.decode(lines.replace('\n', ""));
-    let unreadable = || anyhow!("the output of althing-node key-backup cannot be read");
-    Ok((
-        serde_json::from_str(result).map_err(|_| unreadable())?,
-        ciphertext.map_err(|_| unreadable())?,
-    ))
+    let mut download = Transfer::start(command(node_binary, folder.path(), (all, namespace), &arguments)?)?;
+    loop {
+        if let Some(found) = download.downloaded().context("the key backup cannot be downloaded")? {
+            return Ok(found);
+        }
+    }
 }

@@ -288,7 +288,9 @@ impl Round<'_> {
             contents: situation.contents.clone(),
         };
         archive.record = archive.record.inside(&backup);
-        let ciphertext = encryption::encrypt(&self.spec.recipients, &archive.to_bytes()?)?;
+        let secret = BackupSecret::read(self.layout(), self.namespace())?.context("the backup secret is gone")?;
+        let author = Some(secret.author_tag(number));
+        let ciphertext = encryption::encrypt_tagged(&self.spec.recipients, author, &archive.to_bytes()?)?;
         ensure!(
             ciphertext.len() <= BYTES_MAX,
             "the keys and records exceed {} MiB; move the folders of former nodes out of the state directory",
