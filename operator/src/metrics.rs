@@ -272,6 +272,7 @@ impl Metrics {
                 node: node.to_string(),
             };
             let runs = observed
+                .nodes
                 .processes
                 .get(node)
                 .is_some_and(|found| found.state != ProcessState::Stopped);

@@ -119,10 +119,10 @@ impl Fixture {
             for step in &plan.steps {
                 self.execute(step);
             }
-            self.observed.statuses = plan.statuses.clone();
+            self.observed.records.statuses = plan.statuses.clone();
             let is_at_rest = plan.is_at_rest();
             self.plan = Some(plan);
-            self.observed.accepted = self
+            self.observed.records.accepted = self
                 .plan
                 .iter()
                 .flat_map(|plan| plan.desired.accepted.clone())
@@ -139,7 +139,7 @@ impl Fixture {
 
     /// Records each node's running image as its last working one.
     pub(crate) fn prove_images(&mut self) {
-        let running = self.observed.processes.iter();
+        let running = self.observed.nodes.processes.iter();
         let images = running.filter_map(|(node, found)| Some((node.clone(), found.process.container.clone()?.image?)));
         self.live_values.images.extend(images);
     }
@@ -153,7 +153,7 @@ impl Fixture {
         LoweringContext {
             manifests: &self.manifests,
             desired: &self.plan.as_ref().unwrap().desired,
-            identities: &self.observed.identities,
+            identities: &self.observed.keys.identities,
             settings: &self.settings,
             live: &self.live_values,
             open_budgets: &self.open_budgets,
@@ -171,7 +171,7 @@ impl Fixture {
         match step {
             Step::CreateKey(order) => {
                 let key = PrivateKey::generate(order.kind, &mut self.entropy()).unwrap();
-                let observed = self.observed.identities.entry(order.identity.clone()).or_default();
+                let observed = self.observed.keys.identities.entry(order.identity.clone()).or_default();
                 observed.key = KeyState::Present(key.public());
                 self.keys.insert(order.identity.clone(), key);
             }
@@ -183,6 +183,7 @@ impl Fixture {
             Step::CreateRequest(order) => {
                 let pem = request::make(order, &self.keys[&order.identity]).unwrap();
                 self.observed
+                    .keys
                     .identities
                     .entry(order.identity.clone())
                     .or_default()
@@ -190,34 +191,39 @@ impl Fixture {
             }
             Step::IssueCertificate(order) => self.issue(order),
             Step::StoreCertificate { subject, certificate } => {
-                let observed = self.observed.identities.entry(subject.clone()).or_default();
+                let observed = self.observed.keys.identities.entry(subject.clone()).or_default();
                 observed.certificate = Some(certificate.clone());
             }
             Step::Attest(order) => {
                 let governance = order.governance_signer().map(|it| &self.keys[&it]);
                 let record = order.sign(&self.keys[&order.signer], governance).unwrap().to_text();
-                self.observed.identities.get_mut(&order.signer).unwrap().attestations = Some(record);
+                self.observed
+                    .keys
+                    .identities
+                    .get_mut(&order.signer)
+                    .unwrap()
+                    .attestations = Some(record);
             }
             Step::RecordGenesis(record) => {
                 let document = record.document.clone();
-                self.observed.genesis.insert(record.group.clone(), document);
+                self.observed.groups.genesis.insert(record.group.clone(), document);
             }
             Step::WriteFile(File { at, content }) => {
                 let found = match content {
                     FileContent::Text(text) => ObservedFile::Text(FileDigest::of(text)),
                     FileContent::PrivateKey(identity) => ObservedFile::PrivateKey(identity.clone()),
                 };
-                self.observed.files.insert(at.clone(), found);
+                self.observed.folders.files.insert(at.clone(), found);
             }
             Step::StartProcess(process) | Step::RestartProcess(process) | Step::AmendProcess(process) => {
                 let running = ObservedProcess {
                     process: process.clone(),
                     state: ProcessState::Ready,
                 };
-                self.observed.data.insert(process.node.clone());
-                self.observed.processes.insert(process.node.clone(), running);
+                self.observed.folders.data.insert(process.node.clone());
+                self.observed.nodes.processes.insert(process.node.clone(), running);
             }
-            Step::StopProcess(node) => drop(self.observed.processes.remove(node)),
+            Step::StopProcess(node) => drop(self.observed.nodes.processes.remove(node)),
         }
     }
 
@@ -230,7 +236,7 @@ impl Fixture {
         let issuer_certificate = if order.subject == order.issuer {
             None
         } else {
-            self.observed.identities[&order.issuer].certificate.clone()
+            self.observed.keys.identities[&order.issuer].certificate.clone()
         };
         let issuer = IssuerMaterial {
             key: &self.keys[&order.issuer],
@@ -238,6 +244,7 @@ impl Fixture {
         };
         let pem = issue(order, &subject, &issuer, &mut entropy).unwrap();
         self.observed
+            .keys
             .identities
             .entry(order.subject.clone())
             .or_default()

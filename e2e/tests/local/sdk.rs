@@ -101,6 +101,7 @@ async fn stolen_key_is_revoked_even_beside_a_wrong_channel_key() {
         let has_failed = |value| async move { node.metric("althing_reload_failed").await == Some(value) };
         let key = inspect::first(&read(&stolen.0.join("sdk.crt"))).unwrap().key_hash;
 
+        consortium.suspend_supervisor().unwrap();
         put(&node.folder.join("conf/channel.key"), &wrong);
         until("the fault", BOUND, || has_failed(1.0)).await.unwrap();
         assert!(is_served(stolen).await);

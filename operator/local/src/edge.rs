@@ -553,19 +553,17 @@ impl Observe for LocalEdge {
         } = self.reports.get(namespace).cloned().unwrap_or_default();
         let requested = NodeRequests::read(self.layout(), namespace)?.restarts.into_iter();
         let restarts = requested.chain(self.trial_restart.clone());
-        let observed = Observed {
-            canary_period: self.canary_period,
-            chains,
-            received,
-            secret_faults: self.secret_faults.clone(),
-            saved_keys: self.saved_keys.clone(),
-            restore: stored::restore(self.layout(), namespace)?,
-            restarts: restarts
-                .map(|node| (node, DisruptionReason::RestartRequested))
-                .collect(),
-            unresponsive: &self.silent[0] & &self.silent[1],
-            ..observe::observe(&self.runner, namespace)?
-        };
+        let mut observed = observe::observe(&self.runner, namespace)?;
+        observed.keys.saved_keys = self.saved_keys.clone();
+        observed.keys.restore = stored::restore(self.layout(), namespace)?;
+        observed.credentials.secret_faults = self.secret_faults.clone();
+        observed.nodes.canary_period = self.canary_period;
+        observed.nodes.restarts = restarts
+            .map(|node| (node, DisruptionReason::RestartRequested))
+            .collect();
+        observed.answers.chains = chains;
+        observed.answers.received = received;
+        observed.answers.unresponsive = &self.silent[0] & &self.silent[1];
         Ok(observed.with_reports(nodes))
     }
 }

@@ -21,6 +21,9 @@ use althing_planner::plan::file::is_checkpoint_record;
 use althing_planner::plan::{
     FileDigest, FileRef, Identity, IdentityKind, KeyState, Observed, ObservedFile, ObservedIdentity, ProcessState,
 };
+use althing_planner::plan::{
+    ObservedFolders, ObservedGroups, ObservedKeys, ObservedNodes, ObservedServices, PlanRecords,
+};
 
 /// Reads a namespace's keys, records, files and process states from the state directory. The caller adds the nodes' RPC
 /// reports.
@@ -44,24 +47,40 @@ pub(super) fn observe(runner: &Runner, namespace: &Namespace) -> Result<Observed
     let is_started = |group: &&GroupName| !layout.unstarted(namespace, group).exists();
     let files = files(layout, namespace)?;
     Ok(Observed {
-        started: genesis.keys().filter(is_started).cloned().collect(),
-        identities,
         platform: althing_planner::plan::Platform::Machine,
-        orphaned_ledgers: orphaned_ledgers(layout, namespace)?,
-        // The numbers of groups whose manifests are gone stay used.
-        ended: genesis.keys().cloned().collect(),
-        genesis,
-        checkpoints: checkpoints(layout, namespace, &files),
-        configs: configs(layout, namespace, &files),
-        files,
-        data: data(layout, namespace)?,
-        processes,
-        agents: runner.observe_agents(namespace)?,
-        bundles: bundles(layout, namespace)?,
-        runs,
-        accepted: accepted(layout, namespace)?,
-        access: access(layout, namespace)?,
-        statuses,
+        keys: ObservedKeys {
+            identities,
+            ..ObservedKeys::default()
+        },
+        groups: ObservedGroups {
+            started: genesis.keys().filter(is_started).cloned().collect(),
+            // The numbers of groups whose manifests are gone stay used.
+            ended: genesis.keys().cloned().collect(),
+            genesis,
+        },
+        folders: ObservedFolders {
+            orphaned_ledgers: orphaned_ledgers(layout, namespace)?,
+            checkpoints: checkpoints(layout, namespace, &files),
+            configs: configs(layout, namespace, &files),
+            files,
+            data: data(layout, namespace)?,
+            ..ObservedFolders::default()
+        },
+        services: ObservedServices {
+            agents: runner.observe_agents(namespace)?,
+            ..ObservedServices::default()
+        },
+        nodes: ObservedNodes {
+            processes,
+            runs,
+            ..ObservedNodes::default()
+        },
+        records: PlanRecords {
+            bundles: bundles(layout, namespace)?,
+            accepted: accepted(layout, namespace)?,
+            access: access(layout, namespace)?,
+            statuses,
+        },
         ..Observed::default()
     })
 }

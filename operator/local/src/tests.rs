@@ -151,6 +151,7 @@ fn key_step() -> Step {
 fn state_of(edge: &mut LocalEdge, namespace: &Namespace) -> Option<ProcessState> {
     edge.observe(namespace)
         .unwrap()
+        .nodes
         .processes
         .get(&node())
         .map(|found| found.state)
@@ -185,7 +186,7 @@ fn rule_1_keys_are_made_once_and_observed_as_public_keys() {
     );
     assert_eq!(mode(&path), 0o600);
     let observed = edge.observe(&fixture.namespace).unwrap();
-    let key = &observed.identities.get(&identity).unwrap().key;
+    let key = &observed.keys.identities.get(&identity).unwrap().key;
     assert!(matches!(key, KeyState::Present(PublicKey::Identity(..))));
     assert!(
         !format!("{observed:?}").contains(pem.lines().nth(1).unwrap()),
@@ -203,7 +204,7 @@ fn a_broken_key_is_seen_and_never_replaced() {
     fixture.apply(&mut edge, &key_step()).unwrap();
     let observed = edge.observe(&fixture.namespace).unwrap();
     assert!(matches!(
-        observed.identities.get(&Identity::Node(node())).unwrap().key,
+        observed.keys.identities.get(&Identity::Node(node())).unwrap().key,
         KeyState::Unreadable(_)
     ));
     assert_eq!(fs::read_to_string(&path).unwrap(), "damaged");
@@ -220,7 +221,9 @@ fn files_are_observed_as_they_were_written() {
         fixture.apply(&mut edge, &Step::WriteFile((*wanted).clone())).unwrap();
     }
     let observed = edge.observe(&fixture.namespace).unwrap();
-    assert!(text.is_at_rest(observed.files.get(&text.at)) && key.is_at_rest(observed.files.get(&key.at)));
+    assert!(
+        text.is_at_rest(observed.folders.files.get(&text.at)) && key.is_at_rest(observed.folders.files.get(&key.at))
+    );
     let folder = edge.layout().node(&fixture.namespace, &node());
     assert_eq!(mode(&folder.join("conf/node.key")), 0o600);
 
@@ -228,8 +231,8 @@ fn files_are_observed_as_they_were_written() {
     fs::set_permissions(folder.join("conf/node.key"), fs::Permissions::from_mode(0o644)).unwrap();
     fs::write(folder.join("conf/group.1.genesis"), "[group]\nid=2\n").unwrap();
     let observed = edge.observe(&fixture.namespace).unwrap();
-    assert_eq!(observed.files.get(&key.at), Some(&ObservedFile::Other));
-    assert!(!text.is_at_rest(observed.files.get(&text.at)));
+    assert_eq!(observed.folders.files.get(&key.at), Some(&ObservedFile::Other));
+    assert!(!text.is_at_rest(observed.folders.files.get(&text.at)));
 }
 
 #[test]
@@ -253,6 +256,7 @@ fn a_recorded_genesis_never_changes() {
     assert_eq!(
         edge.observe(&fixture.namespace)
             .unwrap()
+            .groups
             .genesis
             .into_values()
             .collect::<Vec<_>>(),
@@ -282,7 +286,7 @@ fn a_node_runs_detached_is_found_again_and_stops() {
     assert_eq!((fixture.pid(), state_of(&mut edge, &fixture.namespace)), (None, None));
     let observed = edge.observe(&fixture.namespace).unwrap();
     assert!(
-        observed.data.contains(&node()),
+        observed.folders.data.contains(&node()),
         "rule 2: data outlives the process and its manifest"
     );
 }
@@ -425,7 +429,7 @@ fn leftovers_of_an_interrupted_run_are_cleared_and_not_observed() {
     fs::write(folder.join(".new-1-0"), "half").unwrap();
     let mut edge = fixture.edge();
     assert!(!folder.join(".new-1-0").exists());
-    assert!(edge.observe(&fixture.namespace).unwrap().files.is_empty());
+    assert!(edge.observe(&fixture.namespace).unwrap().folders.files.is_empty());
 }
 
 #[test]

@@ -110,7 +110,7 @@ impl<'a> Signer<'a> {
 
     /// Returns the address of a running pod of `signer`.
     fn address(&self, what: &str, signer: &SignerName) -> Result<String, WriteError> {
-        match self.observed.signers.get(signer) {
+        match self.observed.services.signers.get(signer) {
             Some(ObservedSigner::Running { address, .. }) => Ok(SocketAddr::new(*address, PORT).to_string()),
             _ => Err(WriteError::Signer {
                 what: what.to_owned(),
@@ -174,6 +174,7 @@ impl<'a> Signer<'a> {
         } else {
             let found = self
                 .observed
+                .keys
                 .identities
                 .get(&order.issuer)
                 .and_then(|found| found.certificate.clone());
@@ -199,7 +200,7 @@ impl<'a> Signer<'a> {
                 Ok(request.key())
             }
             None => {
-                let found = self.observed.identities.get(&order.subject);
+                let found = self.observed.keys.identities.get(&order.subject);
                 let key = found.and_then(|found| found.key.public());
                 key.copied().ok_or_else(|| SubjectError::NoKey(order.subject.clone()))
             }

@@ -243,7 +243,7 @@ impl StepExecutor<'_> {
     }
 
     fn found(&self, identity: &Identity) -> Option<&ObservedIdentity> {
-        self.observed.identities.get(identity)
+        self.observed.keys.identities.get(identity)
     }
 
     /// Writes the Secret with an identity's certificate and signing request, in the same form that later

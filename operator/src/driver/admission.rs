@@ -127,7 +127,7 @@ impl DryRuns {
 /// is included too, because its current pod could still start and must not be given up for one that is rejected.
 fn due_nodes<'a>(snapshot: &'a NamespaceSnapshot, refused: &BTreeMap<NodeName, String>) -> BTreeSet<&'a NodeName> {
     let is_stopped =
-        |node: &NodeName| Some(snapshot.state.observed.processes.get(node)?.state == ProcessState::Stopped);
+        |node: &NodeName| Some(snapshot.state.observed.nodes.processes.get(node)?.state == ProcessState::Stopped);
     let running = snapshot.plan.disruptions.iter().filter(|it| {
         (it.verdict == Verdict::Allowed || !refused.is_empty())
             && !matches!(it.reason, DisruptionReason::Removed | DisruptionReason::Suspended)
@@ -135,7 +135,7 @@ fn due_nodes<'a>(snapshot: &'a NamespaceSnapshot, refused: &BTreeMap<NodeName, S
                 .is_some_and(|is_stopped| !is_stopped || it.reason == DisruptionReason::MachineDrained)
     });
     let stopped = snapshot.plan.desired.processes.iter().filter(|wanted| {
-        let found = snapshot.state.observed.processes.get(&wanted.node);
+        let found = snapshot.state.observed.nodes.processes.get(&wanted.node);
         found.is_some_and(|found| found.state == ProcessState::Stopped && found.process.needs_restart(wanted).is_some())
     });
     running.map(|it| &it.node).chain(stopped.map(|it| &it.node)).collect()

@@ -21,7 +21,7 @@ pub(super) async fn report(reconciliation: &Reconciliation<'_>, snapshot: &Names
     let updates = progress_conditions(&Progress::Stalled(cause));
     let key_backup = key_backups::status(reconciliation.context, snapshot);
     let stalled = snapshot.cached.manifests.objects().map(|(object, _)| {
-        let before = observed.statuses.iter().find(|it| it.object == object);
+        let before = observed.records.statuses.iter().find(|it| it.object == object);
         // The planned details would record things that have not been done.
         let mut details = before.map(|it| it.details.clone()).unwrap_or_default();
         // `namespace restore` needs this to look at the target.

@@ -44,9 +44,10 @@ pub(super) async fn label(reconciliation: &Reconciliation<'_>, snapshot: &Namesp
     let namespace = reconciliation.namespace.as_str();
     let observed = &snapshot.state.observed;
     for node in observed
+        .answers
         .reports
         .keys()
-        .filter(|node| !observed.unconfirmed.contains(*node))
+        .filter(|node| !observed.answers.unconfirmed.contains(*node))
     {
         let Some(patch) = patch(snapshot, node) else { continue };
         let target = Target::of(Kind::Pod);
@@ -65,7 +66,7 @@ pub(super) async fn label(reconciliation: &Reconciliation<'_>, snapshot: &Namesp
 fn patch(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Value> {
     let entry = snapshot.objects.get(&(Kind::Pod, names::pod(node)))?;
     let Item::Pod(pod) = &entry.item else { return None };
-    let report = snapshot.state.observed.reports.get(node)?;
+    let report = snapshot.state.observed.answers.reports.get(node)?;
     let wanted = snapshot.cached.manifests.groups.iter().filter_map(|(name, group)| {
         group.spec.service()?;
         let id = group_id(group)?;

@@ -87,7 +87,7 @@ fn growth_of(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Growth> {
     let storage = snapshot.cached.manifests.nodes.get(node)?.spec.storage.as_ref()?;
     decide(
         live_values.volumes.get(node)?,
-        snapshot.state.observed.reports.get(node)?.disk?,
+        snapshot.state.observed.answers.reports.get(node)?.disk?,
         storage.max_size.as_deref()?,
         snapshot.now,
     )
@@ -96,7 +96,7 @@ fn growth_of(snapshot: &NamespaceSnapshot, node: &NodeName) -> Option<Growth> {
 /// Requests the expansions that are due, and notes in a Node's status why its volume cannot grow. A refused expansion
 /// is tried again in the next reconciliation.
 pub(super) async fn enlarge(reconciliation: &mut Reconciliation<'_>, snapshot: &NamespaceSnapshot) {
-    for node in snapshot.state.observed.reports.keys() {
+    for node in snapshot.state.observed.answers.reports.keys() {
         let note = match growth_of(snapshot, node) {
             None => None,
             Some(Growth::Held(note)) => Some(note),

@@ -124,7 +124,7 @@ async fn check_restore_is_seen(
     namespace: &str,
     snapshot: &NamespaceSnapshot,
 ) -> Result<(), WriteError> {
-    if snapshot.state.observed.restore.is_some() || !snapshot.plan.steps.iter().any(is_irreversible) {
+    if snapshot.state.observed.keys.restore.is_some() || !snapshot.plan.steps.iter().any(is_irreversible) {
         return Ok(());
     }
     let target = Target::of(ChildKind::ConfigMap.into());
@@ -189,12 +189,12 @@ pub(super) async fn annotate(context: &Context, namespace: &str, snapshot: &Name
     let observed = &snapshot.state.observed;
     let manifests = &snapshot.cached.manifests;
     let has_first_block = |genesis: &&GenesisRecord| {
-        let with_block = observed.reports.iter().filter_map(|(node, report)| {
+        let with_block = observed.answers.reports.iter().filter_map(|(node, report)| {
             let found = report.groups.get(&genesis.id)?;
             (found.height > 0 && found.genesis_hash == Some(genesis.hash)).then_some(node)
         });
         let group = manifests.groups.get(&genesis.group);
-        !observed.started.contains(&genesis.group)
+        !observed.groups.started.contains(&genesis.group)
             && group.is_some_and(|it| Witnesses::from_statuses(manifests, it).suffice(with_block))
     };
     let starting = snapshot.plan.desired.genesis.iter().filter(has_first_block);

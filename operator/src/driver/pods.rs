@@ -251,7 +251,7 @@ mod tests {
             process: snapshot.process("node-0"),
             state: ProcessState::Ready,
         };
-        snapshot.state.observed.processes.insert(node("node-0"), running);
+        snapshot.state.observed.nodes.processes.insert(node("node-0"), running);
         snapshot.plan.disruptions = vec![Disruption {
             node: node("node-0"),
             reason: DisruptionReason::RestartRequested,

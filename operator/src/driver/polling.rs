@@ -114,7 +114,7 @@ pub(super) fn poll_rate(snapshot: &NamespaceSnapshot) -> PollRate {
         let started = pod(node).and_then(|pod| pod.started);
         !status.is(ConditionType::InSync) && started.is_some_and(|at| snapshot.now.duration_since(at) < STARTUP_PERIOD)
     };
-    let has_new_pods = !observed.unconfirmed.is_subset(&observed.unresponsive);
+    let has_new_pods = !observed.answers.unconfirmed.is_subset(&observed.answers.unresponsive);
     if plan.statuses.iter().any(is_starting) {
         PollRate::Starting
     } else if snapshot.awaits_first_poll || has_new_pods || !plan.transactions.is_empty() || !plan.leases.is_empty() {

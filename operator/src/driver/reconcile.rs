@@ -123,6 +123,7 @@ impl Reconciliation<'_> {
             if snapshot
                 .state
                 .observed
+                .keys
                 .restore
                 .as_ref()
                 .is_some_and(|it| !it.is_declared)
@@ -205,7 +206,7 @@ impl Reconciliation<'_> {
         self.failures.add_unresolved(&self.backoff);
         plan.statuses = self
             .failures
-            .apply_to(plan.statuses, &snapshot.state.observed.statuses, snapshot.now);
+            .apply_to(plan.statuses, &snapshot.state.observed.records.statuses, snapshot.now);
         self.context.metrics.export(&plan, &snapshot.state.observed);
         for unreadable in &snapshot.cached.unreadable {
             let kind = unreadable.kind;
@@ -234,15 +235,15 @@ impl Reconciliation<'_> {
                 .filter(|(_, location)| location.is_provided);
             !status.is(ConditionType::Ready) && provided.any(|(identity, _)| names::owner_of(identity) == status.object)
         });
-        let awaits_secret = !snapshot.state.observed.secret_faults.is_empty();
-        let awaits_account = !snapshot.state.observed.account_faults.is_empty();
+        let awaits_secret = !snapshot.state.observed.credentials.secret_faults.is_empty();
+        let awaits_account = !snapshot.state.observed.credentials.account_faults.is_empty();
         if stalled_by_key || awaits_pair || awaits_secret || awaits_account || stores::is_waiting(snapshot) {
             next = next.min(REQUEUE_UNWATCHED);
         }
         if snapshot.state.locations.values().any(|location| location.is_provided) {
             next = next.min(REQUEUE_PAIR);
         }
-        if snapshot.state.observed.cluster_issuer.is_some() {
+        if snapshot.state.observed.credentials.cluster_issuer.is_some() {
             next = next.min(cluster_issuer::REFRESH);
         }
         if !plan.disruptions.is_empty() || poll_rate != PollRate::Idle || !self.dry_runs.is_empty() {

@@ -92,7 +92,12 @@ fn is_stuck_on_old_template(
         .created
         .is_some_and(|created| snapshot.now.duration_since(created) > STARTUP_GRACE);
     let is_edited = is_old && set.revision.is_some() && pod.revision != set.revision;
-    let has_restart_blocker = snapshot.state.observed.restart_blockers.contains_key(&process.node);
+    let has_restart_blocker = snapshot
+        .state
+        .observed
+        .nodes
+        .restart_blockers
+        .contains_key(&process.node);
     // A crashing pod may still recover, so do not replace it with a container that fails on the other nodes.
     let is_known_to_fail = pod.last_termination.is_some() && fails_elsewhere(snapshot, process);
     // A pod that was written for another ServiceAccount takes itself for a copy, and never starts.
@@ -106,7 +111,7 @@ fn is_stuck_on_old_template(
 
 /// Returns whether other nodes already have the container settings of `process`, and none of those nodes is ready.
 fn fails_elsewhere(snapshot: &NamespaceSnapshot, process: &Process) -> bool {
-    let all = snapshot.state.observed.processes.values();
+    let all = snapshot.state.observed.nodes.processes.values();
     let others = all.filter(|found| found.process.node != process.node && found.process.container == process.container);
     let states: Vec<_> = others.map(|found| found.state).collect();
     !states.is_empty() && !states.contains(&ProcessState::Ready)
@@ -256,6 +261,7 @@ mod tests {
         snapshot
             .state
             .observed
+            .nodes
             .restart_blockers
             .insert(node("node-0"), restart_blocker);
         assert!(is_kept(&snapshot));
@@ -275,7 +281,7 @@ mod tests {
     fn crashed_pod_is_kept_when_the_new_container_fails_elsewhere() {
         let mut snapshot = stuck();
         let set_others = |snapshot: &mut NamespaceSnapshot, state| {
-            let all = snapshot.state.observed.processes.values_mut();
+            let all = snapshot.state.observed.nodes.processes.values_mut();
             for other in all.filter(|found| found.process.node != node("node-0")) {
                 other.state = state;
             }
@@ -286,7 +292,7 @@ mod tests {
         assert!(is_kept(&snapshot));
         set_others(&mut snapshot, ProcessState::Ready);
         assert!(!is_kept(&snapshot));
-        snapshot.state.observed.processes.clear();
+        snapshot.state.observed.nodes.processes.clear();
         assert!(!is_kept(&snapshot), "no other node has tried it");
     }
 

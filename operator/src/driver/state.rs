@@ -73,17 +73,17 @@ impl Reconciliation<'_> {
         if let Cow::Owned(manifests) = &in_force.manifests {
             // Public data from peers or an earlier accepted spec is in force, and may refer to other keys and records.
             // The old state is dropped first, because each holds a copy of the responses.
-            let secret_faults = std::mem::take(&mut state.observed.secret_faults);
-            let account_faults = std::mem::take(&mut state.observed.account_faults);
-            let is_backup_declared = state.observed.saved_keys.is_some();
+            let secret_faults = std::mem::take(&mut state.observed.credentials.secret_faults);
+            let account_faults = std::mem::take(&mut state.observed.credentials.account_faults);
+            let is_backup_declared = state.observed.keys.saved_keys.is_some();
             drop(state);
             state = self.read_state(&objects, manifests, now).await?;
             // Keep the Secret faults of rejected specs, so that those Secrets are checked again too.
-            state.observed.secret_faults.extend(secret_faults);
-            state.observed.account_faults.extend(account_faults);
+            state.observed.credentials.secret_faults.extend(secret_faults);
+            state.observed.credentials.account_faults.extend(account_faults);
             // New keys also wait for a `spec.backup` that is part of a rejected spec.
             if is_backup_declared {
-                state.observed.saved_keys.get_or_insert_default();
+                state.observed.keys.saved_keys.get_or_insert_default();
             }
         }
         let plan = plan(&in_force, &state.observed, &state.placement, now);
@@ -130,12 +130,14 @@ impl Reconciliation<'_> {
             refused: &self.dry_runs.refusals(),
             now,
         });
-        observed.canary_period = context.settings.canary_period;
-        observed.secret_faults = super::user_secrets::secret_faults(&context.writer, objects, manifests).await?;
-        observed.account_faults = super::user_secrets::account_faults(&context.writer, objects, manifests).await?;
-        observed.cluster_issuer = context.cluster_issuer.get(&context.writer, manifests).await?;
-        observed.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
-        observed.saved_keys = declared(manifests).map(|_| saved_keys(objects, &locations, &observed));
+        observed.nodes.canary_period = context.settings.canary_period;
+        observed.credentials.secret_faults =
+            super::user_secrets::secret_faults(&context.writer, objects, manifests).await?;
+        observed.credentials.account_faults =
+            super::user_secrets::account_faults(&context.writer, objects, manifests).await?;
+        observed.credentials.cluster_issuer = context.cluster_issuer.get(&context.writer, manifests).await?;
+        observed.services.agents = agents(objects, &context.reports.agents(namespace).unwrap_or_default());
+        observed.keys.saved_keys = declared(manifests).map(|_| saved_keys(objects, &locations, &observed));
         let live = live_children(objects, &contents);
         let mut live_values = LiveValues::of(&live);
         let user_accounts = super::user_secrets::account_uids(&context.writer, objects, manifests).await?;
@@ -143,7 +145,7 @@ impl Reconciliation<'_> {
         live_values.on_volume = stores::on_volume(objects);
         let proven = proven_images(objects, &live_values.images, now);
         live_values.images.extend(proven);
-        let running = observed.processes.iter();
+        let running = observed.nodes.processes.iter();
         let running = running.filter(|(_, found)| found.state != ProcessState::Stopped);
         live_values.ports = running
             .map(|(node, found)| (node.clone(), found.process.ports))

@@ -64,7 +64,7 @@ async fn write_status(
     }
     reconciliation.context.metrics.count_write();
     let is_same_object = |status: &&ObjectStatus| status.object == write.object;
-    let before = snapshot.state.observed.statuses.iter().find(is_same_object);
+    let before = snapshot.state.observed.records.statuses.iter().find(is_same_object);
     if let Some(after) = statuses.iter().find(is_same_object) {
         let metadata = snapshot.cached.manifests.metadata(&write.object);
         let uid = metadata

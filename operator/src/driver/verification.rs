@@ -127,8 +127,8 @@ fn candidate(snapshot: &NamespaceSnapshot, process: &Process, statuses: &mut [Ob
 /// Returns whether a node runs with its planned settings, and reports a good backup of each of its groups.
 fn is_backed_up(snapshot: &NamespaceSnapshot, wanted: &Process) -> bool {
     let observed = &snapshot.state.observed;
-    let running = observed.processes.get(&wanted.node);
-    let report = observed.reports.get(&wanted.node);
+    let running = observed.nodes.processes.get(&wanted.node);
+    let report = observed.answers.reports.get(&wanted.node);
     let mut backups = wanted.groups.iter().map(|group| report?.backups.get(&group.id));
     running.is_some_and(|it| it.process.needs_restart(wanted).is_none())
         && backups.all(|it| it.is_some_and(|it| it.last_good.is_some() && it.error.is_none()))

@@ -60,7 +60,7 @@ async fn submit(
     let Some(group) = transactions.first().map(|transaction| transaction.chain.group) else {
         return Ok(());
     };
-    let reports = &snapshot.state.observed.reports;
+    let reports = &snapshot.state.observed.answers.reports;
     let manifests = &snapshot.cached.manifests;
     let agency_of = |node: &NodeName| manifests.nodes.get(node).map(|it| it.spec.agency.as_str());
     let is_own_sealer = |node: &NodeName| {

@@ -35,7 +35,7 @@ impl Reconciliation<'_> {
         let lowering = LoweringContext {
             manifests: &snapshot.cached.manifests,
             desired: &snapshot.plan.desired,
-            identities: &snapshot.state.observed.identities,
+            identities: &snapshot.state.observed.keys.identities,
             settings: &self.context.settings,
             live: &snapshot.state.live_values,
             open_budgets: &open_budgets,
@@ -83,7 +83,7 @@ impl Reconciliation<'_> {
             .iter()
             .filter_map(|status| snapshot.cached.manifests.metadata(&status.object));
         let generations: Vec<_> = manifests.map(|it| it.generation).collect();
-        let generations = format!("{generations:?} {:?}", snapshot.state.observed.signers);
+        let generations = format!("{generations:?} {:?}", snapshot.state.observed.services.signers);
         let is_due = |step: &&Step| {
             BackoffKey::of_step(step).is_none_or(|key| self.backoff.is_due(&key, &generations, snapshot.now))
         };

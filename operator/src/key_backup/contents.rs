@@ -48,7 +48,7 @@ pub(crate) fn saved_keys(objects: &NamespaceObjects, locations: &Locations, obse
     let keys = locations
         .iter()
         .filter(|(_, it)| is_saved(Kind::Secret.title(&it.secret)));
-    let genesis = observed.genesis.keys().filter(|it| is_saved(genesis_title(it)));
+    let genesis = observed.groups.genesis.keys().filter(|it| is_saved(genesis_title(it)));
     let secrets = record.saved().keys().filter_map(|it| it.strip_prefix("Secret/"));
     SavedKeys {
         admits_new: record.uid == entry.uid && !record.is_behind(),
@@ -68,13 +68,13 @@ pub(crate) fn genesis_title(group: &GroupName) -> String {
 pub(crate) fn fingerprints(locations: &Locations, observed: &Observed) -> BTreeMap<String, String> {
     let irreplaceable = locations.iter().filter(|(it, _)| it.kind().needs_backup());
     let keys = irreplaceable.filter_map(|(identity, location)| {
-        let found = observed.identities.get(identity)?;
+        let found = observed.keys.identities.get(identity)?;
         let mut text = json!(found.key.public()?).to_string();
         // The newest backup must not keep a private key that has moved into an HSM.
         text.extend(found.reference.as_ref().map(|it| it.uri.to_string()));
         Some((Kind::Secret.title(&location.secret), fingerprint(&text)))
     });
-    let genesis = observed.genesis.iter();
+    let genesis = observed.groups.genesis.iter();
     let genesis = genesis.map(|(group, document)| (genesis_title(group), fingerprint(document)));
     keys.chain(genesis).collect()
 }

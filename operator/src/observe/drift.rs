@@ -69,7 +69,7 @@ mod tests {
         for turn in 0..6 {
             let now = start + jiff::SignedDuration::from_secs(turn * OFFER_SECONDS);
             let offer = offered(&machine_of, &machines, now).map(|node| (node, DisruptionReason::MachineDrained));
-            fixture.observed.evictions = offer.into_iter().collect();
+            fixture.observed.nodes.evictions = offer.into_iter().collect();
             let plan = plan_namespace(&fixture.manifests, &fixture.observed, &placement, now);
             let allowed = plan.disruptions.into_iter().filter(|it| it.verdict == Verdict::Allowed);
             fixture.open_budgets = allowed.map(|it| it.node).collect();
@@ -101,7 +101,7 @@ mod tests {
             replaced(&mut fixture, ["a", "a", "c", "d", "e", "f"]),
             names(&["c", "f"])
         );
-        fixture.observed.processes.get_mut("node-0").unwrap().state = ProcessState::Stopped;
+        fixture.observed.nodes.processes.get_mut("node-0").unwrap().state = ProcessState::Stopped;
         assert_eq!(replaced(&mut fixture, apart), names(&["a", "f"]));
     }
 }

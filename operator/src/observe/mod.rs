@@ -19,6 +19,10 @@ use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::{NamespaceManifests, status};
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use althing_planner::plan::{Identity, KeyState, Observed, ObservedIdentity};
+use althing_planner::plan::{
+    NodeAnswers, ObservedCredentials, ObservedFolders, ObservedGroups, ObservedKeys, ObservedNodes, ObservedServices,
+    PlanRecords,
+};
 use althing_types::GroupId;
 use althing_types::genesis::parse_canonical;
 use serde_json::Value;
@@ -44,50 +48,67 @@ pub fn observe(input: &ObservationInput<'_>) -> Observed {
     let pods = pods::PodObserver { input, groups: &groups };
     let found = files::files(input);
     Observed {
-        identities: identities(input),
-        // The driver fills this in if the namespace declares backups.
-        saved_keys: None,
-        files: found.files,
-        configs: found.configs,
-        access: access_records(input),
-        checkpoints: found.checkpoints,
-        data: data(input.objects),
-        superseded: superseded(input.objects),
-        // The driver fills this in after reading the Secrets' labels.
-        secret_faults: BTreeMap::new(),
-        account_faults: BTreeMap::new(),
-        cluster_issuer: None,
-        // The driver fills this in from the agents' responses.
-        agents: BTreeMap::new(),
-        signers: signers::signers(input),
-        console_problem: stateless::problem(input.objects, althing_planner::plan::console::NAME),
-        processes: pods.processes(),
-        runs: pods.runs(),
-        // The driver fills this in from the operator's settings.
-        canary_period: jiff::SignedDuration::ZERO,
-        stopping: pods.stopping(),
-        reports: BTreeMap::new(),
-        unanswered: BTreeSet::new(),
-        chains: input.poll.chains.clone(),
-        removals: input.poll.removals.clone(),
-        evictions: pods.evictions(),
-        evictable: opened(input.objects),
-        restart_blockers: pods.restart_blockers(),
-        restarts: pods.restarts(),
         platform: althing_planner::plan::Platform::Cluster,
-        machines: pods.machines(),
-        unresponsive: input.poll.unresponsive.clone(),
-        unconfirmed: pods.unconfirmed(),
-        ended: annotated_groups(input.objects, names::annotation::ENDED),
-        orphaned_ledgers: BTreeSet::new(),
-        started: annotated_groups(input.objects, names::annotation::STARTED),
-        restore: child(input.objects, ChildKind::ConfigMap, restore_record::NAME).map(|it| restore_record::read(&it)),
-        accepted: accepted(input),
-        bundles: bundles(input.objects),
-        received: input.poll.received.clone(),
-        problems: pods.troubles(),
-        statuses: status::read_all(input.manifests),
-        genesis,
+        keys: ObservedKeys {
+            identities: identities(input),
+            // The driver fills this in if the namespace declares backups.
+            saved_keys: None,
+            restore: child(input.objects, ChildKind::ConfigMap, restore_record::NAME)
+                .map(|it| restore_record::read(&it)),
+        },
+        groups: ObservedGroups {
+            ended: annotated_groups(input.objects, names::annotation::ENDED),
+            started: annotated_groups(input.objects, names::annotation::STARTED),
+            genesis,
+        },
+        folders: ObservedFolders {
+            files: found.files,
+            configs: found.configs,
+            checkpoints: found.checkpoints,
+            data: data(input.objects),
+            superseded: superseded(input.objects),
+            orphaned_ledgers: BTreeSet::new(),
+        },
+        credentials: ObservedCredentials {
+            // The driver fills this in after reading the Secrets' labels.
+            secret_faults: BTreeMap::new(),
+            account_faults: BTreeMap::new(),
+            cluster_issuer: None,
+        },
+        services: ObservedServices {
+            // The driver fills this in from the agents' responses.
+            agents: BTreeMap::new(),
+            signers: signers::signers(input),
+            console_problem: stateless::problem(input.objects, althing_planner::plan::console::NAME),
+        },
+        nodes: ObservedNodes {
+            processes: pods.processes(),
+            runs: pods.runs(),
+            // The driver fills this in from the operator's settings.
+            canary_period: jiff::SignedDuration::ZERO,
+            stopping: pods.stopping(),
+            evictions: pods.evictions(),
+            evictable: opened(input.objects),
+            restart_blockers: pods.restart_blockers(),
+            restarts: pods.restarts(),
+            machines: pods.machines(),
+            problems: pods.troubles(),
+        },
+        answers: NodeAnswers {
+            reports: BTreeMap::new(),
+            unanswered: BTreeSet::new(),
+            chains: input.poll.chains.clone(),
+            removals: input.poll.removals.clone(),
+            unresponsive: input.poll.unresponsive.clone(),
+            unconfirmed: pods.unconfirmed(),
+            received: input.poll.received.clone(),
+        },
+        records: PlanRecords {
+            access: access_records(input),
+            accepted: accepted(input),
+            bundles: bundles(input.objects),
+            statuses: status::read_all(input.manifests),
+        },
     }
     .with_reports(input.poll.reports.clone())
 }

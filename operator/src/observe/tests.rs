@@ -137,8 +137,12 @@ impl NodeFixture {
 
     fn trouble(&self) -> Option<(PodProblemKind, String)> {
         let observed = self.observed(&PollResult::default(), &BTreeMap::new(), AFTER);
-        assert!(observed.problems.len() <= 1, "of other nodes: {:?}", observed.problems);
-        let trouble = observed.problems.get(&node("node-0"))?;
+        assert!(
+            observed.nodes.problems.len() <= 1,
+            "of other nodes: {:?}",
+            observed.nodes.problems
+        );
+        let trouble = observed.nodes.problems.get(&node("node-0"))?;
         Some((trouble.kind, trouble.message.clone()))
     }
 }
@@ -282,7 +286,7 @@ fn a_claim_made_anew_keeps_its_pod_from_being_restarted() {
             None,
         ));
         let observed = node_0.observed(&PollResult::default(), &BTreeMap::new(), AFTER);
-        observed.restart_blockers.get(&node("node-0")).map(|it| it.kind)
+        observed.nodes.restart_blockers.get(&node("node-0")).map(|it| it.kind)
     };
     assert_eq!(claim(BEFORE), None);
     assert_eq!(claim(AFTER), Some(RestartBlockerKind::VolumeDeleted));
@@ -301,6 +305,7 @@ fn eviction_is_obstructed_when_a_mounted_object_is_missing() {
     let kind = || {
         node_0
             .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
+            .nodes
             .restart_blockers[&node("node-0")]
             .kind
     };
@@ -319,6 +324,7 @@ fn eviction_is_obstructed_when_the_stateful_set_is_missing() {
     node_0.cache.remove("trade", set, "node-0", Some("set-1"));
     let found = &node_0
         .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
+        .nodes
         .restart_blockers[&node("node-0")];
     assert_eq!(found.kind, RestartBlockerKind::PodRefused);
     assert!(found.message.contains("StatefulSet node-0"), "{}", found.message);
@@ -357,6 +363,7 @@ fn eviction_is_obstructed_when_template_or_mount_is_stale() {
         node_0.incomplete.insert(node("node-0"), incomplete);
         node_0
             .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
+            .nodes
             .restart_blockers[&node("node-0")]
             .kind
     };
@@ -398,6 +405,7 @@ fn pod_is_kept_when_its_stateful_set_is_being_deleted() {
     ));
     let found = &node_0
         .observed(&PollResult::default(), &BTreeMap::new(), AFTER)
+        .nodes
         .restart_blockers[&node("node-0")];
     assert_eq!(found.kind, RestartBlockerKind::PodRefused);
     let expected = &found.message;
@@ -418,9 +426,9 @@ fn a_tainted_machine_keeps_its_node_and_a_cordoned_one_not() {
         let machine = serde_json::from_value(json!({"metadata": {}, "spec": spec})).unwrap();
         let machines = BTreeMap::from([("m1".to_owned(), ObservedMachine::of(&machine))]);
         let observed = node_0.observed(&PollResult::default(), &machines, AFTER);
-        let restart_blocker = observed.restart_blockers.get(&node("node-0")).map(|it| it.kind);
+        let restart_blocker = observed.nodes.restart_blockers.get(&node("node-0")).map(|it| it.kind);
         assert_eq!(restart_blocker, Some(RestartBlockerKind::MachineClosed));
-        assert_eq!(observed.evictions.contains_key(&node("node-0")), is_drained);
+        assert_eq!(observed.nodes.evictions.contains_key(&node("node-0")), is_drained);
     }
 }
 
@@ -432,7 +440,7 @@ fn volume_is_out_of_reach_when_its_machine_is_closed() {
     node_0.pod(BEFORE, Some(why));
     let observed = node_0.observed(&PollResult::default(), &BTreeMap::new(), AFTER);
     assert_eq!(
-        observed.problems[&node("node-0")].kind,
+        observed.nodes.problems[&node("node-0")].kind,
         PodProblemKind::VolumeOutOfReach
     );
 }
@@ -486,7 +494,7 @@ fn answer_is_unconfirmed_when_its_pod_is_being_deleted() {
         };
         node_0.put(Some(Entry::of(&pod.metadata, Item::Pod(Box::new(summary)))));
         let observed = node_0.observed(&poll, &BTreeMap::new(), AFTER);
-        assert_eq!(observed.unconfirmed.contains(&node("node-0")), is_terminating);
+        assert_eq!(observed.answers.unconfirmed.contains(&node("node-0")), is_terminating);
     }
 }
 
@@ -509,7 +517,7 @@ fn a_halted_group_restarts_its_node_and_a_stopped_one_not() {
             ..PollResult::default()
         };
         let observed = node_0.observed(&poll, &BTreeMap::new(), "2026-06-01T13:00:00Z");
-        assert_eq!(observed.restarts.contains_key(&node("node-0")), is_restarted);
+        assert_eq!(observed.nodes.restarts.contains_key(&node("node-0")), is_restarted);
     }
 }
 
@@ -535,6 +543,7 @@ fn certificate_issued_to_external_agency_is_observed() {
         now: AFTER.parse().unwrap(),
     });
     let found = observed
+        .keys
         .identities
         .get(&identity)
         .and_then(|found| found.certificate.as_deref());
@@ -563,6 +572,7 @@ fn written_objects_are_observed_as_planned_in_both_editions() {
         let locations = key_locations(&fixture.manifests);
         let made = fixture
             .observed
+            .keys
             .identities
             .iter()
             .filter(|(_, found)| found.key.public().is_some());
@@ -584,10 +594,14 @@ fn written_objects_are_observed_as_planned_in_both_editions() {
         let desired = &fixture.plan.as_ref().unwrap().desired;
         assert!(!desired.files.is_empty());
         for file in &desired.files {
-            assert!(file.is_at_rest(observed.files.get(&file.at)), "{edition}: {}", file.at);
+            assert!(
+                file.is_at_rest(observed.folders.files.get(&file.at)),
+                "{edition}: {}",
+                file.at
+            );
         }
-        for (identity, found) in &fixture.observed.identities {
-            let input = observed.identities.get(identity);
+        for (identity, found) in &fixture.observed.keys.identities {
+            let input = observed.keys.identities.get(identity);
             let trimmed = |pem: &Option<String>| pem.as_ref().map(|pem| pem.trim().to_owned());
             let input = input.map(|input| (input.key.clone(), trimmed(&input.certificate)));
             assert_eq!(

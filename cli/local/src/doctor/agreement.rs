@@ -42,12 +42,12 @@ fn store(report: &mut NodeStatus, state: StoreState) {
 fn observation_of(edge: &MemoryEdge) -> Observation {
     let mut seen = observation(SEALERS.map(|name| node(name, Some(3), &SEALERS)).into());
     for (name, answer) in &mut seen.answers {
-        let mut report = edge.observed.reports[name].clone();
+        let mut report = edge.observed.answers.reports[name].clone();
         report.groups.retain(|id, _| *id == first_group());
         *answer = Answer { report: Ok(report) };
         seen.index
             .nodes
-            .insert(name.clone(), edge.observed.processes[name].process.node_id);
+            .insert(name.clone(), edge.observed.nodes.processes[name].process.node_id);
     }
     seen
 }
@@ -110,12 +110,12 @@ async fn condition_and_doctor_name_the_same_problem() {
     for name in SEALERS {
         edge.group_report(name, 1).role = Some(GroupRole::Sealer);
     }
-    let healthy = edge.observed.reports.clone();
+    let healthy = edge.observed.answers.reports.clone();
     let in_table: BTreeSet<Reason> = table.iter().map(|(reason, _)| *reason).collect();
     for (reason, (count, fault)) in table {
-        edge.observed.reports = healthy.clone();
+        edge.observed.answers.reports = healthy.clone();
         for name in &SEALERS[..count] {
-            fault(edge.observed.reports.get_mut(*name).unwrap());
+            fault(edge.observed.answers.reports.get_mut(*name).unwrap());
         }
         let statuses = edge.plan(&all, "trade", now()).statuses;
         let conditions = statuses.iter().flat_map(|it| it.unhealthy_conditions(false));

@@ -164,12 +164,11 @@ impl<'a> Sources<'a> {
         // Empty genesis records suffice: validation only checks that a record exists, which lets a group keep its id
         // against a new group.
         let recorded: BTreeSet<_> = self.status.groups.iter().filter_map(|it| it.name.clone()).collect();
+        let mut observed = Observed::default();
+        observed.groups.genesis = recorded.iter().map(|it| (it.clone(), String::new())).collect();
         let ctx = kinds::Context {
             manifests: &manifests,
-            observed: &Observed {
-                genesis: recorded.iter().map(|it| (it.clone(), String::new())).collect(),
-                ..Observed::default()
-            },
+            observed: &observed,
             placement: &Placement::new(),
             now,
         };

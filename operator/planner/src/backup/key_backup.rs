@@ -16,7 +16,7 @@ use crate::plan::{Identity, PublicKey, SavedKeys, UserSecret};
 /// Fails unless the missing key of `identity` may be generated now.
 pub(crate) fn check_new_key(ctx: &Context<'_>, identity: &Identity) -> Outcome<()> {
     let is_allowed = |saved: &SavedKeys| saved.admits_new || (!identity.kind().needs_backup() && is_in_use(ctx));
-    if ctx.observed.saved_keys.as_ref().is_none_or(is_allowed) {
+    if ctx.observed.keys.saved_keys.as_ref().is_none_or(is_allowed) {
         return Ok(());
     }
     Err(awaiting_backup(&format!(
@@ -26,7 +26,7 @@ pub(crate) fn check_new_key(ctx: &Context<'_>, identity: &Identity) -> Outcome<(
 
 /// Fails unless `key` may be used. `is_published` says whether others know it already, as from a status.
 pub(crate) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey, is_published: bool) -> Outcome<()> {
-    let Some(saved) = &ctx.observed.saved_keys else {
+    let Some(saved) = &ctx.observed.keys.saved_keys else {
         return Ok(());
     };
     if awaits_restore(ctx) {
@@ -51,7 +51,7 @@ pub(crate) fn check_key(ctx: &Context<'_>, identity: &Identity, key: &PublicKey,
 
 /// Fails if `secret` has a user's key for a disk or for ledger backups, which is new to `node` and not backed up.
 pub(crate) fn check_secret(ctx: &Context<'_>, node: &NodeName, secret: &UserSecret) -> Outcome<()> {
-    let Some(saved) = &ctx.observed.saved_keys else {
+    let Some(saved) = &ctx.observed.keys.saved_keys else {
         return Ok(());
     };
     // The generated key needs no label, and is in every backup.
@@ -59,7 +59,7 @@ pub(crate) fn check_secret(ctx: &Context<'_>, node: &NodeName, secret: &UserSecr
     let Some(file) = secret.required_key.filter(is_users_key) else {
         return Ok(());
     };
-    let found = ctx.observed.processes.get(node);
+    let found = ctx.observed.nodes.processes.get(node);
     if saved.secrets.contains(&secret.name) || found.is_some_and(|it| it.process.secrets.contains(&secret.mount())) {
         return Ok(());
     }
@@ -71,14 +71,14 @@ pub(crate) fn check_secret(ctx: &Context<'_>, node: &NodeName, secret: &UserSecr
 
 /// Fails unless the group's genesis may be signed, published and given to nodes.
 pub(crate) fn check_genesis(ctx: &Context<'_>, name: &GroupName, document: &GenesisDocument) -> Outcome<()> {
-    let Some(saved) = &ctx.observed.saved_keys else {
+    let Some(saved) = &ctx.observed.keys.saved_keys else {
         return Ok(());
     };
     let status = ctx.status_details(&ObjectRef::Group(name.clone()));
     let is_published = status.is_some_and(|it| it.genesis_hash == Some(document.hash));
     let is_run = || {
-        let mut nodes = ctx.observed.processes.keys();
-        ctx.observed.genesis.contains_key(name)
+        let mut nodes = ctx.observed.nodes.processes.keys();
+        ctx.observed.groups.genesis.contains_key(name)
             && nodes.any(|node| inventory::groups_run(ctx, node).contains(&document.genesis.group_id))
     };
     if saved.genesis.contains(name) || is_published || is_run() {
@@ -91,8 +91,8 @@ pub(crate) fn check_genesis(ctx: &Context<'_>, name: &GroupName, document: &Gene
 /// nor statuses, so this tells a namespace that has just declared its backups from one that is half restored.
 fn is_in_use(ctx: &Context<'_>) -> bool {
     let manifests = ctx.manifests;
-    let mut statuses = ctx.observed.statuses.iter();
-    !ctx.observed.processes.is_empty()
+    let mut statuses = ctx.observed.records.statuses.iter();
+    !ctx.observed.nodes.processes.is_empty()
         || statuses.any(|status| match &status.object {
             ObjectRef::Consortium(name) => {
                 let is_registrar = manifests
@@ -114,7 +114,7 @@ fn is_in_use(ctx: &Context<'_>) -> bool {
 
 /// Returns whether nothing may be used yet, because the namespace may be about to be restored.
 pub(crate) fn awaits_restore(ctx: &Context<'_>) -> bool {
-    ctx.observed.saved_keys.as_ref().is_some_and(|it| !it.admits_new) && !is_in_use(ctx)
+    ctx.observed.keys.saved_keys.as_ref().is_some_and(|it| !it.admits_new) && !is_in_use(ctx)
 }
 
 fn awaiting_backup(what: &str) -> PlanError {

@@ -46,11 +46,11 @@ pub fn presumed_checkpoint(genesis: B256) -> CheckpointFile {
 /// Returns the accepted recovery document that stays in force although `written`, the Group's `spec.recovery`, is absent or
 /// precedes it. `restore --recover` sets that field outside Git, and no node can restore the later blocks without it.
 pub(crate) fn kept_recovery(observed: &Observed, group: &GroupName, written: Option<&str>) -> Option<String> {
-    observed.restore.as_ref()?;
-    let accepted = observed.accepted.get(&ObjectRef::Group(group.clone()))?;
+    observed.keys.restore.as_ref()?;
+    let accepted = observed.records.accepted.get(&ObjectRef::Group(group.clone()))?;
     let text = read_spec::<GroupSpec>("Group", accepted)?.recovery?;
     let kept = parse_recovery("spec.recovery", &text).ok()?;
-    let genesis = GenesisDocument::recorded(observed.genesis.get(group)?).ok()?;
+    let genesis = GenesisDocument::recorded(observed.groups.genesis.get(group)?).ok()?;
     let cryptography = genesis.genesis.cryptography;
     if let Some(written) = written {
         let id = digest(&parse_recovery("spec.recovery", written).ok()?, cryptography);
@@ -58,7 +58,13 @@ pub(crate) fn kept_recovery(observed: &Observed, group: &GroupName, written: Opt
     }
     // A document that has not taken effect can be withdrawn. Until a member's Node is applied, no file tells.
     let id = digest(&kept, cryptography);
-    let files = || observed.checkpoints.values().filter(|it| it.genesis == genesis.hash);
+    let files = || {
+        observed
+            .folders
+            .checkpoints
+            .values()
+            .filter(|it| it.genesis == genesis.hash)
+    };
     let mut recorded = files().filter_map(|it| it.checkpoint.as_ref()?.recoveries.last());
     (files().next().is_none() || recorded.any(|it| it.digest == id)).then_some(text)
 }

@@ -89,7 +89,7 @@ pub fn node_secrets(manifests: &NamespaceManifests, node: &NodeName, is_in_conta
 /// planning of the whole consortium.
 pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &ConsortiumSpec) -> Outcome<()> {
     let object = ObjectRef::Consortium(name.clone());
-    let accepted = ctx.observed.accepted.get(&object);
+    let accepted = ctx.observed.records.accepted.get(&object);
     // In a lost namespace, another Consortium could be applied first, and would get new keys instead of waiting for the restore.
     let shared = |other: &ConsortiumName| {
         let text =
@@ -123,11 +123,16 @@ pub(crate) fn check_consortium(ctx: &Context<'_>, name: &ConsortiumName, spec: &
     }
     let missing = |field: &str, fault: &str| PlanError::pending(Reason::ReferenceMissing, format!("{field}: {fault}"));
     for secret in &access.secrets {
-        if let Some(fault) = ctx.observed.secret_faults.get(&(object.clone(), secret.clone())) {
+        if let Some(fault) = ctx
+            .observed
+            .credentials
+            .secret_faults
+            .get(&(object.clone(), secret.clone()))
+        {
             return Err(missing(secret.field, fault));
         }
     }
-    for ((_, faulty), fault) in &ctx.observed.account_faults {
+    for ((_, faulty), fault) in &ctx.observed.credentials.account_faults {
         if faulty.label == SecretLabel::Consortium && account == Some(faulty.name.as_str()) {
             return Err(missing(field, fault));
         }

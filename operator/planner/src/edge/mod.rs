@@ -75,7 +75,7 @@ pub trait Apply: Observe {
         Ok(())
     }
 
-    /// Fails if the nodes that the plan starts may be running elsewhere. The default implementation accepts every plan.
+    /// Fails if the plan's nodes are running elsewhere. The default implementation accepts every plan.
     fn check_starts(&mut self, _all: &Manifests, _plan: &NamespacePlan) -> Result<(), Self::Error> {
         Ok(())
     }
@@ -84,14 +84,14 @@ pub trait Apply: Observe {
     /// does nothing.
     fn back_up_keys(&mut self, _all: &Manifests, _plan: &mut NamespacePlan, _now: Timestamp) {}
 
-    /// Stores each object's last accepted spec, to be read back as [`Observed::accepted`].
+    /// Stores each object's last accepted spec, to be read back as [`PlanRecords::accepted`](crate::plan::PlanRecords::accepted).
     fn keep_accepted(&mut self, namespace: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), Self::Error>;
 
-    /// Stores the plan's records of client keys and revocations, to be read back as [`Observed::access`]. The record of an
+    /// Stores the plan's records of client keys and revocations, to be read back as [`PlanRecords::access`](crate::plan::PlanRecords::access). The record of an
     /// agency that the plan lacks must stay, because its manifest may return. Returns whether a record has changed.
     fn keep_access(&mut self, plan: &NamespacePlan) -> Result<bool, Self::Error>;
 
-    /// Stores each agency's gossiped bundle of public data, to be read back as [`Observed::bundles`]. The bundles take
+    /// Stores each agency's gossiped bundle of public data, to be read back as [`PlanRecords::bundles`](crate::plan::PlanRecords::bundles). The bundles take
     /// effect in the next round.
     fn keep_bundles(&mut self, namespace: &Namespace, records: BTreeMap<AgencyName, String>)
     -> Result<(), Self::Error>;

@@ -23,14 +23,14 @@ pub fn declared(manifests: &NamespaceManifests) -> Option<(&ConsortiumName, &v1a
 /// Returns the console that should run, if any.
 pub(crate) fn desired(ctx: &Context<'_>) -> Option<Console> {
     // Only a cluster has an issuer of ServiceAccount tokens. On a single machine, the field is ignored.
-    ctx.observed.cluster_issuer.as_ref()?;
+    ctx.observed.credentials.cluster_issuer.as_ref()?;
     let (consortium, spec) = declared(ctx.manifests)?;
     plan(ctx, consortium, spec).ok()
 }
 
 /// Returns the first mistake in `spec.console` of `consortium`, for its status.
 pub(crate) fn fault(ctx: &Context<'_>, consortium: &ConsortiumName) -> Option<PlanError> {
-    ctx.observed.cluster_issuer.as_ref()?;
+    ctx.observed.credentials.cluster_issuer.as_ref()?;
     let spec = ctx.manifests.consortiums.get(consortium)?.spec.console.as_ref()?;
     let (first, _) = declared(ctx.manifests)?;
     if first != consortium {
@@ -53,7 +53,7 @@ fn plan(ctx: &Context<'_>, consortium: &ConsortiumName, spec: &v1alpha1::Console
     let client_secret = provider.client_secret_name.as_deref().map(UserSecret::client_secret);
     if let Some(secret) = &client_secret {
         let user = (ObjectRef::Consortium(consortium.clone()), secret.clone());
-        if let Some(fault) = ctx.observed.secret_faults.get(&user) {
+        if let Some(fault) = ctx.observed.credentials.secret_faults.get(&user) {
             let text = format!("{}: {fault}", secret.field);
             return Err(PlanError::pending(Reason::ReferenceMissing, text));
         }

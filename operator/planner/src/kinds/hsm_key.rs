@@ -92,9 +92,12 @@ impl Place {
     fn can_be_asked(&self, ctx: &Context<'_>) -> bool {
         let lacks_secret = ctx.manifests.hsm(&self.signer).is_none_or(|hsm| {
             let secret = ((&self.signer).into(), UserSecret::hsm(&hsm.secret_name));
-            ctx.observed.secret_faults.contains_key(&secret)
+            ctx.observed.credentials.secret_faults.contains_key(&secret)
         });
-        let is_stopped = matches!(ctx.observed.signers.get(&self.signer), Some(ObservedSigner::Stopped(_)));
+        let is_stopped = matches!(
+            ctx.observed.services.signers.get(&self.signer),
+            Some(ObservedSigner::Stopped(_))
+        );
         self.signer_key(ctx).is_some() && !lacks_secret && !is_stopped
     }
 }
@@ -124,6 +127,7 @@ fn lookup(
     // A key that the identity has had already cannot be another's.
     let others = ctx
         .observed
+        .keys
         .identities
         .iter()
         .filter(|(other, _)| expected.is_none() && *other != identity);
@@ -150,6 +154,7 @@ pub(super) fn keys_in_use<'a>(ctx: &Context<'a>, signer: &SignerName) -> Vec<(&'
     };
     let present = ctx
         .observed
+        .keys
         .identities
         .iter()
         .filter(|(_, it)| it.key.public().is_some());

@@ -91,7 +91,7 @@ pub fn check_new_image(ctx: &Context<'_>, object: &ObjectRef) -> Outcome<()> {
     let Some((image, endpoint)) = image.zip(ctx.placement.values().next()) else {
         return Ok(());
     };
-    let accepted = ctx.observed.accepted.get(object);
+    let accepted = ctx.observed.records.accepted.get(object);
     let accepted = accepted.and_then(|spec| serde_json::from_str::<Value>(spec).ok());
     if accepted.is_some_and(|spec| spec["image"] == **image) {
         return Ok(());

@@ -171,7 +171,8 @@ fn check_never_existed(ctx: &Context<'_>, identity: &Identity, found: Option<&st
         format!(
             "the key of {identity} is missing, but {found}: a key that has existed is never made again; put it back from a backup{or_list}"
         )
-    } else if ctx.observed.restore.as_ref().is_some_and(|it| !it.is_complete) && !identity.kind().is_replaceable() {
+    } else if ctx.observed.keys.restore.as_ref().is_some_and(|it| !it.is_complete) && !identity.kind().is_replaceable()
+    {
         format!(
             "the key of {identity} is not in the restored backup. Restore a newer one, or accept a new key: {}",
             restore::how_to_complete(ctx.observed.platform)

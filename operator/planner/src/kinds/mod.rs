@@ -49,7 +49,7 @@ pub struct Context<'a> {
 impl<'a> Context<'a> {
     /// Returns the public key, certificate and other material that was observed for an identity, if any.
     pub fn identity(&self, identity: &Identity) -> Option<&'a ObservedIdentity> {
-        self.observed.identities.get(identity)
+        self.observed.keys.identities.get(identity)
     }
 
     /// Returns whether the identity is a certificate authority whose key is in a TLS Secret, where an outside issuer
@@ -64,6 +64,7 @@ impl<'a> Context<'a> {
     /// Returns the data in the object's most recently written status, or `None` if it has no status.
     pub fn status_details(&self, object: &ObjectRef) -> Option<&'a StatusDetails> {
         self.observed
+            .records
             .statuses
             .iter()
             .find(|status| status.object == *object)

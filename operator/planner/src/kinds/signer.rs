@@ -207,7 +207,12 @@ fn plan_one(ctx: &Context<'_>, name: &SignerName, hsm: &Hsm, orders: &mut Vec<Ke
         return Err(PlanError::field("spec.hsm.image", "nothing", accepted));
     }
     let secret = UserSecret::hsm(&hsm.secret_name);
-    if let Some(fault) = ctx.observed.secret_faults.get(&(name.into(), secret.clone())) {
+    if let Some(fault) = ctx
+        .observed
+        .credentials
+        .secret_faults
+        .get(&(name.into(), secret.clone()))
+    {
         let text = format!("{}: {fault}", secret.field);
         let new_error = if ctx.observed.platform.may_gain_secrets() {
             PlanError::pending

@@ -88,7 +88,7 @@ pub fn in_force<'a>(
 
 /// Returns the objects whose spec differs from their last accepted one.
 fn changed(ctx: &Context<'_>) -> BTreeSet<ObjectRef> {
-    let accepted = ctx.observed.accepted.iter();
+    let accepted = ctx.observed.records.accepted.iter();
     let changed = accepted.filter(|(object, before)| spec_of(ctx.manifests, object).is_some_and(|now| now != **before));
     // A Group without a genesis has nothing to keep in force, and a forged accepted spec would determine its genesis.
     let is_new_group = |object: &ObjectRef| {
@@ -138,7 +138,7 @@ fn restore(manifests: &mut NamespaceManifests, observed: &Observed, object: &Obj
     let consortium = manifests.consortiums.get(object.name()).map(|it| it.spec.clone());
     manifests
         .get_mut(object)?
-        .restore_spec(observed.accepted.get(object)?)?;
+        .restore_spec(observed.records.accepted.get(object)?)?;
     // The following fields apply as they are written, even if the rest of the manifest is invalid.
     match object {
         ObjectRef::Node(name) => {
@@ -182,7 +182,7 @@ pub(crate) fn accepted(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeMap<Objec
     let texts = errors(outcomes).filter_map(|(object, error)| {
         let text = match error {
             None => spec_of(ctx.manifests, &object),
-            Some(_) => ctx.observed.accepted.get(&object).cloned(),
+            Some(_) => ctx.observed.records.accepted.get(&object).cloned(),
         };
         Some((object, text?))
     });

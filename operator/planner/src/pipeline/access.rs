@@ -29,7 +29,7 @@ impl Outcomes {
     /// Such a node keeps running with its other files, for example while a Group's manifest is missing.
     pub(super) fn client_files_of_held_nodes(&self, ctx: &Context<'_>, desired: &Desired) -> Vec<File> {
         let is_held = |node: &&NodeName| desired.processes.iter().all(|process| process.node != **node);
-        let files = ctx.observed.configs.keys().filter(is_held).filter_map(|node| {
+        let files = ctx.observed.folders.configs.keys().filter(is_held).filter_map(|node| {
             let object = ctx.manifests.nodes.get(node).filter(|it| it.spec.external.is_none())?;
             let policy = self.access_policy(&object.spec.agency)?;
             let listener = self.listeners.get(node).and_then(|it| it.as_ref().ok());

@@ -65,8 +65,12 @@ impl Outcomes {
         };
         // Accepted Bridges come first, so that a new one cannot use up their share of the agent limit.
         let mut bridges: Vec<_> = ctx.manifests.bridges.iter().collect();
-        bridges
-            .sort_by_cached_key(|(name, _)| !ctx.observed.accepted.contains_key(&ObjectRef::Bridge((*name).clone())));
+        bridges.sort_by_cached_key(|(name, _)| {
+            !ctx.observed
+                .records
+                .accepted
+                .contains_key(&ObjectRef::Bridge((*name).clone()))
+        });
         bridges
             .into_iter()
             .map(|(name, object)| (name.clone(), plan(name, object)))
@@ -104,7 +108,7 @@ fn check_contracts_stay(ctx: &Context<'_>, name: &BridgeName, object: &Bridge) -
     if object.spec.contracts.is_some() || object.spec.allow_delete {
         return Ok(());
     }
-    let before = ctx.observed.accepted.get(&ObjectRef::Bridge(name.clone()));
+    let before = ctx.observed.records.accepted.get(&ObjectRef::Bridge(name.clone()));
     let before = before.and_then(|text| serde_json::from_str::<BridgeSpec>(text).ok());
     let Some(contracts) = before.and_then(|spec| spec.contracts) else {
         return Ok(());

@@ -188,5 +188,5 @@ fn has_edited_group_settings(ctx: &Context<'_>, name: &GroupName) -> bool {
 }
 
 pub(super) fn accepted_spec<T: Serialize + DeserializeOwned>(ctx: &Context<'_>, object: &ObjectRef) -> Option<T> {
-    read_spec(object.kind(), ctx.observed.accepted.get(object)?)
+    read_spec(object.kind(), ctx.observed.records.accepted.get(object)?)
 }

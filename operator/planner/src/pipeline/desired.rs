@@ -17,7 +17,7 @@ use crate::plan::{Desired, DesiredStore, File, GenesisRecord, Identity, Step};
 /// process is started or restarted.
 pub(super) fn writes(ctx: &Context<'_>, outcomes: &Outcomes, desired: &Desired, orders: Orders) -> Vec<Step> {
     let new = outcomes.groups.values().flatten().filter(|group| group.is_new);
-    let is_outdated = |file: &&File| !file.is_at_rest(ctx.observed.files.get(&file.at));
+    let is_outdated = |file: &&File| !file.is_at_rest(ctx.observed.folders.files.get(&file.at));
     let mut steps = order_steps(orders);
     // The record precedes the files, so that no node runs a genesis that is not recorded.
     steps.extend(new.map(record).map(Step::RecordGenesis));
@@ -48,7 +48,7 @@ fn record(group: &PlannedGroup) -> GenesisRecord {
 impl Outcomes {
     /// Makes each group wait whose genesis is not backed up. A new genesis is still recorded, so that it can be backed up.
     pub(super) fn hold_unsaved_groups(&mut self, ctx: &Context<'_>, orders: &mut Orders) {
-        let admits_new = ctx.observed.saved_keys.as_ref().is_some_and(|it| it.admits_new);
+        let admits_new = ctx.observed.keys.saved_keys.as_ref().is_some_and(|it| it.admits_new);
         for outcome in self.groups.values_mut() {
             if let Ok(group) = &*outcome
                 && let Err(error) = key_backup::check_genesis(ctx, &group.group.name, &group.genesis)

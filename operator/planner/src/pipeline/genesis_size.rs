@@ -59,7 +59,7 @@ impl Outcomes {
         // Count records instead of existing files, because a group's files are written only after the other agencies
         // have confirmed it.
         let mut taken = Taken::default();
-        for (name, document) in &ctx.observed.genesis {
+        for (name, document) in &ctx.observed.groups.genesis {
             taken.add(document, members(name));
         }
         new.sort_by_cached_key(|it| (can_be_refused(it), it.group.id));

@@ -54,7 +54,7 @@ impl Outcomes {
     /// with this Group's genesis.
     pub(crate) fn chain_view<'a>(&self, ctx: &Context<'a>, group: &GroupName) -> Option<&'a ChainView> {
         let known = self.groups.get(group)?.as_ref().ok()?;
-        let view = ctx.observed.chains.get(group)?;
+        let view = ctx.observed.answers.chains.get(group)?;
         // Another chain under the same number says nothing about this one.
         (view.governance.genesis() == known.genesis.hash).then_some(view)
     }
@@ -64,7 +64,7 @@ impl Outcomes {
 /// members receive blocks. Its reported role is unreliable while it catches up: it reads as joining or removed until
 /// the node reaches the block that admitted it.
 fn is_newer_member(ctx: &Context<'_>, node: &NodeName, group: &Group, chain_view: &ChainView) -> bool {
-    let report = ctx.observed.reports.get(node).zip(id_of(group));
+    let report = ctx.observed.answers.reports.get(node).zip(id_of(group));
     let own = report.and_then(|(report, id)| report.groups.get(&id));
     let own = own.filter(|own| own.genesis_hash == Some(chain_view.governance.genesis()));
     own.is_some_and(|own| {
@@ -89,7 +89,7 @@ pub(super) fn has_left(ctx: &Context<'_>, group: &GroupName, node: &NodeId) -> b
 pub(crate) fn has_taken_number(ctx: &Context<'_>, outcomes: &Outcomes, name: &GroupName, id: GroupId) -> bool {
     let accepted = outcomes.groups.iter().filter(|(other, _)| *other != name);
     let mut same_number = accepted.filter_map(|(_, planned)| planned.as_ref().ok().filter(|it| it.group.id == id));
-    if !ctx.observed.genesis.contains_key(name) {
+    if !ctx.observed.groups.genesis.contains_key(name) {
         // A group's files are written after its genesis record, so existing files belong to another group.
         let has_files = ctx.observed.platform.has_node_folders()
             && own_nodes(ctx)

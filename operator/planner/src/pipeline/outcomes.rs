@@ -143,7 +143,7 @@ impl NodeIndex {
         let id = node::identity(ctx, &valid, orders);
         // A node that has never run needs no listener before it has its own key.
         if let (NodeForm::Own(_), Some(access)) = (&valid.form, access.get(&valid.agency))
-            && (id.is_ok() || ctx.observed.processes.contains_key(name))
+            && (id.is_ok() || ctx.observed.nodes.processes.contains_key(name))
         {
             self.listeners
                 .insert(name.clone(), listener::plan(ctx, name, &valid.agency, access, orders));

@@ -35,7 +35,7 @@ impl Outcomes {
             let Some(lack) = peer_limit_fault(&sealers, config, id) else {
                 continue;
             };
-            if has_edited_node_settings(ctx, node).unwrap_or_else(|| !ctx.observed.processes.contains_key(node)) {
+            if has_edited_node_settings(ctx, node).unwrap_or_else(|| !ctx.observed.nodes.processes.contains_key(node)) {
                 if !matches!(self.nodes.get(node), Some(Err(PlanError::Stalled(_)))) {
                     nodes.push((node.clone(), Err(invalid_spec(format!("spec.settings: {lack}")))));
                 }

@@ -38,7 +38,7 @@ pub(crate) struct ProcessPlan {
 impl ProcessPlan {
     /// Determines the pending work by comparing the observed processes with `desired`.
     pub(crate) fn of(ctx: &Context<'_>, outcomes: &Outcomes, runtimes: &NodeRuntimes, desired: &[Process]) -> Self {
-        let found = |node: &NodeName| ctx.observed.processes.get(node);
+        let found = |node: &NodeName| ctx.observed.nodes.processes.get(node);
         let is_met = |process: &Process| {
             let running = found(&process.node).map(|found| running(ctx, found, process));
             running.is_some_and(|running| running.needs_restart(process).is_none())
@@ -84,7 +84,7 @@ impl ProcessPlan {
                 work.immediate.extend(restart_as_it_was(ctx, name));
             }
         }
-        for (name, found) in &ctx.observed.processes {
+        for (name, found) in &ctx.observed.nodes.processes {
             // A node is stopped only if its manifest is gone. It keeps running if the manifest is invalid or waiting.
             if found.state != ProcessState::Stopped && !own.contains(name) {
                 let stop = Step::StopProcess(name.clone());
@@ -93,7 +93,7 @@ impl ProcessPlan {
         }
         // Do not evict a node that could not be planned, because it would not start again properly.
         let is_planned = |name: &NodeName| desired.iter().any(|process| process.node == *name);
-        let evictions = ctx.observed.evictions.iter().filter(|(name, _)| is_planned(name));
+        let evictions = ctx.observed.nodes.evictions.iter().filter(|(name, _)| is_planned(name));
         work.evictions = evictions.map(|(name, reason)| (name.clone(), *reason)).collect();
         work
     }
@@ -104,7 +104,7 @@ impl ProcessPlan {
             return;
         };
         let running = running(ctx, found, wanted);
-        let asked = ctx.observed.restarts.get(&wanted.node).copied();
+        let asked = ctx.observed.nodes.restarts.get(&wanted.node).copied();
         // `GroupHalted` takes precedence, because it is the only reason that exempts a restart from the halted group's
         // checks.
         let halted = asked.filter(|reason| *reason == DisruptionReason::GroupHalted);
@@ -132,7 +132,7 @@ impl ProcessPlan {
             .as_ref()
             .is_some_and(|it| it.kind == RestartBlockerKind::VolumeDeleted);
         let stop = Step::StopProcess(name.clone());
-        if (is_missed || holds_volume) && !ctx.observed.stopping.contains(name) {
+        if (is_missed || holds_volume) && !ctx.observed.nodes.stopping.contains(name) {
             self.disruptive
                 .insert(name.clone(), (DisruptionReason::Suspended, stop));
         } else {
@@ -210,8 +210,8 @@ impl ProcessPlan {
 /// It gets the settings and files that it had, as it would from the kubelet.
 fn restart_as_it_was(ctx: &Context<'_>, node: &NodeName) -> Option<Step> {
     let observed = ctx.observed;
-    let found = observed.processes.get(node)?;
-    let has_folder = observed.configs.contains_key(node) && observed.data.contains(node);
+    let found = observed.nodes.processes.get(node)?;
+    let has_folder = observed.folders.configs.contains_key(node) && observed.folders.data.contains(node);
     (observed.platform.has_node_folders() && has_folder && found.state == ProcessState::Stopped)
         .then(|| Step::StartProcess(found.process.clone()))
 }
@@ -223,7 +223,7 @@ fn restart_as_it_was(ctx: &Context<'_>, node: &NodeName) -> Option<Step> {
 /// can be stale, because a container that the kubelet restarts loads the latest files without the operator's
 /// involvement.
 fn running(ctx: &Context<'_>, found: &ObservedProcess, wanted: &Process) -> Process {
-    let report = ctx.observed.reports.get(&wanted.node);
+    let report = ctx.observed.answers.reports.get(&wanted.node);
     let reported = |group: &ProcessGroup| report.and_then(|report| report.groups.get(&group.id));
     let group = |group: &ProcessGroup| {
         let recorded = found.process.groups.iter().find(|it| it.id == group.id);

@@ -37,7 +37,7 @@ impl Cost {
         let lost: Vec<_> = after.difference(before).filter_map(|id| sealers.get(id)).collect();
         let affected: BTreeSet<_> = lost.iter().flat_map(|sealer| &sealer.groups).collect();
         let remainder = |group: &GroupName| {
-            let recorded = GenesisDocument::recorded(ctx.observed.genesis.get(group)?).ok()?;
+            let recorded = GenesisDocument::recorded(ctx.observed.groups.genesis.get(group)?).ok()?;
             let members = sealers.iter().filter(|(_, sealer)| sealer.groups.contains(group));
             let all = members.clone().count();
             Some(Remainder {

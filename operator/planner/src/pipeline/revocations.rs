@@ -117,13 +117,19 @@ pub(crate) fn for_held_nodes(ctx: &Context<'_>, revocations: &RevocationsByConso
         let is_own = |name: &ConsortiumName| declared.is_none_or(|it| it.spec.consortium == name.as_str());
         let (_, enforced) = revocations.iter().find(|(name, _)| is_own(name))?;
         // Without a Group's manifest, only the node's report tells which sealers it must stay connected to.
-        let is_due = enforced.accepted.as_ref()?.forced_sequence.is_some() || ctx.observed.reports.contains_key(node);
+        let is_due =
+            enforced.accepted.as_ref()?.forced_sequence.is_some() || ctx.observed.answers.reports.contains_key(node);
         if !is_due {
             return None;
         }
         config_with_blacklist(node, text, enforced.blacklist_for(&agency))
     };
-    let held = ctx.observed.configs.iter().filter(|(node, _)| !planned.contains(node));
+    let held = ctx
+        .observed
+        .folders
+        .configs
+        .iter()
+        .filter(|(node, _)| !planned.contains(node));
     held.filter_map(updated).collect()
 }
 
@@ -311,7 +317,7 @@ fn unresolved(sealer: &Sealer, entry: &str) -> String {
 fn sealers(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ConsortiumName) -> (BTreeMap<NodeId, Sealer>, bool) {
     let declared = ctx.manifests.groups.iter();
     let declared = declared.filter(|(_, group)| group.spec.consortium == consortium.as_str());
-    let recorded = ctx.observed.genesis.keys();
+    let recorded = ctx.observed.groups.genesis.keys();
     let undeclared = recorded.filter(|name| !ctx.manifests.groups.contains_key(*name));
     let mut found: BTreeMap<NodeId, Sealer> = BTreeMap::new();
     let local = local_groups(ctx, outcomes);
@@ -340,7 +346,7 @@ fn local_groups(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeSet<GroupName> {
     let mut groups = BTreeSet::new();
     for (node, _) in ctx.manifests.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
         groups.extend(outcomes.groups_of(ctx, node));
-        if let Some(found) = ctx.observed.processes.get(node) {
+        if let Some(found) = ctx.observed.nodes.processes.get(node) {
             groups.extend(found.process.groups.iter().map(|group| group.name.clone()));
         }
     }
@@ -349,10 +355,16 @@ fn local_groups(ctx: &Context<'_>, outcomes: &Outcomes) -> BTreeSet<GroupName> {
 
 /// Returns what local nodes report about the ledger with a group's recorded genesis.
 fn reports_on<'a>(ctx: &Context<'a>, group: &GroupName) -> Vec<(&'a NodeName, &'a GroupStatus)> {
-    let Some(Ok(recorded)) = ctx.observed.genesis.get(group).map(|it| GenesisDocument::recorded(it)) else {
+    let Some(Ok(recorded)) = ctx
+        .observed
+        .groups
+        .genesis
+        .get(group)
+        .map(|it| GenesisDocument::recorded(it))
+    else {
         return vec![];
     };
-    let reports = ctx.observed.reports.iter().filter_map(|(node, report)| {
+    let reports = ctx.observed.answers.reports.iter().filter_map(|(node, report)| {
         let found = report.groups.get(&recorded.genesis.group_id)?;
         (found.genesis_hash == Some(recorded.hash)).then_some((node, found))
     });
@@ -381,7 +393,7 @@ fn last_sealers(ctx: &Context<'_>, group: &GroupName) -> Vec<NodeId> {
     let last = ctx
         .status_details(&ObjectRef::Group(group.clone()))
         .map(|details| &details.sealers);
-    let recorded = || GenesisDocument::recorded(ctx.observed.genesis.get(group)?).ok();
+    let recorded = || GenesisDocument::recorded(ctx.observed.groups.genesis.get(group)?).ok();
     match last.filter(|sealers| !sealers.is_empty()) {
         Some(sealers) => sealers.clone(),
         None => recorded().map_or_else(Vec::new, |found| found.genesis.sealers.as_slice().to_vec()),

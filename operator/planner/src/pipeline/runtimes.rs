@@ -127,7 +127,7 @@ impl Outcomes {
         });
         // Existing processes first, so that the limit stalls the Nodes that were added.
         let mut own: Vec<_> = own.collect();
-        own.sort_by_key(|(name, ..)| !ctx.observed.processes.contains_key(*name));
+        own.sort_by_key(|(name, ..)| !ctx.observed.nodes.processes.contains_key(*name));
         let sealers = self.group_sealers(ctx);
         let agency_keys = self.agency_keys(ctx);
         let mut runtimes = NodeRuntimes::new();
@@ -256,10 +256,11 @@ impl Outcomes {
         }
         let is_up = ctx
             .observed
+            .nodes
             .processes
             .get(node)
             .is_some_and(|found| found.state != ProcessState::Stopped);
-        let is_new = groups.is_empty() && !ctx.observed.data.contains(node);
+        let is_new = groups.is_empty() && !ctx.observed.folders.data.contains(node);
         // A node that is not running waits, so that it starts with all its groups instead of adding them one by one.
         let waits_for = |cause: &NotReadyCause, group: Option<&Group>| {
             // The partners' hashes and checkpoints arrive through running nodes.
@@ -362,7 +363,7 @@ impl Outcomes {
 /// Returns whether a node that is about to join a group has a different genesis file with the same number. This is
 /// false for a founder and for a node that runs the group, where a differing file is an edit that the plan overwrites.
 fn joins_over_another_genesis(ctx: &Context<'_>, node: &NodeName, known: &PlannedGroup) -> bool {
-    let process = ctx.observed.processes.get(node).map(|found| &found.process);
+    let process = ctx.observed.nodes.processes.get(node).map(|found| &found.process);
     let runs_it = process.is_some_and(|it| it.groups.iter().any(|group| group.id == known.group.id));
     !runs_it && !known.group.sealers.contains(node) && has_another_genesis(ctx, node, &known.genesis)
 }

@@ -82,7 +82,7 @@ impl Outcomes {
         voters: &'a [Voter],
     ) -> LeaseContext<'a> {
         let chains = self.chains(ctx);
-        let own = ctx.observed.processes.iter().map(|(name, found)| {
+        let own = ctx.observed.nodes.processes.iter().map(|(name, found)| {
             let own = LeaseNode {
                 id: found.process.node_id,
                 agency: found.process.agency.clone(),

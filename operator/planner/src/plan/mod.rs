@@ -37,8 +37,9 @@ pub use identity::{
     PublicKey, RequestOrder,
 };
 pub use observed::{
-    ClusterIssuer, KeyState, Observed, ObservedIdentity, ObservedProcess, Placement, ProcessState, RestartBlocker,
-    RestartBlockerKind, Restore, Run, SavedKeys, SecretFaults,
+    ClusterIssuer, KeyState, NodeAnswers, Observed, ObservedCredentials, ObservedFolders, ObservedGroups,
+    ObservedIdentity, ObservedKeys, ObservedNodes, ObservedProcess, ObservedServices, Placement, PlanRecords,
+    ProcessState, RestartBlocker, RestartBlockerKind, Restore, Run, SavedKeys, SecretFaults,
 };
 pub use platform::Platform;
 pub use pod_problem::{PodProblem, PodProblemKind};
@@ -123,14 +124,14 @@ pub struct Desired {
     pub console: Option<console::Console>,
     /// The root CA certificates that each consortium trusts, in PEM and with the issuing one first.
     pub trust: BTreeMap<ConsortiumName, Vec<String>>,
-    /// Each local agency's record of client keys and revocations, to be stored and later observed as [`Observed::access`].
+    /// Each local agency's record of client keys and revocations, to be stored and later observed as [`PlanRecords::access`](crate::plan::PlanRecords::access).
     #[serde(skip)]
     pub access: BTreeMap<crate::name::AgencyName, althing_crds::v1alpha1::AccessRecord>,
-    /// The newest gossiped bundle of each agency, to be stored and later observed as [`Observed::bundles`].
+    /// The newest gossiped bundle of each agency, to be stored and later observed as [`PlanRecords::bundles`](crate::plan::PlanRecords::bundles).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub bundles: BTreeMap<crate::name::AgencyName, crate::exchange::bundle_gossip::Record>,
     /// Each object's spec in force, as JSON. It is stored as the fallback for a later invalid edit
-    /// ([`Observed::accepted`]).
+    /// ([`PlanRecords::accepted`](crate::plan::PlanRecords::accepted)).
     #[serde(serialize_with = "by_text")]
     pub accepted: BTreeMap<ObjectRef, String>,
 }

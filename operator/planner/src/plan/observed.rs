@@ -38,22 +38,43 @@ pub struct ClusterIssuer {
 pub struct Observed {
     /// Where the nodes run.
     pub platform: Platform,
+    pub keys: ObservedKeys,
+    pub groups: ObservedGroups,
+    pub folders: ObservedFolders,
+    pub credentials: ObservedCredentials,
+    pub services: ObservedServices,
+    pub nodes: ObservedNodes,
+    pub answers: NodeAnswers,
+    pub records: PlanRecords,
+}
+
+/// The stored keys and certificates, and their backups.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ObservedKeys {
     /// The stored material of each identity for which a key, certificate or signing request was found.
     pub identities: BTreeMap<Identity, ObservedIdentity>,
-    /// The recorded canonical genesis documents, verbatim.
-    pub genesis: BTreeMap<GroupName, String>,
     /// What the namespace's key backups contain, or `None` if it declares none.
     pub saved_keys: Option<SavedKeys>,
+    /// The last restore of the namespace's keys, if there was one.
+    pub restore: Option<Restore>,
+}
+
+/// What is recorded about the groups that the namespace has had.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ObservedGroups {
+    /// The recorded canonical genesis documents, verbatim.
+    pub genesis: BTreeMap<GroupName, String>,
     /// The groups that count as deliberately ended once their manifest is deleted. On Kubernetes these are the groups
     /// whose genesis record is annotated as ended; on a single machine, all groups.
     pub ended: BTreeSet<GroupName>,
-    /// The ledgers in nodes' data folders whose genesis file is missing. They are detected only on a single machine.
-    pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
     /// The groups that a node may have run, even if its folder has since been lost. On Kubernetes, these are the
     /// groups of which enough nodes have ever reported a block.
     pub started: BTreeSet<GroupName>,
-    /// The last restore of the namespace's keys, if there was one.
-    pub restore: Option<Restore>,
+}
+
+/// The files and data in the local nodes' folders.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ObservedFolders {
     /// The files found in the folders of all local nodes.
     pub files: BTreeMap<FileRef, ObservedFile>,
     /// The text of each local node's `config.ini`. Revocations are added to it if the node cannot be planned.
@@ -65,6 +86,13 @@ pub struct Observed {
     /// The nodes that have moved their ledgers to an external database, so that the copy on their volume is out of
     /// date.
     pub superseded: BTreeSet<NodeName>,
+    /// The ledgers in nodes' data folders whose genesis file is missing. They are detected only on a single machine.
+    pub orphaned_ledgers: BTreeSet<(NodeName, GroupId)>,
+}
+
+/// The state of the Secrets and ServiceAccounts that users provide.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ObservedCredentials {
     /// The Secrets that manifests name, but that cannot be used.
     pub secret_faults: SecretFaults,
     /// For each Node and the ServiceAccount that it names or inherits but cannot use, a message with the cause and the remedy.
@@ -72,12 +100,22 @@ pub struct Observed {
     /// The issuer of the cluster's ServiceAccount tokens, or why it cannot be read. It is `None` outside a cluster, and if no
     /// Agency lists ServiceAccounts and there is no shared web console.
     pub cluster_issuer: Option<Result<ClusterIssuer, String>>,
+}
+
+/// The programs that run beside the nodes.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ObservedServices {
     /// The state of each bridge agent (relayer) that has been started.
     pub agents: BTreeMap<AgentName, ObservedAgent>,
     /// The state of the pods of each signer. It is empty on a single machine, where signers are started before each step.
     pub signers: BTreeMap<SignerName, ObservedSigner>,
     /// The reason why the pod of the shared web console does not run, if one is known.
     pub console_problem: Option<PodProblem>,
+}
+
+/// The nodes' processes, and what decides about their restarts.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ObservedNodes {
     /// The process of each node that has been started, including processes that have since stopped.
     pub processes: BTreeMap<NodeName, ObservedProcess>,
     /// The start time and crash history of each node's process.
@@ -86,26 +124,10 @@ pub struct Observed {
     pub canary_period: SignedDuration,
     /// The nodes that the operator has told to stop, whether or not their processes have ended yet.
     pub stopping: BTreeSet<NodeName>,
-    /// The reports of running nodes. Omits nodes that did not answer.
-    pub reports: BTreeMap<NodeName, NodeStatus>,
-    /// The on-chain governance state of each group, as reported by local nodes that are in sync. Omits groups without a
-    /// report.
-    pub chains: BTreeMap<GroupName, ChainView>,
-    /// The votes that removed local nodes from each group, read from those nodes' ledgers. They are fetched only until
-    /// a status names the voters.
-    pub removals: BTreeMap<GroupName, Removals>,
     /// The nodes that must be evicted for reasons outside the manifests, such as the drain of their machine.
     pub evictions: BTreeMap<NodeName, DisruptionReason>,
     /// The nodes that need a rolling restart although their planned settings have not changed.
     pub restarts: BTreeMap<NodeName, DisruptionReason>,
-    /// The nodes that have a process and did not answer the latest status request.
-    pub unanswered: BTreeSet<NodeName>,
-    /// The nodes that failed to answer two status requests in a row, so that all information about them is stale.
-    pub unresponsive: BTreeSet<NodeName>,
-    /// The nodes whose process is terminating, or was replaced since their last status report. A passing readiness
-    /// probe cannot replace that report: it needs only one ready group, and in another the node may not be voting
-    /// because it has lost the record of its earlier votes.
-    pub unconfirmed: BTreeSet<NodeName>,
     /// The nodes that others may evict at any moment, because an earlier plan opened their PodDisruptionBudget.
     pub evictable: BTreeSet<NodeName>,
     /// The nodes that could not start again properly if they were stopped now, each with the reason.
@@ -114,28 +136,52 @@ pub struct Observed {
     pub machines: BTreeMap<NodeName, String>,
     /// The problems outside the node program, such as a missing image, that keep each node's process from running.
     pub problems: BTreeMap<NodeName, PodProblem>,
+}
+
+/// What the running nodes have reported, and which of them have not.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct NodeAnswers {
+    /// The reports of running nodes. Omits nodes that did not answer.
+    pub reports: BTreeMap<NodeName, NodeStatus>,
+    /// The on-chain governance state of each group, as reported by local nodes that are in sync. Omits groups without a
+    /// report.
+    pub chains: BTreeMap<GroupName, ChainView>,
+    /// The votes that removed local nodes from each group, read from those nodes' ledgers. They are fetched only until
+    /// a status names the voters.
+    pub removals: BTreeMap<GroupName, Removals>,
+    /// The gossiped bundles of public agency data fetched from local nodes that are not yet stored in `bundles`.
+    pub received: crate::exchange::bundle_gossip::Received,
+    /// The nodes that have a process and did not answer the latest status request.
+    pub unanswered: BTreeSet<NodeName>,
+    /// The nodes that failed to answer two status requests in a row, so that all information about them is stale.
+    pub unresponsive: BTreeSet<NodeName>,
+    /// The nodes whose process is terminating, or was replaced since their last status report. A passing readiness
+    /// probe cannot replace that report: it needs only one ready group, and in another the node may not be voting
+    /// because it has lost the record of its earlier votes.
+    pub unconfirmed: BTreeSet<NodeName>,
+}
+
+/// What earlier plans have stored for later ones.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct PlanRecords {
     /// The last accepted spec of each object, as JSON. It stays in force if the manifest is edited into an invalid one.
     pub accepted: BTreeMap<ObjectRef, String>,
     /// Each local agency's record of client keys and revocations. If one is missing, the copy in the Agency's status is used.
     pub access: BTreeMap<AgencyName, althing_crds::v1alpha1::AccessRecord>,
     /// Each agency's gossiped certificates and addresses, as the stored text of a [`crate::exchange::bundle_gossip::Record`].
     pub bundles: BTreeMap<AgencyName, String>,
-    /// The gossiped bundles of public agency data fetched from local nodes that are not yet stored in `bundles`.
-    pub received: crate::exchange::bundle_gossip::Received,
     /// The most recently written status of each object.
     pub statuses: Vec<ObjectStatus>,
 }
 
 impl Observed {
-    /// Sets the nodes' reports, and counts every other node that has a process as [unanswered](Self::unanswered).
+    /// Sets the nodes' reports, and counts every other node that has a process as [unanswered](NodeAnswers::unanswered).
     #[must_use]
-    pub fn with_reports(self, reports: BTreeMap<NodeName, NodeStatus>) -> Self {
-        let unanswered = self.processes.keys().filter(|node| !reports.contains_key(*node));
-        Self {
-            unanswered: unanswered.cloned().collect(),
-            reports,
-            ..self
-        }
+    pub fn with_reports(mut self, reports: BTreeMap<NodeName, NodeStatus>) -> Self {
+        let unanswered = self.nodes.processes.keys().filter(|node| !reports.contains_key(*node));
+        self.answers.unanswered = unanswered.cloned().collect();
+        self.answers.reports = reports;
+        self
     }
 }
 

@@ -19,10 +19,11 @@ const END_FORGOTTEN_AFTER: SignedDuration = SignedDuration::from_hours(1);
 /// preserves both while there is no process.
 pub fn images(observed: &Observed, node: &NodeName) -> (Option<String>, Option<String>) {
     let object = ObjectRef::Node(node.clone());
-    let status = observed.statuses.iter().find(|status| status.object == object);
+    let status = observed.records.statuses.iter().find(|status| status.object == object);
     let last = status.and_then(|status| status.details.image.as_ref());
     let previous = status.and_then(|status| status.details.previous_image.as_ref());
     let current = observed
+        .nodes
         .processes
         .get(node)
         .and_then(|found| found.process.image())

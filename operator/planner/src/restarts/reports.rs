@@ -47,28 +47,32 @@ pub fn take_snapshot(
     mut wanted: BTreeMap<NodeName, DesiredNode>,
 ) -> NamespaceSnapshot {
     let index = ReportIndex::new(observed, own, ids);
-    let nodes = observed.processes.iter().map(|(name, found)| {
+    let nodes = observed.nodes.processes.iter().map(|(name, found)| {
         let node = NodeSnapshot {
             state: found.state,
             container: found.process.container.clone(),
             wanted: wanted.remove(name),
-            run: observed.runs.get(name).cloned().unwrap_or_default(),
+            run: observed.nodes.runs.get(name).cloned().unwrap_or_default(),
             previous_image: images(observed, name).1,
-            restart_blocker: observed.restart_blockers.get(name).cloned(),
+            restart_blocker: observed.nodes.restart_blockers.get(name).cloned(),
         };
         (name.clone(), node)
     });
     let nodes = nodes.collect();
     let last_image = |name: &NodeName| {
         let object = ObjectRef::Node(name.clone());
-        let status = observed.statuses.iter().find(|status| status.object == object)?;
+        let status = observed
+            .records
+            .statuses
+            .iter()
+            .find(|status| status.object == object)?;
         let suspension = status
             .condition(ConditionType::Suspended)
             .filter(|it| it.status == ConditionStatus::True);
         let since = suspension.map(|it| it.last_transition_time);
         Some((name.clone(), (status.details.image.clone()?, since)))
     };
-    let absent = own.iter().filter(|name| !observed.processes.contains_key(*name));
+    let absent = own.iter().filter(|name| !observed.nodes.processes.contains_key(*name));
     NamespaceSnapshot {
         nodes,
         last_images: absent.filter_map(last_image).collect(),
@@ -81,11 +85,11 @@ pub fn take_snapshot(
             .map(|group| (group.name.clone(), index.group(group)))
             .collect(),
         // A process that was told to stop can end at any moment, like one that may be evicted.
-        evictable: &observed.evictable | &observed.stopping,
+        evictable: &observed.nodes.evictable | &observed.nodes.stopping,
         suspended: BTreeSet::new(),
-        canary_period: observed.canary_period,
+        canary_period: observed.nodes.canary_period,
         has_pods: observed.platform.runs_images(),
-        unanswered: &observed.unanswered | &observed.unconfirmed,
+        unanswered: &observed.answers.unanswered | &observed.answers.unconfirmed,
     }
 }
 
@@ -107,14 +111,17 @@ struct MemberReport<'a> {
 
 impl<'a> ReportIndex<'a> {
     fn new(observed: &'a Observed, own: &'a BTreeSet<NodeName>, ids: &'a BTreeMap<NodeName, NodeId>) -> Self {
-        let kept = observed
-            .identities
-            .iter()
-            .filter_map(|(identity, found)| match (identity, found.key.public()) {
-                (Identity::Node(name), Some(key)) => Some((key.node_id()?, name.clone())),
-                _ => None,
-            });
+        let kept =
+            observed
+                .keys
+                .identities
+                .iter()
+                .filter_map(|(identity, found)| match (identity, found.key.public()) {
+                    (Identity::Node(name), Some(key)) => Some((key.node_id()?, name.clone())),
+                    _ => None,
+                });
         let running = observed
+            .nodes
             .processes
             .iter()
             .map(|(name, found)| (found.process.node_id, name.clone()));
@@ -134,16 +141,17 @@ impl<'a> ReportIndex<'a> {
     fn report(&self, node: &NodeName) -> Option<&'a NodeStatus> {
         let runs = |node| {
             self.observed
+                .nodes
                 .processes
                 .get(node)
                 .is_some_and(|found| found.state != ProcessState::Stopped)
         };
-        let report = self.observed.reports.get(node)?;
+        let report = self.observed.answers.reports.get(node)?;
         if runs(node) { Some(report) } else { None }
     }
 
     fn reports_of(&self, id: GroupId) -> impl Iterator<Item = MemberReport<'a>> {
-        let nodes = self.observed.reports.keys();
+        let nodes = self.observed.answers.reports.keys();
         nodes.filter_map(move |node| {
             let report = self.report(node)?.groups.get(&id)?;
             Some(MemberReport { node, report })
@@ -159,11 +167,11 @@ impl<'a> ReportIndex<'a> {
     }
 
     fn is_in_sync(&self, group: &DeclaredGroup, node: &NodeName) -> bool {
-        let state = self.observed.processes.get(node).map(|found| found.state);
+        let state = self.observed.nodes.processes.get(node).map(|found| found.state);
         match (state, self.report(node)) {
             (None | Some(ProcessState::Stopped), _) => false,
             // The state of a node that does not answer queries is unknown.
-            (Some(state), None) => state == ProcessState::Ready && !self.observed.unresponsive.contains(node),
+            (Some(state), None) => state == ProcessState::Ready && !self.observed.answers.unresponsive.contains(node),
             (Some(_), Some(report)) => {
                 let member = report.groups.get(&group.id);
                 member.is_some_and(|member| member.takes_part() && Self::is_same_chain(group, member))
@@ -172,7 +180,7 @@ impl<'a> ReportIndex<'a> {
     }
 
     fn is_opening(&self, id: GroupId, node: &NodeName) -> bool {
-        let report = if self.observed.unconfirmed.contains(node) {
+        let report = if self.observed.answers.unconfirmed.contains(node) {
             None
         } else {
             self.report(node)
@@ -186,7 +194,7 @@ impl<'a> ReportIndex<'a> {
     /// is among the `live_peers` that other local nodes see or, without such reports, if its process is ready.
     fn may_vote_without_report(&self, sealer: &Sealer, live_peers: Option<&BTreeSet<NodeId>>) -> bool {
         let unresponsive = sealer.node.as_ref().filter(|node| self.report(node).is_none());
-        let state = unresponsive.and_then(|node| Some(self.observed.processes.get(node)?.state));
+        let state = unresponsive.and_then(|node| Some(self.observed.nodes.processes.get(node)?.state));
         match (state, live_peers) {
             (None | Some(ProcessState::Stopped), _) => false,
             (Some(_), Some(live_peers)) => sealer.id.is_some_and(|id| live_peers.contains(&id)),
@@ -213,7 +221,7 @@ impl<'a> ReportIndex<'a> {
             .flat_map(|member| member.report.live.iter().copied())
             .collect();
         // A node that runs the group is a member even if no manifest lists it any more.
-        let running = self.observed.processes.iter().filter(|(_, found)| {
+        let running = self.observed.nodes.processes.iter().filter(|(_, found)| {
             found.state != ProcessState::Stopped && found.process.groups.iter().any(|it| it.id == group.id)
         });
         let members = group.members.iter().cloned();
@@ -294,7 +302,7 @@ impl<'a> ReportIndex<'a> {
         let is_one_chain = self
             .reports_of(group.id)
             .all(|member| Self::is_same_chain(group, member.report));
-        match self.observed.chains.get(&group.name) {
+        match self.observed.answers.chains.get(&group.name) {
             Some(chain) if is_one_chain && agreed.is_none_or(|(height, _)| chain.now.height > height) => {
                 Some(chain.governance.sealers().as_slice().to_vec())
             }
@@ -306,7 +314,12 @@ impl<'a> ReportIndex<'a> {
     /// that were added by vote.
     fn last_sealers(&self, group: &DeclaredGroup) -> Option<Vec<NodeId>> {
         let object = ObjectRef::Group(group.name.clone());
-        let status = self.observed.statuses.iter().find(|status| status.object == object)?;
+        let status = self
+            .observed
+            .records
+            .statuses
+            .iter()
+            .find(|status| status.object == object)?;
         Some(status.details.sealers.clone()).filter(|sealers| !sealers.is_empty())
     }
 
@@ -316,7 +329,12 @@ impl<'a> ReportIndex<'a> {
     }
 
     fn id_of(&self, node: &NodeName) -> Option<NodeId> {
-        let running = self.observed.processes.get(node).map(|found| found.process.node_id);
+        let running = self
+            .observed
+            .nodes
+            .processes
+            .get(node)
+            .map(|found| found.process.node_id);
         self.ids.get(node).copied().or(running)
     }
 
@@ -331,7 +349,7 @@ impl<'a> ReportIndex<'a> {
             is_own: id.is_some_and(|id| self.own_ids.contains_key(&id))
                 || node
                     .as_ref()
-                    .is_some_and(|node| self.own.contains(node) || self.observed.processes.contains_key(node)),
+                    .is_some_and(|node| self.own.contains(node) || self.observed.nodes.processes.contains_key(node)),
             is_live: false,
             may_be_live: false,
             node,

@@ -27,11 +27,12 @@ pub(crate) fn add_reported_restart_blocker(node: &mut NodeSnapshot, observed: &O
     if is_held || node.state == ProcessState::Stopped {
         return;
     }
-    let Some(found) = observed.processes.get(&wanted.node) else {
+    let Some(found) = observed.nodes.processes.get(&wanted.node) else {
         return;
     };
     // Without its key, a restarted node could not connect to any peer, and would no longer even follow its groups.
     let of_signer = observed
+        .answers
         .reports
         .get(&wanted.node)
         .and_then(|it| it.signer_problem.clone());
@@ -55,7 +56,7 @@ pub(crate) fn data_key_warning(observed: &Observed, node: &NodeName) -> Option<S
 }
 
 fn encryption_status<'a>(observed: &'a Observed, node: &NodeName) -> Option<&'a EncryptionStatus> {
-    observed.reports.get(node)?.encryption.as_ref()
+    observed.answers.reports.get(node)?.encryption.as_ref()
 }
 
 /// Returns whether `provider` names the transit key that wraps the data key, or a Secret if no transit key does.
@@ -81,7 +82,7 @@ fn key_fault(observed: &Observed, found: &ObservedProcess, wanted: &Process) -> 
     let node = &wanted.node;
     let running = found.process.key_providers.first()?;
     let next = wanted.key_providers.first()?;
-    if observed.reports.contains_key(node) {
+    if observed.answers.reports.contains_key(node) {
         let status = encryption_status(observed, node).filter(|it| it.cipher.is_some())?;
         if !keeps_provider(status, &found.process, wanted) {
             let key = status.vault_key.as_deref().unwrap_or("a key from a Secret");
@@ -101,7 +102,7 @@ fn key_fault(observed: &Observed, found: &ObservedProcess, wanted: &Process) -> 
     }
     // A missed answer of a working node must not release its restart, if its key was failing before.
     let object = ObjectRef::Node(node.clone());
-    let status = observed.statuses.iter().find(|it| it.object == object)?;
+    let status = observed.records.statuses.iter().find(|it| it.object == object)?;
     let was_failing = status.conditions.iter().any(|it| it.message.contains(KEY_WARNING));
     (was_failing && found.state == ProcessState::Ready)
         .then(|| format!("{KEY_WARNING}: the node reported this earlier and has not answered since"))
@@ -114,7 +115,7 @@ fn store_fault(observed: &Observed, running: &Process, wanted: &Process, is_outd
         return None;
     }
     let node = &wanted.node;
-    let report = observed.reports.get(node)?;
+    let report = observed.answers.reports.get(node)?;
     let groups = &report.groups;
     report.stores.iter().find_map(|(id, store)| {
         let fault = match store.state {

@@ -102,6 +102,7 @@ impl Scene {
         self.edge.keys.remove(&identity_of(identity));
         self.edge
             .observed
+            .keys
             .identities
             .get_mut(&identity_of(identity))
             .unwrap()
@@ -188,14 +189,14 @@ fn old_secret_readmits_no_key_even_after_the_manifest_is_reverted() {
         let admin = identity_of("admin/agency-a");
         let stolen = scene.hash("admin/agency-a");
         let copy = scene.edge.keys[&admin].to_pem();
-        let secret = scene.edge.observed.identities[&admin].clone();
+        let secret = scene.edge.observed.keys.identities[&admin].clone();
         replace(&mut scene);
         scene.declare(&json!({}));
         assert!(!scene.policy().administrators.contains(&stolen));
 
         let key = althing_planner::pki::PrivateKey::from_pem(admin.purpose(), &copy).unwrap();
         scene.edge.keys.insert(admin.clone(), key);
-        scene.edge.observed.identities.insert(admin, secret);
+        scene.edge.observed.keys.identities.insert(admin, secret);
         scene.declare(&json!({}));
         assert_ne!(scene.hash("admin/agency-a"), stolen);
         scene.assert_current();
@@ -206,7 +207,7 @@ fn old_secret_readmits_no_key_even_after_the_manifest_is_reverted() {
 fn record_outlasts_the_status() {
     let mut scene = Scene::new();
     scene.declare(&json!({"tokens": {"revoked": ["subject/thief"]}}));
-    scene.edge.observed.statuses.clear();
+    scene.edge.observed.records.statuses.clear();
     scene.declare(&json!({}));
     assert_eq!(json!(scene.policy().tokens.revoked), json!(["subject/thief"]));
 }
@@ -243,12 +244,12 @@ fn unreadable_secret_locks_nobody_out() {
     let sdk = identity_of("sdk/agency-a");
     let unreadable = KeyState::Unreadable("it is not labelled".to_owned());
     let key = std::mem::replace(
-        &mut scene.edge.observed.identities.get_mut(&sdk).unwrap().key,
+        &mut scene.edge.observed.keys.identities.get_mut(&sdk).unwrap().key,
         unreadable,
     );
     scene.declare(&json!({}));
     assert_eq!(scene.policy().applications, before);
-    scene.edge.observed.identities.get_mut(&sdk).unwrap().key = key;
+    scene.edge.observed.keys.identities.get_mut(&sdk).unwrap().key = key;
     scene.declare(&json!({}));
     assert_eq!(scene.policy().applications, before);
 }
@@ -290,6 +291,7 @@ fn revocation_is_in_sync_only_when_every_running_node_has_confirmed_it() {
     let own = scene
         .edge
         .observed
+        .nodes
         .processes
         .values()
         .filter(|it| it.process.agency.as_str() == "agency-a");
@@ -299,7 +301,7 @@ fn revocation_is_in_sync_only_when_every_running_node_has_confirmed_it() {
             access_digest: Some(access_digest),
             ..NodeStatus::default()
         };
-        let reports = &mut scene.edge.observed.reports;
+        let reports = &mut scene.edge.observed.answers.reports;
         *reports = own[1..].iter().map(|node| (node.clone(), report(new))).collect();
         reports.extend(first.map(|digest| (own[0].clone(), report(digest))));
         agency(&scene.declare(&fields))
@@ -364,9 +366,9 @@ fn lock_out_replaces_no_key_before_it_is_recorded() {
 fn older_record_readmits_no_token() {
     let mut scene = Scene::new();
     for sequence in [0, 1] {
-        let older = scene.edge.observed.access.clone();
+        let older = scene.edge.observed.records.access.clone();
         scene.declare(&json!({"tokens": {"sequence": sequence, "revoked": ["subject/thief"]}}));
-        scene.edge.observed.access = older;
+        scene.edge.observed.records.access = older;
         scene.declare(&json!({}));
         assert_eq!(json!(scene.policy().tokens.revoked), json!(["subject/thief"]));
     }

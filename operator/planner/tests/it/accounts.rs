@@ -28,7 +28,7 @@ fn well_known_key_gets_a_warning_and_the_group_is_recorded() {
     let address = "0xf39fd6e51aad88f6f4ce6ab8827279cfffb92266";
     let all = with_group(&all, 3, &json!({"address": address, "balance": "1"}));
     let (_, plan) = edge.converge(&all, "trade", now());
-    assert!(edge.observed.genesis["group-3"].contains(address));
+    assert!(edge.observed.groups.genesis["group-3"].contains(address));
     let warning = |group| status(&plan, group).condition(ConditionType::WellKnownKey);
     assert!(warning("group-3").unwrap().message.contains(address));
     assert_eq!(warning("group-2"), None);
@@ -46,7 +46,7 @@ fn refused_account_stalls_its_group_before_any_record() {
         let stalled = status(&plan, "group-3").condition(ConditionType::Stalled).unwrap();
         assert_eq!(stalled.reason, Reason::InvalidSpec);
         assert!(stalled.message.contains(words), "{}", stalled.message);
-        assert!(!edge.observed.genesis.contains_key("group-3"));
+        assert!(!edge.observed.groups.genesis.contains_key("group-3"));
     }
 }
 
@@ -73,21 +73,21 @@ fn new_group_that_would_overfill_a_node_is_not_recorded() {
         "{}",
         stalled.message
     );
-    assert!(!edge.observed.genesis.contains_key("group-3"));
+    assert!(!edge.observed.groups.genesis.contains_key("group-3"));
 
     let small = json!({"address": large()["address"], "balance": "1"});
     edge.converge(&with_group(&three, 3, &small), "trade", now());
-    assert!(edge.observed.genesis.contains_key("group-3"));
+    assert!(edge.observed.groups.genesis.contains_key("group-3"));
 }
 
 #[test]
 fn lost_record_is_written_again_before_a_new_group_takes_its_space() {
     let (three, mut edge) = with_full_nodes();
-    edge.observed.genesis.remove("group-4");
-    edge.observed.statuses.clear();
+    edge.observed.groups.genesis.remove("group-4");
+    edge.observed.records.statuses.clear();
     edge.converge(&with_group(&three, 3, &large()), "trade", now());
-    assert!(edge.observed.genesis.contains_key("group-4"));
-    assert!(!edge.observed.genesis.contains_key("group-3"));
+    assert!(edge.observed.groups.genesis.contains_key("group-4"));
+    assert!(!edge.observed.groups.genesis.contains_key("group-3"));
 }
 
 #[test]

@@ -36,7 +36,7 @@ fn add_partner(all: &mut Manifests, edge: &MemoryEdge, name: &str, ca: u8, proof
     let chain = Identity::first_chain_ca("trade".to_owned().try_into().unwrap());
     let issuer = IssuerMaterial {
         key: &edge.keys[&chain],
-        certificate: edge.observed.identities[&chain].certificate.as_deref(),
+        certificate: edge.observed.keys.identities[&chain].certificate.as_deref(),
     };
     let order = CertificateOrder {
         subject: Identity::AgencyCa(agency.clone()),

@@ -140,7 +140,7 @@ fn status_has_the_oldest_good_backup() {
             error: error.map(str::to_owned),
             ..BackupStatus::default()
         };
-        let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
+        let report = edge.observed.answers.reports.get_mut(&node(NODE)).unwrap();
         report.backups.insert(group.try_into().unwrap(), backups);
         status(&edge.converge(&all, "trade", now()).1).clone()
     };
@@ -150,12 +150,12 @@ fn status_has_the_oldest_good_backup() {
     assert_eq!(second(&failing), Some(1_000));
     assert_eq!(report(2, 3_000, None).notes(), None);
     assert_eq!(second(&report(1, 2_299, None)), Some(2_000), "the step is too small");
-    let mut reports = std::mem::take(&mut edge.observed.reports);
+    let mut reports = std::mem::take(&mut edge.observed.answers.reports);
     assert_eq!(second(status(&edge.converge(&all, "trade", now()).1)), Some(2_000));
     // As after a change of target.
     let backups = &mut reports.get_mut(&node(NODE)).unwrap().backups;
     backups.insert(2.try_into().unwrap(), BackupStatus::default());
-    edge.observed.reports = reports;
+    edge.observed.answers.reports = reports;
     assert_eq!(second(status(&edge.converge(&all, "trade", now()).1)), None);
 }
 
@@ -175,7 +175,7 @@ fn report_backups(edge: &mut MemoryEdge, error: Option<&str>) {
         error: error.map(str::to_owned),
         ..BackupStatus::default()
     };
-    let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
+    let report = edge.observed.answers.reports.get_mut(&node(NODE)).unwrap();
     report.backups = report.groups.keys().map(|id| (*id, backups.clone())).collect();
 }
 
@@ -195,7 +195,7 @@ fn failed_backup_is_a_condition_that_outlasts_a_missed_answer() {
     report_backups(&mut edge, Some("the target is full"));
     let failed = "False BackupFailed group 1: its ledger is not backed up: the target is full";
     assert_eq!(backed_up(&mut edge, &all, 0), failed);
-    edge.observed.reports.remove(&node(NODE));
+    edge.observed.answers.reports.remove(&node(NODE));
     assert_eq!(backed_up(&mut edge, &all, 0), failed);
     edge.report_healthy(&all);
     report_backups(&mut edge, None);
@@ -207,7 +207,7 @@ fn failed_backup_is_a_condition_that_outlasts_a_missed_answer() {
 fn failed_backup_says_what_the_target_lacks() {
     let (all, mut edge) = running_with_backups();
     report_backups(&mut edge, Some("the target is full"));
-    let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
+    let report = edge.observed.answers.reports.get_mut(&node(NODE)).unwrap();
     report.backups.values_mut().next().unwrap().unsaved = Some(Unsaved {
         blocks: 4,
         transactions: 9,
@@ -239,8 +239,8 @@ fn backups_in_the_former_target_do_not_count() {
 fn failed_backup_blocks_no_disruption() {
     let (all, mut edge) = running_with_backups();
     report_backups(&mut edge, Some("the target is full"));
-    let failing = edge.observed.reports[&node(NODE)].backups.clone();
-    edge.observed.reports.get_mut(&node("node-1")).unwrap().backups = failing;
+    let failing = edge.observed.answers.reports[&node(NODE)].backups.clone();
+    edge.observed.answers.reports.get_mut(&node("node-1")).unwrap().backups = failing;
     assert!(status(&edge.converge(&all, "trade", now()).1).is(ConditionType::Ready));
     crate::gate::assert_disruptions_go_on(&all, &mut edge);
 }
@@ -279,7 +279,7 @@ fn group_is_marked_for_good_by_the_first_block_of_its_genesis() {
     let mut edge = new_cluster();
     edge.converge(&all, "trade", now());
     edge.report_healthy(&all);
-    let reports = edge.observed.reports.values_mut();
+    let reports = edge.observed.answers.reports.values_mut();
     reports
         .flat_map(|it| it.groups.values_mut())
         .for_each(|it| it.height = 0);
@@ -295,6 +295,6 @@ fn group_is_marked_for_good_by_the_first_block_of_its_genesis() {
     edge.group_report("node-0", 1).genesis_hash = Some(genesis);
     let marked = [Some(CheckpointFile::new(genesis).render()), None];
     assert_eq!(marks(&mut edge), marked);
-    edge.observed.reports.clear();
+    edge.observed.answers.reports.clear();
     assert_eq!(marks(&mut edge), marked);
 }

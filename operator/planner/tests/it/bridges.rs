@@ -86,14 +86,14 @@ fn working() -> Option<MemoryEdge> {
         compared: Some(settings.fingerprint()),
         ..AgentReport::default()
     };
-    edge.observed.agents = ['a', 'b', 'c']
+    edge.observed.services.agents = ['a', 'b', 'c']
         .map(|it| (agent(it), ObservedAgent::Reports(report.clone())))
         .into();
     Some(edge)
 }
 
 fn report(edge: &mut MemoryEdge, letter: char, cause: Cause) {
-    let Some(ObservedAgent::Reports(report)) = edge.observed.agents.get_mut(&agent(letter)) else {
+    let Some(ObservedAgent::Reports(report)) = edge.observed.services.agents.get_mut(&agent(letter)) else {
         panic!("{letter} does not report");
     };
     let message = "it is so".to_owned();
@@ -174,6 +174,7 @@ fn deployed_bridge_keeps_its_agents_and_is_reported_once_one_agency_decides_vote
 
     let group = edge
         .observed
+        .records
         .statuses
         .iter_mut()
         .find(|it| it.object.name() == "group-1");
@@ -275,7 +276,7 @@ fn deleted_key_is_replaced_unless_the_spec_gives_its_account() {
     let Some(mut edge) = working() else { return };
     let account = |plan: &NamespacePlan| status(plan).details.signers[0].account.clone();
     let before = apply(&mut edge, json!({}));
-    edge.observed.identities.remove(&Identity::Agent(agent('a')));
+    edge.observed.keys.identities.remove(&Identity::Agent(agent('a')));
     edge.keys.remove(&Identity::Agent(agent('a')));
     let mut pinned = signers("abc");
     pinned[0]["account"] = json!(account(&before));

@@ -72,14 +72,14 @@ impl Home {
 
     pub(crate) fn bundle(&mut self, agency: &str) -> SignedBundle {
         self.settle();
-        Record::read(&self.edge.observed.bundles[agency])
+        Record::read(&self.edge.observed.records.bundles[agency])
             .unwrap()
             .bundle
             .unwrap()
     }
 
     pub(crate) fn hear(&mut self, bundle: SignedBundle) {
-        self.edge.observed.received = [(bundle.digest(), Arc::new(bundle))].into();
+        self.edge.observed.answers.received = [(bundle.digest(), Arc::new(bundle))].into();
         self.settle();
     }
 
@@ -126,7 +126,7 @@ impl Home {
             node: node(name),
             path: "conf/group.2.checkpoint".to_owned(),
         };
-        self.edge.observed.checkpoints.insert(at, file.clone());
+        self.edge.observed.folders.checkpoints.insert(at, file.clone());
         file
     }
 
@@ -136,6 +136,7 @@ impl Home {
         Some(
             self.edge
                 .observed
+                .folders
                 .checkpoints
                 .values()
                 .next()?
@@ -187,9 +188,9 @@ pub(crate) fn acquainted() -> (Home, Home) {
         json!({"consortium": "trade", "certificate": certificate}),
     );
     b.move_to("first:1");
-    b.import(&a.edge.observed.bundles["a"]);
+    b.import(&a.edge.observed.records.bundles["a"]);
     b.settle();
-    a.import(&b.edge.observed.bundles["b"]);
+    a.import(&b.edge.observed.records.bundles["b"]);
     a.settle();
     (a, b)
 }
@@ -214,12 +215,12 @@ fn newer_of_manifest_and_stored_bundle_is_in_force() {
     b.move_to("second:1");
     exchange(&mut a, &mut b);
     a.hear(old);
-    a.edge.observed.statuses.clear();
+    a.edge.observed.records.statuses.clear();
     assert_eq!(address(&mut a), ("second:1".to_owned(), Some(PublicDataSource::Peers)));
     assert_eq!(a.settle().desired.network[0].peers[0].address, "second:1");
     b.move_to("third:1");
     b.settle();
-    a.import(&b.edge.observed.bundles["b"]);
+    a.import(&b.edge.observed.records.bundles["b"]);
     assert_eq!(
         address(&mut a),
         ("third:1".to_owned(), Some(PublicDataSource::Manifest))
@@ -367,7 +368,7 @@ fn registrar_cannot_disconnect_an_agency_with_a_renewal() {
 fn forged_and_huge_bundles_are_refused_with_a_sentence() {
     let (mut a, mut b) = acquainted();
     exchange(&mut a, &mut b);
-    let stored = a.edge.observed.bundles.clone();
+    let stored = a.edge.observed.records.bundles.clone();
     let next = |body: String, b: &mut Home| SignedBundle {
         sequence: 99,
         body,
@@ -384,7 +385,7 @@ fn forged_and_huge_bundles_are_refused_with_a_sentence() {
         a.hear(bundle);
         let status = a.status("Agency/b");
         assert!(status.notes().is_some_and(|it| it.contains(words)), "{status:?}");
-        assert_eq!(a.edge.observed.bundles, stored);
+        assert_eq!(a.edge.observed.records.bundles, stored);
     }
 }
 
@@ -431,9 +432,9 @@ fn account_is_pinned_when_only_the_certificate_names_it() {
     body["facts"]["governanceAccount"] = json!(format!("0x{:040}", 7));
     body["facts"]["attestation"] = encoded_attestation(51, [1_u8; 64]);
     bundle.body = body.to_string();
-    let mut record = Record::read(&a.edge.observed.bundles["a"]).unwrap();
+    let mut record = Record::read(&a.edge.observed.records.bundles["a"]).unwrap();
     record.bundle = Some(a.signed("a", bundle));
-    b.edge.observed.bundles.insert(name, record.to_text());
+    b.edge.observed.records.bundles.insert(name, record.to_text());
     let status = b.status("Agency/a");
     assert!(
         status
@@ -469,10 +470,11 @@ fn registrar_cannot_certify_a_second_account_for_itself() {
 #[test]
 fn planted_record_hides_no_bundle() {
     let (mut a, mut b) = acquainted();
-    let mut record = Record::read(&b.edge.observed.bundles["b"]).unwrap();
+    let mut record = Record::read(&b.edge.observed.records.bundles["b"]).unwrap();
     record.bundle.as_mut().unwrap().sequence = 99;
     a.edge
         .observed
+        .records
         .bundles
         .insert(AgencyName::new("b").unwrap(), record.to_text());
     b.move_to("second:1");
@@ -487,7 +489,7 @@ fn undeclared_agency_is_kept_and_is_not_in_force() {
     b.hear(a.bundle("a"));
     assert_eq!(b.status("Consortium/trade").details.unknown_agencies, ["a"]);
     assert!(b.settle().desired.network[0].peers.is_empty());
-    let record = b.edge.observed.bundles["a"].clone();
+    let record = b.edge.observed.records.bundles["a"].clone();
     b.import(&record);
     assert!(b.status("Node/a-0").is(ConditionType::Ready));
 }
@@ -591,7 +593,7 @@ fn agency_signs_the_checkpoint_that_all_agencies_have_in_common() {
     };
     report.history.common_checkpoint = file.checkpoint.map(|it| Checkpoint { height: 7, ..it });
     let groups = [(GroupId::try_from(2_u32).unwrap(), report)].into();
-    a.edge.observed.reports.entry(node("a-0")).or_default().groups = groups;
+    a.edge.observed.answers.reports.entry(node("a-0")).or_default().groups = groups;
     b.hear(a.bundle("a"));
     assert_eq!(b.trusted_height(), Some(7));
 }
@@ -610,7 +612,7 @@ fn new_member_waits_for_a_person_when_a_former_founder_contradicts_its_successor
         a.reach("a-0", 900, "a-0");
         let honest = a.reach("c-0", 50, "c-0");
         b.hear(a.bundle("a"));
-        b.import(&a.edge.observed.bundles["c"]);
+        b.import(&a.edge.observed.records.bundles["c"]);
         b.add_joined_group(&[], &json!({}));
         let status = b.status("Group/shared");
         assert_eq!(

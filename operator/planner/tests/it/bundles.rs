@@ -588,7 +588,7 @@ fn forged_record_is_not_signed_by_the_agency() {
     trust.certificates = format!("0x{}", "07".repeat(32));
     exporter.tls.clear();
     let identity = Identity::AgencyCa(AgencyName::new("agency-a").unwrap());
-    let record = exporter.observed.identities.get_mut(&identity).unwrap();
+    let record = exporter.observed.keys.identities.get_mut(&identity).unwrap();
     let written = record.attestations.as_mut().unwrap();
     assert!(written.contains(&said));
     *written = written.replace(&said, &json!(trust).to_string());
@@ -603,7 +603,7 @@ fn operator_does_not_sign_again_when_killed_before_status() {
     let signed = details(&plan, &agency()).attestation;
     // No node has reported since the start, and the status was never written.
     exporter.tls.clear();
-    for status in &mut exporter.observed.statuses {
+    for status in &mut exporter.observed.records.statuses {
         (status.details.attestation, status.details.trust) = (None, None);
     }
     let (steps, plan) = exporter.converge(&sample(), "trade", now());

@@ -110,7 +110,7 @@ fn old_key_serves_until_the_registrar_confirms_the_new_one() {
     let (mut a, mut b) = acquainted();
     let old = b.key_of("b");
     let account = b.status("Agency/b").details.governance_account;
-    let processes = b.edge.observed.processes.clone();
+    let processes = b.edge.observed.nodes.processes.clone();
     let (new, request) = b.raise(2);
     // Both of B's keys have signed the bundle that carries the request, and that confirms nothing.
     gossip(&mut a, &mut b);
@@ -140,7 +140,7 @@ fn old_key_serves_until_the_registrar_confirms_the_new_one() {
     b.set("Consortium", "trade", "revocations", json!(list));
     assert!(b.status("Consortium/trade").is(ConditionType::InSync));
     assert_eq!([b.notes("Agency/b"), b.notes("Node/b-0")], ["", ""]);
-    assert_eq!(b.edge.observed.processes, processes, "no node restarts");
+    assert_eq!(b.edge.observed.nodes.processes, processes, "no node restarts");
 }
 
 #[test]
@@ -152,7 +152,7 @@ fn partner_accepts_a_certified_key_only_after_confirming_it() {
     assert!(new != old && a.issuer_of("a-0") == new);
     gossip(&mut a, &mut b);
     assert!(b.notes("Agency/a").contains("bundle import --new-key"));
-    b.import(&a.edge.observed.bundles["a"]);
+    b.import(&a.edge.observed.records.bundles["a"]);
     let refusal = b.status("Agency/a");
     assert_eq!(
         refusal.condition(ConditionType::Ready).unwrap().reason,
@@ -196,9 +196,9 @@ fn reverting_the_manifests_does_not_bring_the_old_key_back() {
     assert_eq!(a.key_of("b"), new);
     assert_eq!(a.status("Node/b-0").details.address.unwrap(), "first:1");
     // B also loses its statuses and the certificate that it got by gossip.
-    b.edge.observed.statuses.clear();
-    b.edge.observed.bundles.clear();
-    b.edge.observed.received.clear();
+    b.edge.observed.records.statuses.clear();
+    b.edge.observed.records.bundles.clear();
+    b.edge.observed.answers.received.clear();
     assert_eq!([b.key_of("b"), b.issuer_of("b-0")], [new.as_str(); 2]);
     assert!(b.status("Agency/b").is(ConditionType::Ready));
 }
@@ -207,7 +207,7 @@ fn reverting_the_manifests_does_not_bring_the_old_key_back() {
 fn key_is_replaced_again_and_an_earlier_confirmation_does_not_undo_that() {
     let (mut a, mut b) = acquainted();
     let (first, second) = replace(&mut a, &mut b);
-    let of_second_key = b.edge.observed.bundles["b"].clone();
+    let of_second_key = b.edge.observed.records.bundles["b"].clone();
     assert_eq!(b.raise(999).0, second, "no number can be skipped");
     assert!(b.notes("Agency/b").contains("accepted: 3, the next unused number"));
     let (third, request) = b.raise(3);
@@ -224,11 +224,11 @@ fn lost_key_is_replaced_with_a_certificate_that_is_carried_by_hand() {
     let (mut a, mut b) = acquainted();
     let old = b.key_of("b");
     b.edge.keys.remove(&ca("b", 1));
-    b.edge.observed.identities.get_mut(&ca("b", 1)).unwrap().key = KeyState::Missing;
+    b.edge.observed.keys.identities.get_mut(&ca("b", 1)).unwrap().key = KeyState::Missing;
     let (new, request) = b.raise(2);
     a.confirm("b", &[&old, &new], Some(&request));
     a.settle();
-    let certificate = a.edge.observed.identities[&ca("b", 1)].certificate.clone();
+    let certificate = a.edge.observed.keys.identities[&ca("b", 1)].certificate.clone();
     b.set("Agency", "b", "certificate", json!(certificate));
     assert_eq!(b.issuer_of("b-0"), new);
     assert!(b.status("Agency/b").is(ConditionType::Ready));
@@ -237,7 +237,7 @@ fn lost_key_is_replaced_with_a_certificate_that_is_carried_by_hand() {
 #[test]
 fn new_key_is_not_published_before_it_is_backed_up() {
     let (_, mut b) = acquainted();
-    b.edge.observed.saved_keys = Some(SavedKeys {
+    b.edge.observed.keys.saved_keys = Some(SavedKeys {
         admits_new: true,
         keys: b.edge.keys.keys().cloned().collect(),
         ..SavedKeys::default()
@@ -245,7 +245,14 @@ fn new_key_is_not_published_before_it_is_backed_up() {
     let (published, _) = b.raise(2);
     assert_eq!(published, b.key_of("b"));
     assert!(b.notes("Agency/b").contains("is not used before it is backed up"));
-    b.edge.observed.saved_keys.as_mut().unwrap().keys.insert(ca("b", 2));
+    b.edge
+        .observed
+        .keys
+        .saved_keys
+        .as_mut()
+        .unwrap()
+        .keys
+        .insert(ca("b", 2));
     assert_ne!(b.raise(2).0, published);
 }
 
@@ -275,6 +282,6 @@ fn replaced_key_signs_nothing_new_even_in_a_manifest() {
     a.settle();
     b.move_to("thief:1");
     b.settle();
-    a.import(&b.edge.observed.bundles["b"]);
+    a.import(&b.edge.observed.records.bundles["b"]);
     assert_eq!(a.status("Node/b-0").details.address.unwrap(), "first:1");
 }

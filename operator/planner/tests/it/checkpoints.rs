@@ -40,6 +40,7 @@ fn settle(edge: &mut MemoryEdge, all: &Manifests) -> Vec<(u64, u64)> {
     assert_eq!(plan.disruptions, []);
     let files = edge
         .observed
+        .folders
         .checkpoints
         .iter()
         .filter(|(at, _)| at.path.ends_with("group.1.checkpoint"));
@@ -77,7 +78,7 @@ fn checkpoints_advance_hourly_and_only_from_the_own_agency() {
     );
     let later = [(100, 100), (100, 11), (100, 100), (12, 12)];
     assert_eq!(settle(&mut edge, &all), later);
-    edge.observed.reports.clear();
+    edge.observed.answers.reports.clear();
     assert_eq!(settle(&mut edge, &all), later);
 }
 
@@ -97,7 +98,7 @@ fn copies_remain_the_agencys_own_when_the_nodes_that_confirmed_them_lose_everyth
     let (all, mut edge) = running_in_cluster();
     report(&mut edge, [10, 10, 0, 900]);
     assert_eq!(settle(&mut edge, &all), [(10, 10), (10, 10), (10, 0), (900, 900)]);
-    let checkpoints = &mut edge.observed.checkpoints;
+    let checkpoints = &mut edge.observed.folders.checkpoints;
     checkpoints.retain(|at, _| !["node-0", "node-1"].contains(&at.node.as_str()));
     report(&mut edge, [0, 0, 0, 901]);
     assert_eq!(settle(&mut edge, &all), [(10, 0), (10, 0), (10, 0), (900, 900)]);
@@ -138,14 +139,26 @@ fn one_sealer_keeps_no_other_from_starting_a_group() {
         };
         edge.converge(&all, "trade", now());
         edge.report_healthy(&all);
-        for group in edge.observed.reports.values_mut().flat_map(|it| it.groups.values_mut()) {
+        for group in edge
+            .observed
+            .answers
+            .reports
+            .values_mut()
+            .flat_map(|it| it.groups.values_mut())
+        {
             group.height = 0;
         }
         let lie = edge.group_report(liar, 1);
         lie.height = 900;
         lie.history.latest_checkpoint = Some(checkpoint(900));
         edge.converge(&all, "trade", now());
-        let marked: Vec<_> = edge.observed.checkpoints.keys().map(|at| at.node.as_str()).collect();
+        let marked: Vec<_> = edge
+            .observed
+            .folders
+            .checkpoints
+            .keys()
+            .map(|at| at.node.as_str())
+            .collect();
         assert_eq!(marked, [liar]);
     }
 }
@@ -170,7 +183,9 @@ fn one_sealer_below_its_checkpoint_does_not_freeze_the_members() {
 fn one_sealer_reports_no_other_out_of_the_group() {
     let (all, mut edge) = running_in_cluster();
     let sealers = group_details(&mut edge, &all).sealers;
-    let liar = edge.observed.processes[&crate::support::node("node-3")].process.node_id;
+    let liar = edge.observed.nodes.processes[&crate::support::node("node-3")]
+        .process
+        .node_id;
     let report = edge.group_report("node-3", 1);
     report.height = 1_000_000;
     report.sealers = vec![liar];
@@ -221,9 +236,10 @@ fn on_one_machine_a_node_in_sync_writes_its_own_file() {
     assert_eq!(settle(&mut edge, &all), [(100, 0)]);
     let pinned = with_pin(&all, genesis, 10);
     assert_eq!(settle(&mut edge, &pinned), [(10, 0); 4]);
-    for (at, file) in &mut edge.observed.checkpoints {
+    for (at, file) in &mut edge.observed.folders.checkpoints {
         file.refresh_from_own_node(&checkpoint(500));
         edge.observed
+            .folders
             .files
             .insert(at.clone(), althing_planner::plan::ObservedFile::Other);
     }
@@ -262,8 +278,9 @@ fn malformed_file_of_a_node_in_sync_is_repaired_on_one_machine() {
     report(&mut edge, [900; 4]);
     settle(&mut edge, &all);
     edge.observed.platform = Platform::Machine;
-    let (at, _) = edge.observed.checkpoints.pop_first().unwrap();
+    let (at, _) = edge.observed.folders.checkpoints.pop_first().unwrap();
     edge.observed
+        .folders
         .files
         .insert(at, althing_planner::plan::ObservedFile::Other);
     assert_eq!(settle(&mut edge, &all), [(900, 900); 4]);

@@ -51,7 +51,7 @@ impl Fixture {
     }
 
     fn certificate(&self, identity: &Identity) -> String {
-        let found = self.edge.observed.identities.get(identity);
+        let found = self.edge.observed.keys.identities.get(identity);
         let found = found.and_then(|found| found.certificate.clone());
         found.unwrap_or_else(|| panic!("{identity} has no certificate"))
     }
@@ -155,7 +155,7 @@ fn listener_and_client_certificates_share_an_issuer() {
 fn client_authority_needs_a_standard_key_in_the_sm_edition() {
     let mut fixture = Fixture::running(Cryptography::Sm, true);
     let other = PublicKey::Identity(Cryptography::Sm, NodeId::new([7; 64]));
-    fixture.edge.observed.identities.get_mut(&authority()).unwrap().key = KeyState::Present(other);
+    fixture.edge.observed.keys.identities.get_mut(&authority()).unwrap().key = KeyState::Present(other);
     let (reason, message) = stalled(&fixture.plan(), &ObjectRef::Agency(agency()));
     assert_eq!(reason, Reason::KeyUnreadable);
     assert!(message.contains("found an SM2 key; accepted: a P-256 key"), "{message}");
@@ -190,7 +190,7 @@ fn lost_channel_key_is_replaced_without_a_restart() {
     let mut fixture = Fixture::running(Cryptography::Standard, true);
     let old = fixture.certificate_info(&channel()).secp256k1_key;
     fixture.edge.keys.remove(&channel());
-    fixture.edge.observed.identities.get_mut(&channel()).unwrap().key = KeyState::Missing;
+    fixture.edge.observed.keys.identities.get_mut(&channel()).unwrap().key = KeyState::Missing;
     let (steps, plan) = fixture.edge.converge(&fixture.all, "trade", now());
     assert!(
         !steps.iter().any(|step| step.contains("start") || step.contains("stop")),
@@ -249,7 +249,7 @@ fn client_authority_renewal_reissues_nothing_and_keeps_trust() {
 fn node_status_reports_the_earliest_expiry() {
     let mut fixture = Fixture::running(Cryptography::Sm, true);
     let own = Identity::Node(node("node-0"));
-    fixture.edge.observed.identities.get_mut(&own).unwrap().certificate = None;
+    fixture.edge.observed.keys.identities.get_mut(&own).unwrap().certificate = None;
     let later = now() + SignedDuration::from_hours(24);
     let (_, plan) = fixture.edge.converge(&fixture.all, "trade", later);
     let first = fixture.certificate_info(&listener()).not_after;
@@ -276,7 +276,7 @@ fn client_authority_exists_before_remote_registrar_answers() {
     let (_, plan) = edge.converge(&all, "trade", now());
     let ready = of_agency(&plan).condition(ConditionType::Ready).unwrap().reason;
     assert_eq!(ready, Reason::AwaitingCertificate);
-    let found = &edge.observed.identities[&authority()];
+    let found = &edge.observed.keys.identities[&authority()];
     let info = inspect::first(found.certificate.as_deref().unwrap()).unwrap();
     assert_eq!(info.key().as_ref(), found.key.public());
 }

@@ -53,7 +53,7 @@ fn container_files_are_flat_and_match_configuration() {
 #[test]
 fn a_certificate_holds_the_names_of_the_place() {
     let (_, edge) = running_in_cluster();
-    let found = &edge.observed.identities[&Identity::Node(node("node-3"))];
+    let found = &edge.observed.keys.identities[&Identity::Node(node("node-3"))];
     let info = inspect::first(found.certificate.as_ref().unwrap()).unwrap();
     assert_eq!(info.dns_names, ["node-3", "node-3.trade.svc"]);
 }
@@ -84,7 +84,7 @@ fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
         kind: PodProblemKind::ImageCannotBePulled,
         message: "node:broken: not found".into(),
     };
-    edge.observed.problems.insert(node("node-5"), problem);
+    edge.observed.nodes.problems.insert(node("node-5"), problem);
     let plan = edge.plan(&broken, "trade", now());
     let ready = status(&plan, "node-5").condition(ConditionType::Ready).unwrap();
     assert_eq!(
@@ -110,7 +110,7 @@ fn broken_image_stops_after_one_pod_and_heals_when_reverted() {
         waiting.message
     );
     edge.start_as = None;
-    edge.observed.problems.clear();
+    edge.observed.nodes.problems.clear();
     let (steps, plan) = edge.converge(&all, "trade", now());
     assert_eq!(steps, ["restart node-5", "--"]);
     assert!(
@@ -134,6 +134,7 @@ fn a_trouble_is_named_and_stalls_no_node() {
     ] {
         let message = "as it was found".to_owned();
         edge.observed
+            .nodes
             .problems
             .insert(node("node-0"), PodProblem { kind, message });
         let plan = edge.plan(&all, "trade", now());
@@ -153,6 +154,7 @@ fn a_drain_is_allowed_one_node_at_a_time_and_is_no_step() {
     let (all, mut edge) = running_in_cluster();
     for name in ["node-0", "node-1", "node-2"] {
         edge.observed
+            .nodes
             .evictions
             .insert(node(name), DisruptionReason::MachineDrained);
     }
@@ -185,6 +187,7 @@ fn a_drain_is_allowed_one_node_at_a_time_and_is_no_step() {
 fn drain_waits_for_pause_when_group_tolerates_no_fault() {
     let (all, mut edge) = running_in_cluster();
     edge.observed
+        .nodes
         .evictions
         .insert(node("node-4"), DisruptionReason::MachineDrained);
     let rule = |plan: &NamespacePlan| match &plan.disruptions[0].verdict {
@@ -214,7 +217,7 @@ fn drain_waits_for_pause_when_group_tolerates_no_fault() {
 #[test]
 fn a_stopped_pod_of_an_old_revision_is_replaced_at_once() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.processes.get_mut(&node("node-4")).unwrap().state = ProcessState::Stopped;
+    edge.observed.nodes.processes.get_mut(&node("node-4")).unwrap().state = ProcessState::Stopped;
     let plan = edge.plan(&with_image(&all, "node:2"), "trade", now());
     assert!(
         plan.steps.iter().any(|step| matches!(step, Step::StartProcess(process)
@@ -234,13 +237,13 @@ pub(crate) fn group_1(plan: &NamespacePlan, kind: ConditionType) -> Condition {
 fn a_group_that_starts_first_has_no_quorum_to_lose() {
     let (all, mut edge) = running_in_cluster();
     edge.expects_reports = true;
-    edge.observed.statuses.clear();
+    edge.observed.records.statuses.clear();
     let mut risk = |is_live: bool| {
         for name in ["node-0", "node-1", "node-2"] {
             edge.group_report(name, 1).in_sync = is_live;
         }
         let plan = edge.plan(&all, "trade", now());
-        edge.observed.statuses = plan.statuses.clone();
+        edge.observed.records.statuses = plan.statuses.clone();
         group_1(&plan, ConditionType::QuorumAtRisk).status
     };
     assert_eq!(
@@ -279,8 +282,8 @@ fn group_names_the_agency_when_it_is_missing() {
     let (all, mut edge) = running_in_cluster();
     edge.expects_reports = true;
     for name in ["node-0", "node-1"] {
-        edge.observed.reports.remove(&node(name));
-        edge.observed.unresponsive.insert(node(name));
+        edge.observed.answers.reports.remove(&node(name));
+        edge.observed.answers.unresponsive.insert(node(name));
     }
     let orphaned = changed(&all, "trade", |namespace| drop(namespace.agencies.remove("agency-a")));
     let ready = group_1(&edge.plan(&orphaned, "trade", now()), ConditionType::Ready);
@@ -293,7 +296,7 @@ fn group_names_the_agency_when_it_is_missing() {
         (ConditionStatus::False, Reason::ReferenceMissing)
     );
     for name in ["node-0", "node-1"] {
-        edge.observed.processes.remove(&node(name));
+        edge.observed.nodes.processes.remove(&node(name));
     }
     let ready = group_1(&edge.plan(&orphaned, "trade", now()), ConditionType::Ready);
     assert_eq!(ready.reason, Reason::NoQuorum, "without pods it is known");
@@ -302,14 +305,14 @@ fn group_names_the_agency_when_it_is_missing() {
 #[test]
 fn unresponsive_node_is_not_counted_as_live() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.reports.remove(&node("node-1"));
+    edge.observed.answers.reports.remove(&node("node-1"));
     let risk = |edge: &mut MemoryEdge| group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
     assert_eq!(
         risk(&mut edge).status,
         ConditionStatus::False,
         "it may not have been asked yet"
     );
-    edge.observed.unresponsive.insert(node("node-1"));
+    edge.observed.answers.unresponsive.insert(node("node-1"));
     let found = risk(&mut edge);
     assert_eq!(found.status, ConditionStatus::True);
     assert!(found.message.contains("down: node-1"), "{}", found.message);
@@ -319,7 +322,7 @@ fn unresponsive_node_is_not_counted_as_live() {
 fn a_machine_that_a_group_cannot_lose_is_named() {
     let (all, mut edge) = running_in_cluster();
     for (name, machine) in [("node-0", "m4"), ("node-1", "m1"), ("node-2", "m4"), ("node-3", "m3")] {
-        edge.observed.machines.insert(node(name), machine.to_owned());
+        edge.observed.nodes.machines.insert(node(name), machine.to_owned());
     }
     let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
     assert!(
@@ -328,7 +331,7 @@ fn a_machine_that_a_group_cannot_lose_is_named() {
         found.message
     );
     assert_eq!(found.reason, Reason::SealersShareMachine);
-    edge.observed.machines.insert(node("node-2"), "m2".to_owned());
+    edge.observed.nodes.machines.insert(node("node-2"), "m2".to_owned());
     let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::QuorumAtRisk);
     assert!(!found.message.contains("machine"), "{}", found.message);
 }
@@ -340,7 +343,7 @@ fn a_node_whose_new_pod_is_refused_goes_first_and_alone() {
     let first = restarts(&edge.plan(&with_image, "trade", now()));
     assert_eq!(first.len(), 1, "{first:?}");
     let first = first.concat().rsplit(' ').next().unwrap().to_owned();
-    edge.observed.processes.remove(&node(&first));
+    edge.observed.nodes.processes.remove(&node(&first));
     let plan = edge.plan(&with_image, "trade", now());
     assert_eq!(restarts(&plan), [""; 0], "{first} has no pod: {:#?}", plan.disruptions);
 }
@@ -348,7 +351,13 @@ fn a_node_whose_new_pod_is_refused_goes_first_and_alone() {
 #[test]
 fn nodes_that_cannot_open_their_groups_get_a_correction() {
     let (all, mut edge) = running_in_cluster();
-    for group in edge.observed.reports.values_mut().flat_map(|it| it.groups.values_mut()) {
+    for group in edge
+        .observed
+        .answers
+        .reports
+        .values_mut()
+        .flat_map(|it| it.groups.values_mut())
+    {
         *group = althing_types::status::GroupStatus {
             not_ready: Some("it cannot read its backups".to_owned()),
             ..Default::default()
@@ -371,7 +380,7 @@ fn halted_group_takes_precedence_as_restart_reason() {
     for name in ["node-0", "node-1", "node-2", "node-3"] {
         edge.group_report(name, 1).halted = Some("the disk is full".to_owned());
         let restart = (node(name), DisruptionReason::GroupHalted);
-        edge.observed.restarts.extend([restart]);
+        edge.observed.nodes.restarts.extend([restart]);
     }
     let more_memory = changed(&all, "trade", |namespace| {
         let resources = serde_json::json!({"limits": {"memory": "2Gi"}});
@@ -390,14 +399,14 @@ fn halted_group_takes_precedence_as_restart_reason() {
 fn group_is_not_ready_when_its_only_own_sealer_is_isolated() {
     let (all, mut edge) = running_in_cluster();
     edge.expects_reports = true;
-    let own = edge.observed.processes[&node("node-0")].process.node_id;
+    let own = edge.observed.nodes.processes[&node("node-0")].process.node_id;
     for name in ["node-1", "node-2", "node-3"] {
-        let report = edge.observed.reports.get_mut(&node(name)).unwrap();
+        let report = edge.observed.answers.reports.get_mut(&node(name)).unwrap();
         report.groups.retain(|id, _| u32::from(*id) != 1);
     }
     let partners = (1..4).map(|i| althing_types::NodeId::new([i; 64]));
     let sealers: Vec<_> = partners.chain([own]).collect();
-    let mut statuses = edge.observed.statuses.iter_mut();
+    let mut statuses = edge.observed.records.statuses.iter_mut();
     let last = statuses.find(|it| it.object.name() == "group-1").unwrap();
     last.details.sealers.clone_from(&sealers);
     let group_report = edge.group_report("node-0", 1);
@@ -420,7 +429,7 @@ fn held_node_neither_gets_nor_blocks_a_turn() {
     let orphaned = changed(&all, "trade", |namespace| drop(namespace.agencies.remove("agency-a")));
     for name in ["node-0", "node-3"] {
         let drain = (node(name), DisruptionReason::MachineDrained);
-        edge.observed.evictions.extend([drain]);
+        edge.observed.nodes.evictions.extend([drain]);
     }
     let plan = edge.plan(&orphaned, "trade", now());
     let drained: Vec<_> = plan.disruptions.iter().map(|it| it.node.to_string()).collect();
@@ -430,9 +439,9 @@ fn held_node_neither_gets_nor_blocks_a_turn() {
 #[test]
 fn a_node_that_does_not_answer_and_is_not_ready_is_not_ready() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.unresponsive.insert(node("node-1"));
-    edge.observed.machines.insert(node("node-1"), "m7".to_owned());
-    edge.observed.reports.remove(&node("node-1"));
+    edge.observed.answers.unresponsive.insert(node("node-1"));
+    edge.observed.nodes.machines.insert(node("node-1"), "m7".to_owned());
+    edge.observed.answers.reports.remove(&node("node-1"));
     let ready = |edge: &mut MemoryEdge| {
         let plan = edge.plan(&all, "trade", now());
         status(&plan, "node-1").condition(ConditionType::Ready).unwrap().clone()
@@ -442,7 +451,7 @@ fn a_node_that_does_not_answer_and_is_not_ready_is_not_ready() {
         ConditionStatus::True,
         "its pod is ready: others reach it"
     );
-    edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Running;
+    edge.observed.nodes.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Running;
     let found = ready(&mut edge);
     assert_eq!(found.status, ConditionStatus::False);
     assert!(
@@ -484,7 +493,7 @@ fn a_node_is_dialled_at_the_port_that_it_listens_on() {
     };
     assert!(!is_dialled(&mut edge));
     // Its manifest says what it says in the sample, and it has not been restarted since.
-    let found = edge.observed.processes.get_mut(&node("node-1")).unwrap();
+    let found = edge.observed.nodes.processes.get_mut(&node("node-1")).unwrap();
     found.process.ports.p2p = 31000;
     assert!(is_dialled(&mut edge));
 }
@@ -494,11 +503,13 @@ fn drain_waits_when_a_stopped_node_would_lose_its_volume() {
     let (all, mut edge) = running_in_cluster();
     let kind = RestartBlockerKind::VolumeDeleted;
     let message = "its claim is being deleted".to_owned();
-    edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
+    edge.observed.nodes.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
     edge.observed
+        .nodes
         .restart_blockers
         .insert(node("node-1"), RestartBlocker { kind, message });
     edge.observed
+        .nodes
         .evictions
         .insert(node("node-1"), DisruptionReason::MachineDrained);
     let disruptions = edge.plan(&all, "trade", now()).disruptions;
@@ -513,14 +524,14 @@ fn group_names_the_absent_sealers_when_the_quorum_is_lost() {
     let (all, mut edge) = running_in_cluster();
     edge.expects_reports = true;
     let living = ["node-0", "node-1"];
-    let live = living.map(|name| edge.observed.processes[&node(name)].process.node_id);
+    let live = living.map(|name| edge.observed.nodes.processes[&node(name)].process.node_id);
     for name in living {
         let group_report = edge.group_report(name, 1);
         (group_report.live, group_report.not_ready) = (live.into(), Some("reaches 1 peer".to_owned()));
     }
     for name in ["node-2", "node-3"] {
-        edge.observed.reports.remove(&node(name));
-        edge.observed.unresponsive.insert(node(name));
+        edge.observed.answers.reports.remove(&node(name));
+        edge.observed.answers.unresponsive.insert(node(name));
     }
     let found = group_1(&edge.plan(&all, "trade", now()), ConditionType::InSync);
     assert_eq!(found.message, "not in sync: node-2, node-3");
@@ -541,7 +552,7 @@ fn group_names_a_sealer_by_its_id_when_no_manifest_has_it() {
 fn node_is_in_sync_when_only_an_ended_group_lacks_its_quorum() {
     let (all, mut edge) = running_in_cluster();
     let without = changed(&all, "trade", |namespace| drop(namespace.groups.remove("group-2")));
-    edge.observed.ended.insert(GroupName::new("group-2").unwrap());
+    edge.observed.groups.ended.insert(GroupName::new("group-2").unwrap());
     edge.group_report("node-3", 2).not_ready = Some("reaches 0 peers".to_owned());
     assert!(status(&edge.plan(&without, "trade", now()), "node-3").is(ConditionType::InSync));
 }
@@ -549,7 +560,7 @@ fn node_is_in_sync_when_only_an_ended_group_lacks_its_quorum() {
 #[test]
 fn node_is_not_in_sync_when_only_its_former_pod_has_answered() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.unconfirmed.insert(node("node-1"));
+    edge.observed.answers.unconfirmed.insert(node("node-1"));
     let plan = edge.plan(&all, "trade", now());
     let is_in_sync = ["node-0", "node-1"].map(|name| status(&plan, name).is(ConditionType::InSync));
     assert_eq!(is_in_sync, [true, false]);

@@ -108,7 +108,7 @@ impl Fixture {
                 seed += 100;
             });
             let key = key.unwrap();
-            let found = self.observed.identities.entry(order.identity.clone()).or_default();
+            let found = self.observed.keys.identities.entry(order.identity.clone()).or_default();
             found.key = KeyState::Present(key.public());
             assert!(
                 self.keys.insert(order.identity.clone(), key).is_none(),
@@ -116,7 +116,7 @@ impl Fixture {
             );
         }
         for order in &orders.certificates {
-            let above = self.observed.identities.get(&order.issuer);
+            let above = self.observed.keys.identities.get(&order.issuer);
             let above = above.and_then(|found| found.certificate.clone());
             let issuer = IssuerMaterial {
                 key: &self.keys[&order.issuer],
@@ -128,7 +128,12 @@ impl Fixture {
             };
             let subject = self.keys[&order.subject].public();
             let made = issue(order, &subject, &issuer, &mut |bytes| bytes.fill(0x55)).unwrap();
-            self.observed.identities.get_mut(&order.subject).unwrap().certificate = Some(made);
+            self.observed
+                .keys
+                .identities
+                .get_mut(&order.subject)
+                .unwrap()
+                .certificate = Some(made);
         }
     }
 
@@ -181,6 +186,7 @@ fn node_is_certified_and_plan_converges_in_both_editions() {
         for kind in [IdentityKind::ChainCa, IdentityKind::AgencyCa, IdentityKind::Node] {
             let mut found = fixture
                 .observed
+                .keys
                 .identities
                 .iter()
                 .filter(|(identity, _)| identity.kind() == kind);
@@ -254,8 +260,8 @@ fn a_key_of_the_other_edition_stops_its_object_with_a_sentence() {
     let (mut fixture, _) = Fixture::settled(Cryptography::Sm);
     let (standard, _) = Fixture::settled(Cryptography::Standard);
     let identity = Identity::Node(node_named("node-0"));
-    let other = standard.observed.identities[&identity].key.clone();
-    fixture.observed.identities.get_mut(&identity).unwrap().key = other;
+    let other = standard.observed.keys.identities[&identity].key.clone();
+    fixture.observed.keys.identities.get_mut(&identity).unwrap().key = other;
     let (reason, text) = refusal(fixture.round().node);
     assert_eq!(reason, Reason::KeyUnreadable);
     assert_eq!(
@@ -265,8 +271,8 @@ fn a_key_of_the_other_edition_stops_its_object_with_a_sentence() {
     );
     let agency = AgencyName::new("agency-a").unwrap();
     let governance = Identity::Governance(agency);
-    let other = standard.observed.identities[&governance].key.clone();
-    fixture.observed.identities.get_mut(&governance).unwrap().key = other;
+    let other = standard.observed.keys.identities[&governance].key.clone();
+    fixture.observed.keys.identities.get_mut(&governance).unwrap().key = other;
     let (_, text) = refusal(fixture.round().agency);
     assert!(text.contains("found a secp256k1 key; accepted: an SM2 key"), "{text}");
 }
@@ -276,8 +282,8 @@ fn node_certificate_is_not_accepted_when_of_other_edition() {
     let (mut fixture, _) = Fixture::settled(Cryptography::Sm);
     let (standard, _) = Fixture::settled(Cryptography::Standard);
     let identity = Identity::Node(node_named("node-0"));
-    let other = standard.observed.identities[&identity].certificate.clone();
-    fixture.observed.identities.get_mut(&identity).unwrap().certificate = other;
+    let other = standard.observed.keys.identities[&identity].certificate.clone();
+    fixture.observed.keys.identities.get_mut(&identity).unwrap().certificate = other;
     let (reason, _) = refusal(fixture.round().node);
     assert_eq!(reason, Reason::KeyMismatch);
 }
@@ -287,9 +293,9 @@ fn a_chain_key_bought_in_the_other_edition_is_refused_by_file() {
     let (standard, _) = Fixture::settled(Cryptography::Standard);
     let mut fixture = Fixture::new(Cryptography::Sm);
     let chain = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());
-    let found = standard.observed.identities[&chain].clone();
+    let found = standard.observed.keys.identities[&chain].clone();
     let provided = Identity::provided_chain_ca(ConsortiumName::new("trade").unwrap());
-    fixture.observed.identities.insert(provided, found);
+    fixture.observed.keys.identities.insert(provided, found);
     let ctx = Context {
         manifests: &fixture.manifests,
         observed: &fixture.observed,
@@ -329,7 +335,7 @@ fn key_creation_waits_for_edition_but_existing_key_counts() {
         };
         let mut orders = Orders::default();
         assert_eq!(ask(&fixture, &mut orders), Ok(id));
-        fixture.observed.identities.clear();
+        fixture.observed.keys.identities.clear();
         assert!(matches!(ask(&fixture, &mut orders), Err(PlanError::Pending(_))));
         assert_eq!(orders, Orders::default());
     }
@@ -340,7 +346,7 @@ fn bundle_of_other_edition_is_refused_at_certificate_field() {
     let (home, _) = Fixture::settled(Cryptography::Sm);
     let (other, _) = Fixture::settled(Cryptography::Standard);
     let agency = AgencyName::new("agency-a").unwrap();
-    let foreign = &other.observed.identities[&Identity::AgencyCa(agency)];
+    let foreign = &other.observed.keys.identities[&Identity::AgencyCa(agency)];
     let external = serde_json::json!({
         "certificate": foreign.certificate,
         "governanceAccount": format!("0x{}", "07".repeat(20)),

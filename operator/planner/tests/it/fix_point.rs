@@ -18,7 +18,7 @@ fn nothing_is_written_while_time_passes_and_nothing_is_due() {
     let plan = edge.plan(&all, "trade", now() + SignedDuration::from_hours(100 * 24));
     assert!(plan.is_at_rest(), "{:#?}", plan.steps);
     assert_eq!(
-        plan.statuses, edge.observed.statuses,
+        plan.statuses, edge.observed.records.statuses,
         "statuses move on transitions only"
     );
 }
@@ -52,7 +52,7 @@ fn leaves_are_renewed_without_a_restart_and_keep_their_key() {
 fn certificate_and_plan_hold_when_clock_lags_five_minutes() {
     let (all, mut edge) = running();
     let behind = now() - SignedDuration::from_mins(5);
-    let certificates = edge.observed.identities.values();
+    let certificates = edge.observed.keys.identities.values();
     let certificates = certificates.filter_map(|identity| identity.certificate.as_deref());
     let all_hold: Vec<_> = certificates
         .map(|pem| inspect::first(pem).unwrap())
@@ -69,7 +69,7 @@ fn certificate_and_plan_hold_when_clock_lags_five_minutes() {
 #[test]
 fn a_stopped_node_is_started_again() {
     let (all, mut edge) = running();
-    edge.observed.processes.get_mut(&node("node-2")).unwrap().state = ProcessState::Stopped;
+    edge.observed.nodes.processes.get_mut(&node("node-2")).unwrap().state = ProcessState::Stopped;
     let (steps, _) = edge.converge(&all, "trade", now());
     assert_eq!(steps, ["start node-2", "--"]);
 }
@@ -79,12 +79,13 @@ fn a_changed_file_is_written_again() {
     let (all, mut edge) = running();
     let at = edge
         .observed
+        .folders
         .files
         .keys()
         .find(|at| at.path == "nodes.json")
         .unwrap()
         .clone();
-    edge.observed.files.remove(&at);
+    edge.observed.folders.files.remove(&at);
     let (steps, _) = edge.converge(&all, "trade", now());
     assert_eq!(steps, [format!("write {at}"), "--".to_owned()]);
 }
@@ -141,7 +142,7 @@ fn lost_certificate_is_reissued_for_same_key() {
     let mut edge = MemoryEdge::default();
     edge.converge(&sample(), "trade", now());
     let identity = althing_planner::plan::Identity::Node(node("node-0"));
-    edge.observed.identities.get_mut(&identity).unwrap().certificate = None;
+    edge.observed.keys.identities.get_mut(&identity).unwrap().certificate = None;
     let (steps, _) = edge.converge(&sample(), "trade", now());
     assert!(
         steps.contains(&"issue certificate of node/node-0 by agency-ca/agency-a".to_owned()),
@@ -157,7 +158,7 @@ fn certificates_are_issued_anew_when_they_are_not_valid_yet() {
     assert!(edge.plan(&all, "trade", now()).renews_by_date());
     let (steps, _) = edge.converge(&all, "trade", now());
     assert!(!steps.iter().any(|step| step.starts_with("make key")), "{steps:#?}");
-    for (identity, observed) in &edge.observed.identities {
+    for (identity, observed) in &edge.observed.keys.identities {
         let holds = |pem: &String| inspect::first(pem).unwrap().is_valid_at(now());
         assert!(observed.certificate.as_ref().is_none_or(holds), "{identity}");
     }

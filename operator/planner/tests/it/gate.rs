@@ -20,9 +20,9 @@ pub(crate) fn assert_disruptions_go_on(all: &Manifests, edge: &mut MemoryEdge) {
     });
     let upgrade = edge.plan(&upgraded, "trade", now()).disruptions;
     let eviction = (node("node-1"), DisruptionReason::MachineDrained);
-    edge.observed.evictions.extend([eviction]);
+    edge.observed.nodes.evictions.extend([eviction]);
     let drain = edge.plan(all, "trade", now()).disruptions;
-    edge.observed.evictions.clear();
+    edge.observed.nodes.evictions.clear();
     for found in [upgrade, drain] {
         assert!(
             matches!(found.as_slice(), [one] if one.verdict == Verdict::Allowed),
@@ -34,7 +34,7 @@ pub(crate) fn assert_disruptions_go_on(all: &Manifests, edge: &mut MemoryEdge) {
 /// Gives the node the process that these manifests want, as one that does not start.
 fn stop_as_wanted(all: &Manifests, edge: &mut MemoryEdge, name: &str) {
     let mut wanted = edge.plan(all, "trade", now()).desired.processes.into_iter();
-    let found = edge.observed.processes.get_mut(&node(name)).unwrap();
+    let found = edge.observed.nodes.processes.get_mut(&node(name)).unwrap();
     found.process = wanted.find(|it| it.node == node(name)).unwrap();
     found.state = ProcessState::Stopped;
 }
@@ -69,7 +69,7 @@ fn drain_goes_on_when_a_refused_group_has_a_running_number() {
             copy.metadata.name = Some("group-8".to_owned());
             if has_ended {
                 namespace.groups.remove("group-2");
-                edge.observed.ended.insert(GroupName::new("group-2").unwrap());
+                edge.observed.groups.ended.insert(GroupName::new("group-2").unwrap());
             } else {
                 copy.spec.consortium = "trad".to_owned();
                 let pause = serde_json::json!({"pauseUntil": "2026-06-01T13:00:00Z"});
@@ -78,7 +78,7 @@ fn drain_goes_on_when_a_refused_group_has_a_running_number() {
             namespace.groups.insert(GroupName::new("group-8").unwrap(), copy);
         });
         let eviction = (node("node-4"), DisruptionReason::MachineDrained);
-        edge.observed.evictions.extend([eviction]);
+        edge.observed.nodes.evictions.extend([eviction]);
         let plan = edge.plan(&wrong, "trade", now());
         assert!(plan.desired.processes.iter().any(|it| it.node == node("node-4")));
         let drain = plan.disruptions.iter().find(|it| it.node == node("node-4"));
@@ -97,7 +97,7 @@ fn pause_holds_when_a_refused_group_has_the_same_number() {
         namespace.groups.get_mut("group-2").unwrap().spec.local = Some(serde_json::from_value(pause).unwrap());
     });
     let eviction = (node("node-4"), DisruptionReason::MachineDrained);
-    edge.observed.evictions.extend([eviction]);
+    edge.observed.nodes.evictions.extend([eviction]);
     let drain = edge.plan(&copied, "trade", now()).disruptions.remove(0);
     assert_eq!(drain.verdict, Verdict::Allowed);
 }
@@ -108,7 +108,7 @@ fn drain_waits_when_the_next_image_does_not_start_elsewhere() {
     let broken = with_image(&all, "node:broken");
     stop_as_wanted(&broken, &mut edge, "node-5");
     let eviction = (node("node-1"), DisruptionReason::MachineDrained);
-    edge.observed.evictions.extend([eviction]);
+    edge.observed.nodes.evictions.extend([eviction]);
     let mut disruptions = edge.plan(&broken, "trade", now()).disruptions.into_iter();
     let drain = disruptions.find(|it| it.reason == DisruptionReason::MachineDrained);
     let verdict = drain.unwrap().verdict;
@@ -135,11 +135,11 @@ fn node_stays_ready_when_its_restart_waits_for_a_pause() {
 fn group_is_not_called_stopped_when_no_node_can_be_asked() {
     let (all, mut edge) = running_in_cluster();
     edge.expects_reports = true;
-    edge.observed.unresponsive = std::mem::take(&mut edge.observed.reports).into_keys().collect();
+    edge.observed.answers.unresponsive = std::mem::take(&mut edge.observed.answers.reports).into_keys().collect();
     let ready = group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
     assert_eq!(ready.reason, Reason::NotObserved, "{}", ready.message);
     for name in ["node-0", "node-1"] {
-        edge.observed.processes.get_mut(&node(name)).unwrap().state = ProcessState::Running;
+        edge.observed.nodes.processes.get_mut(&node(name)).unwrap().state = ProcessState::Running;
     }
     let ready = group_1(&edge.plan(&all, "trade", now()), ConditionType::Ready);
     assert_eq!(ready.reason, Reason::NoQuorum, "two pods are not ready either");
@@ -151,14 +151,15 @@ fn drain_waits_when_another_sealer_has_no_present_answer() {
         let (all, mut edge) = running_in_cluster();
         edge.expects_reports = true;
         edge.observed
+            .nodes
             .evictions
             .insert(node("node-1"), DisruptionReason::MachineDrained);
         change(&mut edge);
         edge.plan(&all, "trade", now()).disruptions.remove(0).verdict
     };
     assert_eq!(verdict(|_| {}), Verdict::Allowed);
-    let unanswered = verdict(|edge| drop(edge.observed.reports.remove(&node("node-2"))));
-    let replaced = verdict(|edge| edge.observed.unconfirmed.extend([node("node-2")]));
+    let unanswered = verdict(|edge| drop(edge.observed.answers.reports.remove(&node("node-2"))));
+    let replaced = verdict(|edge| edge.observed.answers.unconfirmed.extend([node("node-2")]));
     for verdict in [unanswered, replaced] {
         assert!(
             matches!(&verdict, Verdict::Blocked { why, .. } if why.starts_with("node-2 is not answering")),
@@ -174,9 +175,10 @@ fn stopped_node_names_the_obstruction_when_it_is_outdated() {
         (RestartBlockerKind::PodRefused, Reason::PodRefused),
     ] {
         let (all, mut edge) = running_in_cluster();
-        edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
+        edge.observed.nodes.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
         let message = "the cause".to_owned();
         edge.observed
+            .nodes
             .restart_blockers
             .insert(node("node-1"), RestartBlocker { kind, message });
         let plan = edge.plan(&with_image(&all, "node:2"), "trade", now());
@@ -189,11 +191,11 @@ fn stopped_node_names_the_obstruction_when_it_is_outdated() {
 fn later_sealer_still_counts_when_no_own_node_answers() {
     for state in [ProcessState::Ready, ProcessState::Running] {
         let (all, mut edge) = running_in_cluster();
-        edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
+        edge.observed.records.statuses = edge.plan(&all, "trade", now()).statuses;
         edge.expects_reports = true;
-        edge.observed.reports.clear();
-        edge.observed.unresponsive.insert(node("node-1"));
-        edge.observed.processes.get_mut(&node("node-1")).unwrap().state = state;
+        edge.observed.answers.reports.clear();
+        edge.observed.answers.unresponsive.insert(node("node-1"));
+        edge.observed.nodes.processes.get_mut(&node("node-1")).unwrap().state = state;
         let name = GroupName::new("group-1").unwrap();
         let own = BTreeSet::from([node("node-1")]);
         let group = DeclaredGroup {
@@ -224,6 +226,7 @@ fn halted_node_waits_when_its_new_image_does_not_start() {
     stop_as_wanted(&changed, &mut edge, "node-2");
     for group in edge
         .observed
+        .answers
         .reports
         .get_mut(&node("node-1"))
         .unwrap()
@@ -233,6 +236,7 @@ fn halted_node_waits_when_its_new_image_does_not_start() {
         group.halted = Some("the disk is full".to_owned());
     }
     edge.observed
+        .nodes
         .restarts
         .insert(node("node-1"), DisruptionReason::GroupHalted);
     let plan = edge.plan(&changed, "trade", now());

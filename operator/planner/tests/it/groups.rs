@@ -57,19 +57,19 @@ fn a_group_is_joined_without_a_restart_and_the_record_says_so() {
         assert!(steps.contains(&format!("load new groups on {name}")), "{steps:#?}");
     }
     assert_eq!(runs(&plan, "node-3"), [1, 2, 3]);
-    assert_eq!(edge.observed.processes[&node("node-5")].process.groups.len(), 1);
+    assert_eq!(edge.observed.nodes.processes[&node("node-5")].process.groups.len(), 1);
 }
 
 #[test]
 fn node_report_counts_when_the_record_cannot_change() {
     let (all, mut edge) = running_in_cluster();
     let more = with_group_3(&all, &[]);
-    let before = edge.observed.processes.clone();
+    let before = edge.observed.nodes.processes.clone();
     edge.converge(&more, "trade", now());
     edge.report_healthy(&more);
     // The first blocks of the group are noted in a file.
     edge.converge(&more, "trade", now());
-    edge.observed.processes = before;
+    edge.observed.nodes.processes = before;
     let plan = edge.plan(&more, "trade", now());
     assert!(plan.is_at_rest() && plan.disruptions.is_empty(), "{:#?}", plan.steps);
     let louder = with_group_3(&all, &[("tx_pool.limit", "20000")]);
@@ -116,8 +116,8 @@ fn rule_11_node_keeps_group_files_when_no_longer_declared() {
         held.message
     );
     // Healing is never refused: it comes back as it was.
-    let before = edge.observed.processes[&node("node-4")].process.clone();
-    edge.observed.processes.get_mut(&node("node-4")).unwrap().state = ProcessState::Stopped;
+    let before = edge.observed.nodes.processes[&node("node-4")].process.clone();
+    edge.observed.nodes.processes.get_mut(&node("node-4")).unwrap().state = ProcessState::Stopped;
     let plan = edge.plan(&fewer, "trade", now());
     assert!(plan.steps.contains(&Step::StartProcess(before)), "{:#?}", plan.steps);
 }
@@ -128,7 +128,7 @@ fn rule_11_a_node_leaves_a_group_that_a_person_has_ended() {
     let fewer = changed(&all, "trade", |namespace| {
         namespace.groups.remove("group-2");
     });
-    edge.observed.ended.insert(GroupName::new("group-2").unwrap());
+    edge.observed.groups.ended.insert(GroupName::new("group-2").unwrap());
     let (_, plan) = edge.converge(&fewer, "trade", now());
     assert!(plan.is_at_rest(), "{:#?}", plan.steps);
     let mut left = plan.desired.processes.iter().flat_map(|process| &process.groups);
@@ -151,7 +151,7 @@ fn rule_11_a_record_that_is_missing_ends_no_group() {
     let fewer = changed(&all, "trade", |namespace| {
         namespace.groups.remove("group-2");
     });
-    edge.observed.genesis.remove("group-2");
+    edge.observed.groups.genesis.remove("group-2");
     let plan = edge.plan(&fewer, "trade", now());
     let held = condition(&plan, "Node/node-3", ConditionType::Ready);
     assert_eq!(held.reason, Reason::GroupUndeclared);
@@ -185,10 +185,13 @@ fn later_protocol_version_is_recorded_when_members_report_it() {
     let (_, plan) = edge.converge(&later, "trade", now());
     let waits = condition(&plan, "Group/group-8", ConditionType::Ready);
     assert_eq!(waits.reason, Reason::DependencyNotReady, "{waits:?}");
-    assert!(edge.observed.processes.contains_key("node-5"), "it must run to report");
+    assert!(
+        edge.observed.nodes.processes.contains_key("node-5"),
+        "it must run to report"
+    );
     edge.protocol_versions.insert(node("node-5"), 2);
     edge.converge(&later, "trade", now());
-    assert!(edge.observed.genesis.remove("group-8").is_some());
+    assert!(edge.observed.groups.genesis.remove("group-8").is_some());
     edge.protocol_versions.clear();
     assert!(records_genesis(&edge.plan(&later, "trade", now())), "a lost record");
 }
@@ -219,8 +222,8 @@ fn a_group_is_not_recorded_when_no_node_could_run_it() {
 #[test]
 fn rule_11_the_files_alone_are_enough_to_keep_a_group() {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.processes.remove(&node("node-4"));
-    edge.observed.reports.remove(&node("node-4"));
+    edge.observed.nodes.processes.remove(&node("node-4"));
+    edge.observed.answers.reports.remove(&node("node-4"));
     let fewer = changed(&all, "trade", |namespace| {
         namespace.groups.remove("group-2");
     });
@@ -271,7 +274,7 @@ fn group_stalls_undisrupted_when_chain_differs_from_record() {
     );
     assert!(plan.is_at_rest() && plan.disruptions.is_empty(), "{:#?}", plan.steps);
     assert!(status(&plan, "Group/group-2").is(ConditionType::Ready));
-    edge.observed.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
+    edge.observed.nodes.processes.get_mut(&node("node-1")).unwrap().state = ProcessState::Stopped;
     let plan = edge.plan(&all, "trade", now());
     assert!(
         !status(&plan, "Group/group-1").is(ConditionType::Stalled),
@@ -339,7 +342,7 @@ fn chain_determines_sealers_and_tolerated_faults() {
 #[test]
 fn an_observer_is_shown_as_it_says_itself() {
     let (all, mut edge) = running_in_cluster();
-    let observer = edge.observed.processes[&node("node-2")].process.node_id;
+    let observer = edge.observed.nodes.processes[&node("node-2")].process.node_id;
     for name in ["node-0", "node-1", "node-2", "node-3"] {
         edge.group_report(name, 1).sealers.retain(|id| *id != observer);
     }
@@ -440,7 +443,7 @@ fn a_node_stops_joining_when_the_request_is_taken_back() {
     let (all, mut edge) = running_in_cluster();
     let mut joining = edge.group_report("node-2", 1).clone();
     joining.role = Some(GroupRole::Joining);
-    let report = edge.observed.reports.get_mut(&node("node-5")).unwrap();
+    let report = edge.observed.answers.reports.get_mut(&node("node-5")).unwrap();
     assert!(report.groups.insert(GroupId::try_from(1).unwrap(), joining).is_none());
     let plan = edge.plan(&all, "trade", now());
     let in_sync = condition(&plan, "Node/node-5", ConditionType::InSync);
@@ -504,9 +507,9 @@ fn group_stalls_when_recovery_is_foreign_or_malformed() {
 #[test]
 fn genesis_ignores_order_of_documents_sealers_and_seats() {
     let (all, mut edge) = running();
-    let recorded = edge.observed.genesis.clone();
-    edge.observed.genesis.clear();
-    edge.observed.statuses.clear();
+    let recorded = edge.observed.groups.genesis.clone();
+    edge.observed.groups.genesis.clear();
+    edge.observed.records.statuses.clear();
     let mut documents: Vec<String> = sample_files()
         .iter()
         .flat_map(|file| file.text.split("\n---\n").map(str::to_owned).collect::<Vec<_>>())

@@ -14,7 +14,7 @@ use crate::support::{MemoryEdge, changed, edition, node, now, running, sample};
 fn with_hsm(all: &Manifests, edge: &mut MemoryEdge, keys: &Value) -> Manifests {
     let signer = Identity::Signer(SignerName::of_agency(&AgencyName::new("agency-a").unwrap()));
     let key = PrivateKey::generate(KeyKind::P256, &mut |bytes| bytes.fill(3)).unwrap();
-    edge.observed.identities.entry(signer).or_default().key = KeyState::Present(key.public());
+    edge.observed.keys.identities.entry(signer).or_default().key = KeyState::Present(key.public());
     let hsm = json!({"uri": "pkcs11:token=a?module-path=/a.so", "secretName": "pin", "image": "a", "keys": keys});
     changed(all, "trade", |namespace| {
         namespace.agencies.get_mut("agency-a").unwrap().spec.hsm = serde_json::from_value(hsm).unwrap();
@@ -93,7 +93,7 @@ fn existing_keys_stay_in_their_files_unless_they_are_listed() {
 fn a_lost_key_is_never_generated_and_is_looked_up_if_it_is_listed() {
     let (all, mut edge) = running();
     let identity = Identity::Node(node("node-0"));
-    edge.observed.identities.get_mut(&identity).unwrap().key = KeyState::default();
+    edge.observed.keys.identities.get_mut(&identity).unwrap().key = KeyState::default();
     let unlisted = with_hsm(&all, &mut edge, &json!({}));
     let plan = edge.plan(&unlisted, "trade", now());
     if is_refused_as_sm(&plan) {

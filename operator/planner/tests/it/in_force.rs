@@ -169,7 +169,7 @@ fn running_nodes_omit_new_group_when_it_is_incomplete() {
         namespace.groups.insert(GroupName::new("group-8").unwrap(), group);
     });
     // Its StatefulSet was deleted: it is made again all the same.
-    edge.observed.processes.remove(&node("node-0"));
+    edge.observed.nodes.processes.remove(&node("node-0"));
     let plan = edge.plan(&with_typo, "trade", now());
     assert_eq!(kept(&plan), kept(&before));
     assert!(
@@ -198,7 +198,7 @@ fn a_lost_client_key_is_made_anew_and_no_node_waits_for_it() {
     let before = edge.plan(&all, "trade", now());
     let sdk = Identity::Sdk("agency-a".to_owned().try_into().unwrap());
     edge.keys.remove(&sdk);
-    edge.observed.identities.get_mut(&sdk).unwrap().key = KeyState::Missing;
+    edge.observed.keys.identities.get_mut(&sdk).unwrap().key = KeyState::Missing;
     let plan = edge.plan(&all, "trade", now());
     assert_eq!(kept(&plan), kept(&before));
     let (_, plan) = edge.converge(&all, "trade", now());
@@ -209,7 +209,7 @@ fn a_lost_client_key_is_made_anew_and_no_node_waits_for_it() {
 fn plan_creates_nothing_that_conflicts_with_backup_after_loss() {
     let (all, mut edge) = running();
     edge.keys.clear();
-    for found in edge.observed.identities.values_mut() {
+    for found in edge.observed.keys.identities.values_mut() {
         found.key = KeyState::Missing;
     }
     let plan = edge.plan(&all, "trade", now());
@@ -219,7 +219,7 @@ fn plan_creates_nothing_that_conflicts_with_backup_after_loss() {
 #[test]
 fn deny_and_allow_lists_exempt_sealers_of_shared_groups() {
     let (all, mut edge) = running();
-    let id = |name: &str| edge.observed.processes[&node(name)].process.node_id;
+    let id = |name: &str| edge.observed.nodes.processes[&node(name)].process.node_id;
     let sealers = [id("node-0"), id("node-1"), id("node-2"), id("node-3")];
     let free = id("node-5");
     let listed = changed(&all, "trade", |namespace| {
@@ -368,7 +368,7 @@ fn retain_policy_applies_when_manifest_is_invalid() {
         })
     };
     let (_, plan) = edge.converge(&policy(&all, false, DeletionPolicy::Delete), "trade", now());
-    edge.observed.accepted = plan.desired.accepted;
+    edge.observed.records.accepted = plan.desired.accepted;
     let kept = policy(&all, true, DeletionPolicy::Retain);
     let namespace = crate::support::namespace_of(&kept, "trade");
     let placement = edge.place(&kept, &namespace.namespace).unwrap();
@@ -391,6 +391,7 @@ fn record_is_ignored_when_the_schema_refuses_it() {
     for (name, is_restored) in [("bought", true), ("?watch=true", false)] {
         let record = serde_json::json!({"chainId": 7, "registrar": {"secretName": name}});
         edge.observed
+            .records
             .accepted
             .insert(ObjectRef::new("Consortium", "trade").unwrap(), record.to_string());
         let found = in_force(&namespace, &edge.observed, &placement, now());
@@ -408,8 +409,8 @@ fn record_is_refused_when_it_differs_and_no_node_has_run_it() {
     let planted = status(&edge.plan(&all, "trade", now()), "Group/group-1")
         .details
         .genesis_hash;
-    edge.observed.processes.clear();
-    edge.observed.statuses.clear();
+    edge.observed.nodes.processes.clear();
+    edge.observed.records.statuses.clear();
     for pin in [None, planted] {
         let other = changed(&all, "trade", |namespace| {
             let genesis = &mut namespace.groups.get_mut("group-1").unwrap().spec.genesis;

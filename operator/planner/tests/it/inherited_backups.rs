@@ -101,7 +101,7 @@ fn schedule_without_any_target_is_refused() {
 #[test]
 fn invalid_edit_keeps_the_accepted_target_but_not_the_stored_recipients() {
     let (mut edge, before) = running(&declaring(&shared()));
-    let stored = edge.observed.accepted.get_mut(&consortium()).unwrap();
+    let stored = edge.observed.records.accepted.get_mut(&consortium()).unwrap();
     *stored = stored.replace("age1a", "age1forged");
     let two_identities = json!({"s3": {"bucket": "other", "roleArn": "a"}, "credentialsSecretName": "s3"});
     for (field, value, words) in [
@@ -129,7 +129,10 @@ fn unusable_secret_refuses_an_edit_but_does_not_stop_an_accepted_spec() {
     let plan_after = |before: &Manifests| {
         let (mut edge, _) = running(before);
         let key = (consortium(), secret.clone());
-        edge.observed.secret_faults.insert(key, "it is missing".to_owned());
+        edge.observed
+            .credentials
+            .secret_faults
+            .insert(key, "it is missing".to_owned());
         edge.plan(&all, "trade", now())
     };
     let refused = plan_after(&sample());
@@ -176,7 +179,7 @@ fn users_key_reaches_a_node_only_after_its_backup() {
     let edited = with_node(&all, "node-3", json!({"target": own, "encryptionKeySecretName": "key"}));
     for (before, saved, is_given) in [(&all, "other", false), (&all, "key", true), (&edited, "other", true)] {
         let (mut edge, _) = running(before);
-        edge.observed.saved_keys = Some(SavedKeys {
+        edge.observed.keys.saved_keys = Some(SavedKeys {
             secrets: [saved.to_owned()].into(),
             ..SavedKeys::default()
         });

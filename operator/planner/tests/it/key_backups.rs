@@ -6,10 +6,10 @@ use crate::support::{MemoryEdge, changed, node, now, running, sample};
 
 /// Reports a confirmed backup of all present keys and genesis records.
 fn back_up(edge: &mut MemoryEdge) {
-    edge.observed.saved_keys = Some(SavedKeys {
+    edge.observed.keys.saved_keys = Some(SavedKeys {
         admits_new: true,
-        keys: edge.observed.identities.keys().cloned().collect(),
-        genesis: edge.observed.genesis.keys().cloned().collect(),
+        keys: edge.observed.keys.identities.keys().cloned().collect(),
+        genesis: edge.observed.groups.genesis.keys().cloned().collect(),
         ..SavedKeys::default()
     });
 }
@@ -18,7 +18,7 @@ fn back_up(edge: &mut MemoryEdge) {
 fn keys_and_genesis_are_used_only_after_their_backups() {
     let all = sample();
     let mut edge = MemoryEdge::default();
-    edge.observed.saved_keys = Some(SavedKeys::default());
+    edge.observed.keys.saved_keys = Some(SavedKeys::default());
     assert!(edge.plan(&all, "trade", now()).is_at_rest());
 
     back_up(&mut edge);
@@ -34,7 +34,7 @@ fn keys_and_genesis_are_used_only_after_their_backups() {
 
     back_up(&mut edge);
     let (steps, plan) = edge.converge(&all, "trade", now());
-    assert!(!edge.observed.genesis.is_empty());
+    assert!(!edge.observed.groups.genesis.is_empty());
     assert!(
         !steps.iter().any(|it| it.contains(".genesis") || it.contains("Group/")),
         "{steps:?}"
@@ -43,14 +43,14 @@ fn keys_and_genesis_are_used_only_after_their_backups() {
 
     back_up(&mut edge);
     edge.converge(&all, "trade", now());
-    assert!(!edge.observed.processes[&node("node-0")].process.groups.is_empty());
+    assert!(!edge.observed.nodes.processes[&node("node-0")].process.groups.is_empty());
 }
 
 #[test]
 fn running_namespace_is_planned_as_before_without_any_backup() {
     let (all, mut edge) = running();
     let before = edge.plan(&all, "trade", now());
-    edge.observed.saved_keys = Some(SavedKeys::default());
+    edge.observed.keys.saved_keys = Some(SavedKeys::default());
     assert_eq!(edge.plan(&all, "trade", now()), before);
 }
 
@@ -58,15 +58,15 @@ fn running_namespace_is_planned_as_before_without_any_backup() {
 fn half_restored_namespace_starts_nothing() {
     let (all, lost) = running();
     let mut edge = MemoryEdge::default();
-    edge.observed.identities = lost.observed.identities;
-    edge.observed.genesis = lost.observed.genesis;
-    edge.observed.accepted = lost.observed.accepted;
-    edge.observed.saved_keys = Some(SavedKeys::default());
+    edge.observed.keys.identities = lost.observed.keys.identities;
+    edge.observed.groups.genesis = lost.observed.groups.genesis;
+    edge.observed.records.accepted = lost.observed.records.accepted;
+    edge.observed.keys.saved_keys = Some(SavedKeys::default());
     // The statuses of the first plan must not make the namespace look used.
     for _ in 0..2 {
         let plan = edge.plan(&all, "trade", now());
         assert!(plan.is_at_rest() && plan.desired.trust.is_empty(), "{:?}", plan.steps);
-        edge.observed.statuses = plan.statuses;
+        edge.observed.records.statuses = plan.statuses;
     }
 }
 
@@ -80,16 +80,17 @@ fn issued_pair_is_used_neither_before_a_restore_nor_before_its_backup() {
         registrar.secret_name = Some("chain-pair".to_owned());
     });
     let mut edge = MemoryEdge::default();
-    for (identity, mut pair) in lost.observed.identities {
+    for (identity, mut pair) in lost.observed.keys.identities {
         if let Identity::ChainCa(key) = identity {
             pair.trusted = None;
             edge.observed
+                .keys
                 .identities
                 .insert(Identity::provided_chain_ca(key.consortium().clone()), pair);
         }
     }
     for admits_new in [false, true] {
-        edge.observed.saved_keys = Some(SavedKeys {
+        edge.observed.keys.saved_keys = Some(SavedKeys {
             admits_new,
             ..SavedKeys::default()
         });

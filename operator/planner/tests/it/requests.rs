@@ -38,7 +38,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Self {
         let (all, edge) = running();
-        let genesis = GenesisDocument::recorded(&edge.observed.genesis[&group()]).unwrap();
+        let genesis = GenesisDocument::recorded(&edge.observed.groups.genesis[&group()]).unwrap();
         Self {
             chain: Governance::new(&genesis.genesis, genesis.hash),
             now: BlockTime {
@@ -57,7 +57,7 @@ impl Fixture {
             now: self.now,
             governance: self.chain.clone().as_of(self.now),
         };
-        self.edge.observed.chains.insert(group(), view);
+        self.edge.observed.answers.chains.insert(group(), view);
     }
 
     fn declare(&mut self, agreed: Value) {
@@ -111,7 +111,7 @@ impl Fixture {
             namespace.nodes.get_mut(&node("node-5")).unwrap().spec = serde_json::from_value(of_node).unwrap();
             namespace.groups.get_mut(&group()).unwrap().spec.agreed = None;
         });
-        self.edge.observed.processes.remove("node-5");
+        self.edge.observed.nodes.processes.remove("node-5");
     }
 
     fn signed(&self, members: Value) -> SignedRequests {

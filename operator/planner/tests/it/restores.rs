@@ -17,13 +17,13 @@ fn restored() -> (Manifests, MemoryEdge) {
         draws: lost.draws,
         ..MemoryEdge::default()
     };
-    edge.observed.identities = lost.observed.identities;
-    edge.observed.restore = Some(Restore::default());
+    edge.observed.keys.identities = lost.observed.keys.identities;
+    edge.observed.keys.restore = Some(Restore::default());
     (all, edge)
 }
 
 fn restore(edge: &mut MemoryEdge) -> &mut Restore {
-    edge.observed.restore.as_mut().unwrap()
+    edge.observed.keys.restore.as_mut().unwrap()
 }
 
 /// Returns the seen height in the checkpoint file that the next plan gives node-3 for a group, if it gives one.
@@ -57,10 +57,10 @@ fn group_that_the_backup_lacks_gets_its_checkpoint_with_its_genesis() {
 fn restored_without_a_key() -> (Manifests, MemoryEdge, Identity) {
     let (all, mut edge) = restored();
     let identity = Identity::Node(node("node-4"));
-    edge.observed.identities.retain(|it, _| {
+    edge.observed.keys.identities.retain(|it, _| {
         !matches!(it, Identity::Node(name) | Identity::Listener(name) | Identity::Channel(name) if name.as_str() == "node-4")
     });
-    edge.keys.retain(|it, _| edge.observed.identities.contains_key(it));
+    edge.keys.retain(|it, _| edge.observed.keys.identities.contains_key(it));
     (all, edge, identity)
 }
 
@@ -101,6 +101,6 @@ fn declaration_applies_to_one_group_until_a_block_is_known() {
     assert_eq!(seen_height(&mut edge, &all, 2), None);
     edge.report_healthy(&all);
     edge.converge(&all, "trade", now());
-    edge.observed.reports.clear();
+    edge.observed.answers.reports.clear();
     assert_eq!(seen_height(&mut edge, &all, 2), Some(1));
 }

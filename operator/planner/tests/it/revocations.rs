@@ -24,8 +24,8 @@ impl Fixture {
     }
 
     fn id(&self, name: &str) -> NodeId {
-        let group_report = self.edge.observed.processes[&node(name)].process.node_id;
-        assert!(self.edge.observed.data.contains(&node(name)), "{name} runs");
+        let group_report = self.edge.observed.nodes.processes[&node(name)].process.node_id;
+        assert!(self.edge.observed.folders.data.contains(&node(name)), "{name} runs");
         group_report
     }
 
@@ -94,7 +94,7 @@ impl Fixture {
 
     /// The governance account of an agency, as an entry of the list.
     fn account(&self, agency: &str) -> String {
-        let found = &self.edge.observed.identities[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
+        let found = &self.edge.observed.keys.identities[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
         let info = inspect::first(found.certificate.as_ref().unwrap()).unwrap();
         format!("{:#x}", info.governance_account.unwrap())
     }
@@ -113,7 +113,16 @@ fn reported(plan: &NamespacePlan) -> (ConditionStatus, Reason, String) {
 fn revoked_non_sealer_is_blocked_at_once_without_restart() {
     let mut fixture = Fixture::new();
     let id = fixture.id("node-5");
-    let restarts = |fixture: &Fixture| fixture.edge.observed.processes.values().cloned().collect::<Vec<_>>();
+    let restarts = |fixture: &Fixture| {
+        fixture
+            .edge
+            .observed
+            .nodes
+            .processes
+            .values()
+            .cloned()
+            .collect::<Vec<_>>()
+    };
     let before = restarts(&fixture);
     let plan = fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
     assert!(fixture.enforces(&id.to_string()));
@@ -211,8 +220,8 @@ fn node_stays_blocked_when_no_chain_is_reported() {
     fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
     fixture.converge();
     assert!(fixture.enforces(&id.to_string()));
-    fixture.edge.observed.reports.clear();
-    fixture.edge.observed.chains.clear();
+    fixture.edge.observed.answers.reports.clear();
+    fixture.edge.observed.answers.chains.clear();
     fixture.converge();
     assert!(fixture.enforces(&id.to_string()));
 }
@@ -260,11 +269,11 @@ fn entry_waits_for_a_sealer_that_a_lagging_namespace_learns_of_later() {
     fixture.seal_group_1(&["node-0", "node-1", "node-3"]);
     fixture.converge();
     // No node answers while the group votes node-2 in and the registrar revokes it.
-    let reports = std::mem::take(&mut fixture.edge.observed.reports);
+    let reports = std::mem::take(&mut fixture.edge.observed.answers.reports);
     fixture.revoke(json!({"sequence": 1, "nodeIds": [id]}));
     fixture.converge();
     assert!(fixture.enforces(&id));
-    fixture.edge.observed.reports = reports;
+    fixture.edge.observed.answers.reports = reports;
     fixture.seal_group_1(&["node-0", "node-1", "node-2", "node-3"]);
     fixture.converge();
     assert!(fixture.spares("node-2", &id));

@@ -23,7 +23,7 @@ fn makes_key(plan: &NamespacePlan, identity: &Identity) -> bool {
 
 fn lose_key(edge: &mut MemoryEdge, identity: &Identity) {
     edge.keys.remove(identity);
-    edge.observed.identities.get_mut(identity).unwrap().key = KeyState::Missing;
+    edge.observed.keys.identities.get_mut(identity).unwrap().key = KeyState::Missing;
 }
 
 fn agency(name: &str) -> AgencyName {
@@ -53,21 +53,23 @@ fn rule_1_node_key_is_not_remade_when_any_trace_remains() {
     let identity = Identity::Node(node("node-0"));
     type Keep = fn(&MemoryEdge, &mut MemoryEdge);
     let traces: [(&str, Keep); 5] = [
-        ("data", |from, to| to.observed.data = from.observed.data.clone()),
+        ("data", |from, to| {
+            to.observed.folders.data = from.observed.folders.data.clone()
+        }),
         ("genesis", |from, to| {
-            to.observed.genesis = from.observed.genesis.clone()
+            to.observed.groups.genesis = from.observed.groups.genesis.clone()
         }),
         ("status", |from, to| {
-            to.observed.statuses = from.observed.statuses.clone()
+            to.observed.records.statuses = from.observed.records.statuses.clone()
         }),
         ("process", |from, to| {
-            to.observed.processes = from.observed.processes.clone()
+            to.observed.nodes.processes = from.observed.nodes.processes.clone()
         }),
         ("certificate", |from, to| {
             let identity = Identity::Node(node("node-0"));
-            let mut found = from.observed.identities[&identity].clone();
+            let mut found = from.observed.keys.identities[&identity].clone();
             found.key = KeyState::Missing;
-            to.observed.identities.insert(identity, found);
+            to.observed.keys.identities.insert(identity, found);
         }),
     ];
     let (all, full) = running();
@@ -97,7 +99,7 @@ fn rule_1_a_missing_agency_key_stalls_the_agency() {
 #[test]
 fn rule_1_a_missing_governance_key_stalls_the_agency() {
     let (all, mut edge) = running();
-    edge.observed.statuses.clear();
+    edge.observed.records.statuses.clear();
     lose_key(&mut edge, &Identity::Governance(agency("agency-b")));
     let plan = edge.plan(&all, "trade", now());
     assert!(
@@ -113,10 +115,10 @@ fn rule_1_a_missing_governance_key_stalls_the_agency() {
 #[test]
 fn rule_1_a_missing_chain_key_stalls_the_consortium() {
     let (all, mut edge) = running();
-    edge.observed.statuses.clear();
+    edge.observed.records.statuses.clear();
     let identity = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());
     edge.keys.remove(&identity);
-    edge.observed.identities.remove(&identity);
+    edge.observed.keys.identities.remove(&identity);
     let plan = edge.plan(&all, "trade", now());
     assert!(!makes_key(&plan, &identity), "agencies hold certificates under it");
     assert_eq!(
@@ -130,6 +132,7 @@ fn rule_1_another_key_under_a_known_name_is_refused() {
     let (all, mut edge) = running();
     let other = PublicKey::Identity(edition(), NodeId::new([7; 64]));
     edge.observed
+        .keys
         .identities
         .get_mut(&Identity::Node(node("node-0")))
         .unwrap()
@@ -150,7 +153,7 @@ fn rule_1_another_key_under_a_known_name_is_refused() {
 fn rule_1_an_unreadable_key_is_no_reason_to_make_another() {
     let (all, mut edge) = running();
     let identity = Identity::Sdk(agency("agency-a"));
-    edge.observed.identities.get_mut(&identity).unwrap().key = KeyState::Unreadable("it is empty".into());
+    edge.observed.keys.identities.get_mut(&identity).unwrap().key = KeyState::Unreadable("it is empty".into());
     let plan = edge.plan(&all, "trade", now());
     assert!(!makes_key(&plan, &identity));
     assert_eq!(
@@ -162,9 +165,12 @@ fn rule_1_an_unreadable_key_is_no_reason_to_make_another() {
 #[test]
 fn rule_1_one_identity_under_two_names_is_refused() {
     let (all, mut edge) = running();
-    let stolen = edge.observed.identities[&Identity::Node(node("node-0"))].clone();
-    edge.observed.statuses.clear();
-    edge.observed.identities.insert(Identity::Node(node("node-5")), stolen);
+    let stolen = edge.observed.keys.identities[&Identity::Node(node("node-0"))].clone();
+    edge.observed.records.statuses.clear();
+    edge.observed
+        .keys
+        .identities
+        .insert(Identity::Node(node("node-5")), stolen);
     let plan = edge.plan(&all, "trade", now());
     assert_eq!(
         stalled(&plan, &ObjectRef::Node(node("node-5"))).reason,
@@ -179,9 +185,9 @@ fn rule_2_deleting_manifests_keeps_keys_genesis_and_files() {
         *namespace = althing_planner::manifest::NamespaceManifests::new(namespace.namespace.clone());
     });
     let before = (
-        edge.observed.identities.clone(),
-        edge.observed.genesis.clone(),
-        edge.observed.files.clone(),
+        edge.observed.keys.identities.clone(),
+        edge.observed.groups.genesis.clone(),
+        edge.observed.folders.files.clone(),
     );
     let (steps, _) = edge.converge(&none, "trade", now());
     assert!(
@@ -190,7 +196,11 @@ fn rule_2_deleting_manifests_keeps_keys_genesis_and_files() {
     );
     assert_eq!(
         before,
-        (edge.observed.identities, edge.observed.genesis, edge.observed.files)
+        (
+            edge.observed.keys.identities,
+            edge.observed.groups.genesis,
+            edge.observed.folders.files
+        )
     );
 }
 
@@ -207,7 +217,7 @@ fn rule_3_no_private_key_appears_in_a_plan_or_a_status() {
             althing_planner::edge::Apply::apply(&mut edge, &plan.namespace, step, now()).unwrap();
         }
     }
-    assert!(edge.observed.processes.len() == 6, "the sample runs");
+    assert!(edge.observed.nodes.processes.len() == 6, "the sample runs");
     let secrets: Vec<_> = edge.keys.values().map(|key| key.to_pem()).collect();
     let lines = || {
         secrets
@@ -231,7 +241,7 @@ fn rule_11_undeclared_group_is_not_dropped_by_a_restart() {
     let plan = edge.plan(&fewer, "trade", now());
     assert!(plan.is_at_rest(), "{:#?}", plan.steps);
     assert_eq!(plan.disruptions.len(), 4, "and each of its nodes says why it waits");
-    assert!(edge.observed.genesis.contains_key("group-1"));
+    assert!(edge.observed.groups.genesis.contains_key("group-1"));
 }
 
 #[test]
@@ -314,13 +324,13 @@ fn a_reference_never_leaves_its_namespace() {
 #[test]
 fn a_recorded_genesis_is_never_rendered_again() {
     let (all, mut edge) = running();
-    let recorded = edge.observed.genesis.clone();
+    let recorded = edge.observed.groups.genesis.clone();
     let edited = changed(&all, "trade", |namespace| {
         namespace.groups.get_mut("group-1").unwrap().spec.genesis.gas_limit = 1_000_000;
     });
     let plan = edge.plan(&edited, "trade", now());
     assert!(plan.is_at_rest(), "{:#?}", plan.steps);
-    assert_eq!(recorded, edge.observed.genesis);
+    assert_eq!(recorded, edge.observed.groups.genesis);
     let status = plan
         .statuses
         .iter()
@@ -389,7 +399,7 @@ fn group_stalls_and_names_fields_when_pinned_hash_differs() {
     let mut fresh = MemoryEdge::default();
     let (_, plan) = fresh.converge(&pinned(format!("0x{}", "0".repeat(64)), 300_000_000), "trade", now());
     assert!(
-        !fresh.observed.genesis.contains_key("group-1"),
+        !fresh.observed.groups.genesis.contains_key("group-1"),
         "what is not pinned is not recorded"
     );
     assert_eq!(stalled(&plan, &object).reason, Reason::GenesisHashDiffers);

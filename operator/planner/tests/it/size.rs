@@ -19,7 +19,7 @@ fn nodes_are_stalled_when_their_files_exceed_the_limit() {
         let model = it.nodes["node-0"].clone();
         it.nodes.extend(names.iter().map(|name| (node(name), model.clone())));
     });
-    let running = edge.observed.processes.clone();
+    let running = edge.observed.nodes.processes.clone();
     edge.converge(&all, "trade", now());
     let all = changed(&all, "trade", |it| {
         for id in 10..70 {
@@ -29,7 +29,7 @@ fn nodes_are_stalled_when_their_files_exceed_the_limit() {
         }
     });
     edge.converge(&all, "trade", now());
-    edge.observed.processes = running;
+    edge.observed.nodes.processes = running;
     let plan = edge.plan(&all, "trade", now());
     assert!((30..60).contains(&plan.desired.processes.len()));
     assert!(messages(&plan).any(|text| text.contains("exceed 32 MiB")));

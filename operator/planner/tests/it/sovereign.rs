@@ -115,7 +115,7 @@ fn agency_requests_certificate_when_chain_key_is_remote() {
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
     let sdk = Identity::Sdk(AgencyName::new("agency-d").unwrap());
     assert!(
-        home.observed.identities[&sdk].certificate.is_some(),
+        home.observed.keys.identities[&sdk].certificate.is_some(),
         "and issues its own from now on"
     );
 }
@@ -140,7 +140,7 @@ fn signed_elsewhere(authority: &mut MemoryEdge, request: &str) -> String {
     };
     let issuer = IssuerMaterial {
         key: &authority.keys[&chain],
-        certificate: authority.observed.identities[&chain].certificate.as_deref(),
+        certificate: authority.observed.keys.identities[&chain].certificate.as_deref(),
     };
     let subject = request::verify(request).unwrap().key();
     issue(&order, &subject, &issuer, &mut |bytes| bytes.fill(7)).unwrap()

@@ -42,7 +42,7 @@ fn four_agencies() -> (NamespaceManifests, Vec<ObjectStatus>) {
     });
     let mut edge = MemoryEdge::default();
     edge.converge(&all, "trade", now());
-    (namespace_of(&all, "trade"), edge.observed.statuses)
+    (namespace_of(&all, "trade"), edge.observed.records.statuses)
 }
 
 fn manifests() -> NamespaceManifests {

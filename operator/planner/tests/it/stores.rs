@@ -131,7 +131,10 @@ fn move_in_is_taken_back_only_by_a_move_out() {
 fn report_missing_secret(edge: &mut MemoryEdge) {
     let secret = UserSecret::of_connection(&connection(), "store").remove(0);
     let key = (ObjectRef::Node(node("node-3")), secret);
-    edge.observed.secret_faults.insert(key, "it is missing".to_owned());
+    edge.observed
+        .credentials
+        .secret_faults
+        .insert(key, "it is missing".to_owned());
 }
 
 #[test]
@@ -148,7 +151,7 @@ fn missing_secret_needs_a_person_on_one_machine() {
 #[test]
 fn ledgers_move_neither_to_another_server_nor_to_a_stale_volume() {
     let (all, mut edge) = stored();
-    edge.observed.superseded.insert(node("node-3"));
+    edge.observed.folders.superseded.insert(node("node-3"));
     for (engine, advice) in [
         (StorageEngine::MongoDB, "RocksDB first"),
         (StorageEngine::RocksDB, "delete pvc node-3-data"),

@@ -43,7 +43,7 @@ fn with_sealed_vault() -> (Manifests, MemoryEdge) {
 }
 
 fn encryption(edge: &mut MemoryEdge) -> &mut EncryptionStatus {
-    let report = edge.observed.reports.get_mut(&node(NODE)).unwrap();
+    let report = edge.observed.answers.reports.get_mut(&node(NODE)).unwrap();
     report.encryption.get_or_insert_default()
 }
 
@@ -94,8 +94,9 @@ fn drain_of_a_cordoned_machine_waits_while_the_data_key_fails() {
         kind: RestartBlockerKind::MachineClosed,
         message: "it is cordoned".to_owned(),
     };
-    edge.observed.restart_blockers.insert(node(NODE), cordon);
+    edge.observed.nodes.restart_blockers.insert(node(NODE), cordon);
     edge.observed
+        .nodes
         .evictions
         .insert(node(NODE), DisruptionReason::MachineDrained);
     assert!(held(&mut edge, &all).unwrap().contains("Vault is sealed"));
@@ -105,12 +106,13 @@ fn drain_of_a_cordoned_machine_waits_while_the_data_key_fails() {
 fn missed_answer_does_not_release_a_restart() {
     let (all, mut edge) = with_sealed_vault();
     edge.observed
+        .nodes
         .restarts
         .insert(node(NODE), DisruptionReason::RestartRequested);
-    edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
-    edge.observed.reports.remove(&node(NODE));
+    edge.observed.records.statuses = edge.plan(&all, "trade", now()).statuses;
+    edge.observed.answers.reports.remove(&node(NODE));
     assert!(held(&mut edge, &all).is_some());
-    edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
+    edge.observed.records.statuses = edge.plan(&all, "trade", now()).statuses;
     assert!(held(&mut edge, &all).is_some());
 }
 
@@ -122,14 +124,15 @@ fn missed_answer_does_not_keep_a_hold_that_had_another_cause() {
         kind: RestartBlockerKind::PodRefused,
         message: "the quota is exceeded".to_owned(),
     };
-    edge.observed.restart_blockers.insert(node(NODE), refusal);
+    edge.observed.nodes.restart_blockers.insert(node(NODE), refusal);
     edge.observed
+        .nodes
         .restarts
         .insert(node(NODE), DisruptionReason::RestartRequested);
     assert!(held(&mut edge, &all).unwrap().contains("quota"));
-    edge.observed.statuses = edge.plan(&all, "trade", now()).statuses;
-    edge.observed.restart_blockers.clear();
-    edge.observed.reports.remove(&node(NODE));
+    edge.observed.records.statuses = edge.plan(&all, "trade", now()).statuses;
+    edge.observed.nodes.restart_blockers.clear();
+    edge.observed.answers.reports.remove(&node(NODE));
     let verdict = edge.plan(&all, "trade", now()).disruptions.remove(0).verdict;
     let is_held = matches!(verdict, Verdict::Blocked { rule, .. } if rule == Rule::SuccessorFirst);
     assert!(!is_held, "{verdict:?}");
@@ -195,6 +198,7 @@ fn restart_waits_for_a_database_unless_the_change_may_repair_it() {
         edge.converge(&all, "trade", now());
         report(&mut edge, state);
         edge.observed
+            .nodes
             .restarts
             .insert(node(NODE), DisruptionReason::RestartRequested);
         assert!(held(&mut edge, &all).unwrap().contains("database:5432"));

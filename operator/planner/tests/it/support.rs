@@ -91,7 +91,7 @@ impl MemoryEdge {
     }
 
     fn identity(&mut self, identity: &Identity) -> &mut ObservedIdentity {
-        self.observed.identities.entry(identity.clone()).or_default()
+        self.observed.keys.identities.entry(identity.clone()).or_default()
     }
 
     fn make_key(&mut self, order: &althing_planner::plan::KeyOrder) -> Result<(), MemoryError> {
@@ -134,7 +134,7 @@ impl MemoryEdge {
 
     /// The hash of an own agency's CA key.
     pub(crate) fn key_hash(&self, agency: &str) -> AgencyKeyHash {
-        let found = &self.observed.identities[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
+        let found = &self.observed.keys.identities[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
         inspect::first(found.certificate.as_ref().unwrap()).unwrap().key_hash
     }
 
@@ -176,21 +176,21 @@ impl MemoryEdge {
         if let FileContent::Text(text) = &file.content
             && let Ok(parsed) = althing_types::CheckpointFile::parse(text)
         {
-            self.observed.checkpoints.insert(file.at.clone(), parsed);
+            self.observed.folders.checkpoints.insert(file.at.clone(), parsed);
         }
         if let FileContent::Text(text) = &file.content
             && file.at.path == "config.ini"
         {
-            self.observed.configs.insert(file.at.node.clone(), text.clone());
+            self.observed.folders.configs.insert(file.at.node.clone(), text.clone());
         }
-        self.observed.files.insert(file.at.clone(), found);
+        self.observed.folders.files.insert(file.at.clone(), found);
         self.files.insert(file.at.clone(), file.clone());
     }
 
     fn start(&mut self, process: &Process) {
         let state = self.start_as.unwrap_or(ProcessState::Ready);
-        self.observed.data.insert(process.node.clone());
-        self.observed.processes.insert(
+        self.observed.folders.data.insert(process.node.clone());
+        self.observed.nodes.processes.insert(
             process.node.clone(),
             ObservedProcess {
                 process: process.clone(),
@@ -228,7 +228,7 @@ impl Observe for MemoryEdge {
     type Error = MemoryError;
 
     fn observe(&mut self, _: &Namespace) -> Result<Observed, MemoryError> {
-        let mut reports = self.observed.reports.clone();
+        let mut reports = self.observed.answers.reports.clone();
         let nodes = self.tls.keys().chain(self.stores.keys());
         for node in nodes
             .chain(self.signer_problems.keys())
@@ -243,7 +243,7 @@ impl Observe for MemoryEdge {
             report.protocol_version = self.protocol_versions.get(node).copied().unwrap_or_default();
         }
         let mut observed = self.observed.clone().with_reports(reports);
-        observed.unanswered.retain(|_| self.expects_reports);
+        observed.answers.unanswered.retain(|_| self.expects_reports);
         Ok(observed)
     }
 }
@@ -252,11 +252,11 @@ impl MemoryEdge {
     /// Returns a report in which the node is in sync if its process is ready, and sees all founding sealers.
     fn report_like_process(&self, node: &NodeName) -> NodeStatus {
         let mut report = NodeStatus::default();
-        let Some(found) = self.observed.processes.get(node) else {
+        let Some(found) = self.observed.nodes.processes.get(node) else {
             return report;
         };
         for group in &found.process.groups {
-            let document = self.observed.genesis.get(&group.name);
+            let document = self.observed.groups.genesis.get(&group.name);
             let genesis = document.and_then(|it| althing_planner::genesis::GenesisDocument::recorded(it).ok());
             let sealers = genesis.map_or_else(Vec::new, |it| it.genesis.sealers.as_slice().to_vec());
             let status = GroupStatus {
@@ -302,18 +302,18 @@ impl PlaceNodes for MemoryEdge {
 
 impl Apply for MemoryEdge {
     fn keep_access(&mut self, plan: &NamespacePlan) -> Result<bool, MemoryError> {
-        let before = self.observed.access.clone();
-        self.observed.access.extend(plan.desired.access.clone());
-        Ok(self.observed.access != before)
+        let before = self.observed.records.access.clone();
+        self.observed.records.access.extend(plan.desired.access.clone());
+        Ok(self.observed.records.access != before)
     }
 
     fn keep_accepted(&mut self, _: &Namespace, specs: &BTreeMap<ObjectRef, String>) -> Result<(), MemoryError> {
-        self.observed.accepted = specs.clone();
+        self.observed.records.accepted = specs.clone();
         Ok(())
     }
 
     fn keep_bundles(&mut self, _: &Namespace, records: BTreeMap<AgencyName, String>) -> Result<(), MemoryError> {
-        self.observed.bundles = records;
+        self.observed.records.bundles = records;
         Ok(())
     }
 
@@ -346,6 +346,7 @@ impl Apply for MemoryEdge {
             Step::RecordGenesis(record) => {
                 let before = self
                     .observed
+                    .groups
                     .genesis
                     .insert(record.group.clone(), record.document.clone());
                 assert_eq!(before, None, "a genesis is recorded once");
@@ -353,9 +354,9 @@ impl Apply for MemoryEdge {
             Step::WriteFile(file) => self.write(file),
             Step::StartProcess(process) | Step::RestartProcess(process) => self.start(process),
             Step::AmendProcess(process) => {
-                self.observed.processes.get_mut(&process.node).unwrap().process = process.clone();
+                self.observed.nodes.processes.get_mut(&process.node).unwrap().process = process.clone();
             }
-            Step::StopProcess(node) => drop(self.observed.processes.remove(node)),
+            Step::StopProcess(node) => drop(self.observed.nodes.processes.remove(node)),
         }
         Ok(())
     }
@@ -363,7 +364,7 @@ impl Apply for MemoryEdge {
 
 impl WriteStatus for MemoryEdge {
     fn write_statuses(&mut self, _: &Namespace, statuses: &[ObjectStatus]) -> Result<(), MemoryError> {
-        self.observed.statuses = statuses.to_vec();
+        self.observed.records.statuses = statuses.to_vec();
         Ok(())
     }
 }
@@ -487,8 +488,8 @@ impl MemoryEdge {
     pub(crate) fn report_certificates(&mut self, plan: &NamespacePlan) {
         let trusted = plan.statuses.iter().flat_map(|status| &status.details.trusted);
         let trust = trust_hash(trusted.map(String::as_str));
-        for (node, found) in &self.observed.processes {
-            let agency = &self.observed.identities[&Identity::AgencyCa(found.process.agency.clone())];
+        for (node, found) in &self.observed.nodes.processes {
+            let agency = &self.observed.keys.identities[&Identity::AgencyCa(found.process.agency.clone())];
             let issuer = inspect::first(agency.certificate.as_deref().unwrap()).unwrap();
             let certificates = CertificateStatus {
                 trust,
@@ -504,6 +505,7 @@ impl MemoryEdge {
         let genesis = self.plan(all, "trade", now()).desired.genesis;
         let processes: Vec<_> = self
             .observed
+            .nodes
             .processes
             .values()
             .map(|found| found.process.clone())
@@ -530,13 +532,13 @@ impl MemoryEdge {
                 };
                 report.groups.insert(group.id, group_report);
             }
-            self.observed.reports.insert(process.node.clone(), report);
+            self.observed.answers.reports.insert(process.node.clone(), report);
         }
     }
 
     /// A node's report on a group.
     pub(crate) fn group_report(&mut self, node: &str, group: u32) -> &mut GroupStatus {
-        let report = self.observed.reports.get_mut(&self::node(node)).unwrap();
+        let report = self.observed.answers.reports.get_mut(&self::node(node)).unwrap();
         report.groups.get_mut(&group.try_into().unwrap()).unwrap()
     }
 }

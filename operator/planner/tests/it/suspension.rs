@@ -105,9 +105,9 @@ fn agency_says_which_of_its_nodes_have_yet_to_stop() {
 fn suspension_that_has_started_is_not_taken_back_for_a_fault() {
     let (all, mut edge) = running_in_cluster();
     let suspended = suspending(&all, &["node-1"]);
-    edge.observed.processes.remove("node-2");
+    edge.observed.nodes.processes.remove("node-2");
     assert!(edge.plan(&suspended, "trade", now()).desired.suspended.is_empty());
-    edge.observed.stopping.insert(node("node-1"));
+    edge.observed.nodes.stopping.insert(node("node-1"));
     assert_eq!(
         edge.plan(&suspended, "trade", now()).desired.suspended,
         [node("node-1")].into()

@@ -10,7 +10,7 @@ use crate::support::{changed, now, running_in_cluster};
 /// Plans a running consortium after these fields were added to the spec of `agency-a`.
 fn plan_with(fields: &Value, cluster_issuer: Option<Result<ClusterIssuer, String>>) -> NamespacePlan {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.cluster_issuer = cluster_issuer;
+    edge.observed.credentials.cluster_issuer = cluster_issuer;
     let edited = changed(&all, "trade", |namespace| {
         let spec = &mut namespace.agencies.get_mut("agency-a").unwrap().spec;
         let mut merged = json!(spec);

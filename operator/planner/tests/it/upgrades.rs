@@ -21,13 +21,13 @@ fn run(edge: &mut MemoryEdge, name: &str, since: Timestamp, ended: Option<&str>)
         ended: ended.map(str::to_owned),
         is_looping: false,
     };
-    edge.observed.runs.insert(node(name), run);
+    edge.observed.nodes.runs.insert(node(name), run);
 }
 
 /// Node-5 has just started with node:2, which all are to get.
 fn with_canary() -> (Manifests, Manifests, MemoryEdge) {
     let (all, mut edge) = running_in_cluster();
-    edge.observed.canary_period = SignedDuration::from_secs(CANARY_SECONDS.into());
+    edge.observed.nodes.canary_period = SignedDuration::from_secs(CANARY_SECONDS.into());
     let next = with_image(&all, "node:2");
     assert_eq!(edge.converge(&next, "trade", now()).0, ["restart node-5", "--"]);
     run(&mut edge, "node-5", now(), None);
@@ -129,7 +129,7 @@ fn revert_needs_no_canary_period_and_a_second_attempt_does() {
     let later = after(CANARY_SECONDS);
     edge.converge(&next, "trade", later);
     // Nodes without runs count as just started, so the former image has not been proved again.
-    edge.observed.runs.clear();
+    edge.observed.nodes.runs.clear();
     let (steps, _) = edge.converge(&all, "trade", later);
     assert_eq!(restarted(&steps), ["node-5", "node-1", "node-2", "node-0"]);
     assert_eq!(restarted(&edge.converge(&next, "trade", later).0), ["node-5"]);

@@ -99,7 +99,13 @@ pub(super) async fn advance(reconciliation: &mut Reconciliation<'_>, snapshot: &
     }
 
     let key_backup = status_of(transfer);
-    let before = snapshot.state.observed.statuses.iter().find(|it| it.object == object);
+    let before = snapshot
+        .state
+        .observed
+        .records
+        .statuses
+        .iter()
+        .find(|it| it.object == object);
     let before = before.map(|it| it.conditions.as_slice()).unwrap_or_default();
     if let Some(status) = snapshot.plan.statuses.iter_mut().find(|it| it.object == object) {
         status

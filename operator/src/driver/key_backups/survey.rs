@@ -77,7 +77,7 @@ impl Survey {
                 needed.insert(title);
             }
         }
-        let restore = state.observed.restore.as_ref();
+        let restore = state.observed.keys.restore.as_ref();
         let secret = items.get(&Kind::Secret.title(BACKUP_SECRET));
         let situation = Situation {
             uid: stored(&snapshot.objects).map(|(entry, _)| entry.uid.clone()),

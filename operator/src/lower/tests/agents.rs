@@ -82,7 +82,7 @@ fn agent_is_kept_while_held_and_deleted_when_unwanted() {
             ObjectRef::Bridge(BridgeName::new("rlc").unwrap()),
             UserSecret::endpoints("other"),
         );
-        it.observed.secret_faults.insert(secret, String::new());
+        it.observed.credentials.secret_faults.insert(secret, String::new());
         spec(it).foreign.endpoints_secret_name = Some("other".to_owned());
     });
     assert_eq!(unlabelled.delete, []);

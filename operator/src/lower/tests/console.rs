@@ -17,7 +17,7 @@ pub(super) fn with_console(grants: Value, url: &str) -> Fixture {
     let mut fixture = Fixture::four_agencies();
     let consortium = fixture.manifests.consortiums.values_mut().next().unwrap();
     consortium.spec.console = Some(serde_json::from_value(console).unwrap());
-    fixture.observed.cluster_issuer = Some(Ok(ClusterIssuer {
+    fixture.observed.credentials.cluster_issuer = Some(Ok(ClusterIssuer {
         url: "https://kubernetes.default.svc".to_owned(),
         keys: "{}".to_owned(),
     }));

@@ -211,7 +211,7 @@ fn a_renewed_certificate_touches_its_secret_and_nothing_else() {
     ] {
         let mut fixture = Fixture::in_edition(edition);
         let before = fixture.children();
-        fixture.observed.identities.get_mut(identity).unwrap().certificate = None;
+        fixture.observed.keys.identities.get_mut(identity).unwrap().certificate = None;
         fixture.converge();
         let after = fixture.children();
         let pairs = before.iter().zip(&after).filter(|(old, new)| old != new);
@@ -226,7 +226,7 @@ fn issued_certificate_equals_lowered_certificate() {
         let fixture = Fixture::in_edition(edition);
         let lowering = fixture.lowering();
         let mut compared = 0;
-        for (identity, observed) in &fixture.observed.identities {
+        for (identity, observed) in &fixture.observed.keys.identities {
             let made = lowering.certificate(identity, observed.certificate.as_deref(), observed.request.as_deref());
             let Some(made) = made else {
                 assert!(matches!(identity, Identity::Governance(_)), "{identity}");
@@ -264,7 +264,10 @@ fn sm_client_identities_get_own_secrets_and_pod_folder() {
 fn sm_clients_use_client_authority_instead_of_chain() {
     let fixture = Fixture::in_edition(Cryptography::Sm);
     let authority = Identity::ClientAuthority(AgencyName::new("agency-a").unwrap());
-    let authority = fixture.observed.identities[&authority].certificate.clone().unwrap();
+    let authority = fixture.observed.keys.identities[&authority]
+        .certificate
+        .clone()
+        .unwrap();
     for (secret, file) in [
         ("agency-a-clients", "tls.crt"),
         ("agency-a-sdk", "tls.crt"),
@@ -283,7 +286,7 @@ fn sm_clients_use_client_authority_instead_of_chain() {
 fn certificate_secret_starts_with_leaf_and_trusts_chain() {
     let fixture = Fixture::four_agencies();
     let file = |secret: &str, file: &str| text_of(&fixture, secret, file);
-    let found = |identity: Identity| fixture.observed.identities[&identity].certificate.clone().unwrap();
+    let found = |identity: Identity| fixture.observed.keys.identities[&identity].certificate.clone().unwrap();
     let agency = || althing_planner::name::AgencyName::new("agency-a").unwrap();
     let chain = found(Identity::first_chain_ca(
         althing_planner::name::ConsortiumName::new("trade").unwrap(),
@@ -305,7 +308,7 @@ fn clients_keep_chain_certificate_when_consortium_is_held() {
         .decode(before.body["data"]["ca.crt"].as_str().unwrap())
         .unwrap();
     let sdk = Identity::Sdk(althing_planner::name::AgencyName::new("agency-a").unwrap());
-    fixture.observed.identities.get_mut(&sdk).unwrap().trusted = Some(String::from_utf8(trusted).unwrap());
+    fixture.observed.keys.identities.get_mut(&sdk).unwrap().trusted = Some(String::from_utf8(trusted).unwrap());
     fixture.plan.as_mut().unwrap().desired.trust.clear();
     assert_eq!(fixture.child(ChildKind::Secret, "agency-a-sdk"), before);
 }
@@ -322,8 +325,8 @@ fn a_chain_key_bought_elsewhere_has_no_secret_of_ours() {
     let locations = crate::secrets::key_locations(&fixture.manifests);
     assert_eq!(locations[&managed].secret, "trade-chain-key");
     assert_eq!(locations[&provided].secret, "bought");
-    let pair = fixture.observed.identities.remove(&managed).unwrap();
-    fixture.observed.identities.insert(provided, pair);
+    let pair = fixture.observed.keys.identities.remove(&managed).unwrap();
+    fixture.observed.keys.identities.insert(provided, pair);
     assert!(
         fixture
             .children()
@@ -594,9 +597,9 @@ fn an_external_node_is_not_lowered_and_its_peers_are_told_of_it() {
     object.spec.external = Some(external);
     let agency = fixture.manifests.agencies.values_mut().last().unwrap();
     agency.spec.approval = None;
-    fixture.observed.processes.remove(&node("node-5"));
-    fixture.observed.identities.remove(&Identity::Node(node("node-5")));
-    fixture.observed.statuses.clear();
+    fixture.observed.nodes.processes.remove(&node("node-5"));
+    fixture.observed.keys.identities.remove(&Identity::Node(node("node-5")));
+    fixture.observed.records.statuses.clear();
     fixture.converge();
     let children = fixture.children();
     let names = children.iter().map(|child| child.name.as_str());

@@ -68,7 +68,7 @@ struct Signer {
 /// restart.
 pub(crate) fn internal_address(ctx: &Context<'_>, node: &NodeName) -> Option<String> {
     let endpoint = ctx.placement.get(node)?;
-    let process = ctx.observed.processes.get(node);
+    let process = ctx.observed.nodes.processes.get(node);
     let running = process.filter(|found| found.state != ProcessState::Stopped);
     let port = running.map_or(endpoint.ports.p2p, |found| found.process.ports.p2p);
     Some(PeerAddress::new(&endpoint.advertise, port).ok()?.to_string())

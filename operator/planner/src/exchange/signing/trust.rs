@@ -22,11 +22,18 @@ pub(super) fn trust(
 ) -> Option<AgencyTrust> {
     let running = ctx
         .observed
+        .nodes
         .processes
         .iter()
         .filter(|(_, found)| found.process.agency == agency.name && found.state != ProcessState::Stopped);
     let reports: Vec<_> = running
-        .map(|(node, _)| ctx.observed.reports.get(node).and_then(|it| it.tls.certificates))
+        .map(|(node, _)| {
+            ctx.observed
+                .answers
+                .reports
+                .get(node)
+                .and_then(|it| it.tls.certificates)
+        })
         .collect();
     let distinct: BTreeSet<_> = reports.iter().flatten().map(|it| (it.trust, it.issuer)).collect();
     let is_complete = !reports.is_empty() && reports.iter().all(Option::is_some);

@@ -18,19 +18,19 @@ impl StatusContext<'_> {
             return None;
         }
         let object = ObjectRef::Agency(name.clone());
-        let before = observed.statuses.iter().find(|status| status.object == object);
+        let before = observed.records.statuses.iter().find(|status| status.object == object);
         // A node that restarts later reads the same files, so its silence does not undo the confirmation.
         let was_confirmed =
             before.is_some_and(|it| it.details.access_digest == Some(digest) && it.is(ConditionType::InSync));
-        let running = observed.processes.iter();
+        let running = observed.nodes.processes.iter();
         let running = running.filter(|(_, it)| it.process.agency == *name && it.state != ProcessState::Stopped);
-        let reports = running.map(|(node, _)| (node, observed.reports.get(node)));
+        let reports = running.map(|(node, _)| (node, observed.answers.reports.get(node)));
         let reports = reports.filter(|(_, report)| report.is_some() || !was_confirmed);
         let mut unconfirmed = abridge_list(unconfirmed_nodes(digest, reports).into_iter());
         for signer in self.ctx.manifests.signers_beside(name) {
             if let Some(ObservedSigner::Running {
                 has_outdated_pod: true, ..
-            }) = observed.signers.get(&signer)
+            }) = observed.services.signers.get(&signer)
             {
                 unconfirmed.push(format!("a pod of the signer of {signer}"));
             }

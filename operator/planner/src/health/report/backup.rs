@@ -48,7 +48,7 @@ impl StatusContext<'_> {
             return false;
         };
         let wanted = Some(access.config.place().map(str::to_owned));
-        let found = self.ctx.observed.processes.get(node);
+        let found = self.ctx.observed.nodes.processes.get(node);
         found.is_some_and(|it| it.process.backup_place != wanted)
     }
 
@@ -65,7 +65,7 @@ impl StatusContext<'_> {
         let kind = ConditionType::LedgersBackedUp;
         let update = |truth, reason, text: &str| Some(ConditionUpdate::new(kind, truth, reason, text));
         let object = ObjectRef::Node(node.clone());
-        let status = observed.statuses.iter().find(|it| it.object == object);
+        let status = observed.records.statuses.iter().find(|it| it.object == object);
         let previous = |reason: Reason| {
             status
                 .and_then(|it| it.condition(kind))

@@ -97,7 +97,7 @@ impl StatusContext<'_> {
     fn observed_agent(&self, planned: &PlannedBridge, agency: &AgencyName) -> Option<&ObservedAgent> {
         let name = AgentName::new(planned.bridge.name.clone(), agency.clone());
         if planned.bridge.contracts.is_some() {
-            self.ctx.observed.agents.get(&name)
+            self.ctx.observed.services.agents.get(&name)
         } else {
             None
         }

@@ -30,7 +30,7 @@ impl StatusContext<'_> {
         let mut earlier = vec![];
         let mut earlier_keys = vec![];
         let mut valid = vec![];
-        let stored = ca_keys::stored(&self.ctx.observed.identities, &agency.name);
+        let stored = ca_keys::stored(&self.ctx.observed.keys.identities, &agency.name);
         for (_, found) in stored.filter(|(number, _)| *number < present) {
             let certificate = found.certificate.as_deref().and_then(|pem| inspect::first(pem).ok());
             // Deleting a certificate here does not end the copy that an intruder has.
@@ -82,7 +82,7 @@ impl StatusContext<'_> {
 
     /// Lists the local nodes that report a certificate under one of these agency certificates.
     fn nodes_under(&self, issuers: &[CertificateInfo]) -> Vec<String> {
-        let reports = self.ctx.observed.reports.iter();
+        let reports = self.ctx.observed.answers.reports.iter();
         let outdated = reports.filter(|(_, report)| {
             let issuer = report.tls.certificates.and_then(|it| it.issuer);
             issuer.is_some() && issuers.iter().any(|it| it.fingerprint.parse().ok() == issuer)
@@ -93,7 +93,7 @@ impl StatusContext<'_> {
     /// Lists the external agencies whose newest bundle says that they accept one of these keys.
     fn partners_accepting(&self, keys: &[AgencyKeyHash]) -> Vec<&AgencyName> {
         let known_keys = |name: &AgencyName| {
-            let bundle = Record::read(self.ctx.observed.bundles.get(name)?)?.bundle?;
+            let bundle = Record::read(self.ctx.observed.records.bundles.get(name)?)?.bundle?;
             Some(serde_json::from_str::<Contents>(&bundle.body).ok()?.known_keys)
         };
         let partners = self.outcomes.agencies.values().flatten().filter(|it| !it.is_own);

@@ -68,7 +68,7 @@ impl StatusContext<'_> {
             self.record_archive(name, &mut details);
             details.requests = self.signed.requests.get(name).cloned().unwrap_or_default();
             // A vote plan exists only if the reported chain has this Group's genesis.
-            let chain = vote_plan.and_then(|_| self.ctx.observed.chains.get(name));
+            let chain = vote_plan.and_then(|_| self.ctx.observed.answers.chains.get(name));
             let is_current = !self.checkpoints.get(name).is_some_and(|it| it.is_ledger_outdated());
             if is_current && let Some(chain) = chain {
                 // The chain state is the newest source: it is fetched after the reports.
@@ -265,7 +265,7 @@ impl StatusContext<'_> {
     /// Returns whether the Group's previous status shows that it has had a live quorum. This distinguishes a lost
     /// quorum from a group that is still starting.
     fn had_quorum(&self, object: &ObjectRef) -> bool {
-        let mut statuses = self.ctx.observed.statuses.iter();
+        let mut statuses = self.ctx.observed.records.statuses.iter();
         let before = statuses.find(|status| status.object == *object);
         let risk = before.and_then(|status| status.condition(ConditionType::QuorumAtRisk));
         risk.is_some_and(|risk| risk.status != ConditionStatus::Unknown)
@@ -285,7 +285,7 @@ impl StatusContext<'_> {
             .filter_map(|sealer| sealer.node.as_ref())
             .collect();
         for node in named {
-            if let Some(machine) = self.ctx.observed.machines.get(node) {
+            if let Some(machine) = self.ctx.observed.nodes.machines.get(node) {
                 on_machines.entry(machine).or_default().push(node.as_str());
             }
         }
@@ -298,7 +298,7 @@ impl StatusContext<'_> {
     /// sync, because the latter may only be waiting to connect to a quorum of their peers.
     fn remedy(&self, snapshot: &GroupSnapshot) -> String {
         let answer = |sealer: &Sealer| {
-            let report = self.ctx.observed.reports.get(sealer.node.as_ref()?)?;
+            let report = self.ctx.observed.answers.reports.get(sealer.node.as_ref()?)?;
             report.groups.get(&snapshot.id).filter(|group| group.halted.is_none())
         };
         let (waiting, absent): (Vec<_>, Vec<_>) = self

@@ -128,7 +128,13 @@ impl StatusContext<'_> {
             found.retain(|finding| refused.iter().all(|new| new.kind != finding.kind));
             found.extend(refused);
         }
-        let before = self.ctx.observed.statuses.iter().find(|status| status.object == object);
+        let before = self
+            .ctx
+            .observed
+            .records
+            .statuses
+            .iter()
+            .find(|status| status.object == object);
         let before = before.map(|status| status.conditions.as_slice()).unwrap_or_default();
         let generation = self.ctx.manifests.metadata(&object).and_then(|it| it.generation);
         ObjectStatus {
@@ -202,12 +208,19 @@ impl StatusContext<'_> {
         found.extend(self.trust_in_sync(name));
         found.extend(chain.as_ref().ok().map(|chain| self.renewal_needed(chain)));
         let mut status = self.status(object, found, details);
-        if self.ctx.observed.restore.as_ref().is_some_and(|it| !it.is_complete) {
+        if self
+            .ctx
+            .observed
+            .keys
+            .restore
+            .as_ref()
+            .is_some_and(|it| !it.is_complete)
+        {
             status.add_note(&restore::how_to_complete(self.ctx.observed.platform));
         }
         // The ledgers do not depend on the console's pod, so it leaves the Consortium ready.
         let has_console = console::declared(self.ctx.manifests).is_some_and(|(owner, _)| owner == name);
-        if has_console && let Some(problem) = self.ctx.observed.console_problem.as_ref() {
+        if has_console && let Some(problem) = self.ctx.observed.services.console_problem.as_ref() {
             status.add_note(&format!("the web console does not run: {}", problem.message));
         }
         status

@@ -71,8 +71,8 @@ impl StatusContext<'_> {
     /// Returns the groups in which the node may still be a sealer although their manifest is missing. They are listed
     /// in its status, because they depend on the node.
     fn sealed_undeclared(&self, name: &NodeName) -> impl Iterator<Item = GroupName> {
-        let process = self.ctx.observed.processes.get(name);
-        let report = self.ctx.observed.reports.get(name);
+        let process = self.ctx.observed.nodes.processes.get(name);
+        let report = self.ctx.observed.answers.reports.get(name);
         let seals = move |id: &GroupId| {
             let group_report = report.and_then(|report| report.groups.get(id));
             group_report
@@ -127,7 +127,7 @@ impl StatusContext<'_> {
         if let Some(refusal) = self.outcomes.refused_join(self.ctx, name) {
             return Progress::Stalled(refusal);
         }
-        let restart_blocker = self.ctx.observed.restart_blockers.get(name);
+        let restart_blocker = self.ctx.observed.nodes.restart_blockers.get(name);
         if let Some(lost) = restart_blocker.filter(|it| it.kind == RestartBlockerKind::VolumeDeleted) {
             return Progress::Stalled(NotReadyCause::new(Reason::VolumeDeleted, lost.message.clone()));
         }
@@ -148,13 +148,13 @@ impl StatusContext<'_> {
                 return Progress::Reconciling(NotReadyCause::new(Reason::Unschedulable, it.message.clone()));
             }
         }
-        if let Some(problem) = self.ctx.observed.problems.get(name) {
+        if let Some(problem) = self.ctx.observed.nodes.problems.get(name) {
             return problem_progress(problem);
         }
         if let Some(problem) = self.first_problem(name, Effect::NotReady) {
             return Progress::Reconciling(problem.into());
         }
-        if state == Some(ProcessState::Running) && self.ctx.observed.unresponsive.contains(name) {
+        if state == Some(ProcessState::Running) && self.ctx.observed.answers.unresponsive.contains(name) {
             return Progress::Reconciling(NotReadyCause::new(
                 Reason::Progressing,
                 self.describe_unresponsive(name),
@@ -192,7 +192,7 @@ impl StatusContext<'_> {
     /// Builds a Node's `CrashLoop` condition if its container exits repeatedly. `Ready` cannot show this, because it is
     /// true between two crashes.
     fn crash_loop(&self, name: &NodeName) -> Option<ConditionUpdate> {
-        let run = self.ctx.observed.runs.get(name).filter(|run| run.is_looping)?;
+        let run = self.ctx.observed.nodes.runs.get(name).filter(|run| run.is_looping)?;
         let ended = run.ended.as_ref()?;
         let text = if self.ctx.observed.platform.runs_images() {
             format!("its container keeps crashing: {ended}; kubectl logs --previous {name}-0 says why")
@@ -212,7 +212,7 @@ impl StatusContext<'_> {
         let state = self.snapshot.nodes.get(name).map(|node| node.state);
         let runs = matches!(state, Some(ProcessState::Running | ProcessState::Ready));
         if runs {
-            self.ctx.observed.reports.get(name)
+            self.ctx.observed.answers.reports.get(name)
         } else {
             None
         }
@@ -241,7 +241,7 @@ impl StatusContext<'_> {
 
     /// Returns the status message for a node that does not answer, with its machine if that is known.
     fn describe_unresponsive(&self, name: &NodeName) -> String {
-        let machine = self.ctx.observed.machines.get(name);
+        let machine = self.ctx.observed.nodes.machines.get(name);
         let place = machine.map(|machine| format!("; it is on machine {machine}"));
         format!("it does not answer{}", place.unwrap_or_default())
     }
@@ -279,7 +279,7 @@ impl StatusContext<'_> {
             return in_sync(ConditionStatus::False, Reason::Joining, &text);
         }
         let state = self.snapshot.nodes.get(name).map(|node| node.state);
-        if self.ctx.observed.unresponsive.contains(name) && state != Some(ProcessState::Stopped) {
+        if self.ctx.observed.answers.unresponsive.contains(name) && state != Some(ProcessState::Stopped) {
             return in_sync(
                 ConditionStatus::Unknown,
                 Reason::NotObserved,
@@ -287,7 +287,7 @@ impl StatusContext<'_> {
             );
         }
         match state {
-            Some(ProcessState::Ready) if self.ctx.observed.unconfirmed.contains(name) => in_sync(
+            Some(ProcessState::Ready) if self.ctx.observed.answers.unconfirmed.contains(name) => in_sync(
                 ConditionStatus::False,
                 Reason::NotInSync,
                 "its new pod has not answered yet",

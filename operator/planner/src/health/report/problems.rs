@@ -26,6 +26,7 @@ impl Diagnosis {
     pub(crate) fn of(ctx: &Context<'_>, outcomes: &Outcomes, snapshot: &NamespaceSnapshot) -> Self {
         let observed = ctx.observed;
         let running = observed
+            .nodes
             .processes
             .iter()
             .filter(|(_, it)| it.state != ProcessState::Stopped);
@@ -34,12 +35,12 @@ impl Diagnosis {
                 name,
                 id: Some(found.process.node_id),
                 pid: None,
-                report: observed.reports.get(name)?,
+                report: observed.answers.reports.get(name)?,
             })
         });
         // One missed answer is tolerated, so that conditions do not flicker.
         let is_present =
-            |node: &NodeName| running.clone().any(|it| it.0 == node) && !observed.unresponsive.contains(node);
+            |node: &NodeName| running.clone().any(|it| it.0 == node) && !observed.answers.unresponsive.contains(node);
         let groups = snapshot.groups.iter().filter_map(|(name, group)| {
             let planned = outcomes.groups.get(name)?.as_ref().ok()?;
             let absent = (group.sealers.iter()).filter(|it| it.is_own && !it.node.as_ref().is_some_and(is_present));

@@ -16,7 +16,10 @@ impl StatusContext<'_> {
             Progress::Stalled(_) => true,
         };
         let unavailable = |text: String| Progress::Reconciling(NotReadyCause::new(Reason::SignerUnavailable, text));
-        match (self.outcomes.signers.get(signer), self.ctx.observed.signers.get(signer)) {
+        match (
+            self.outcomes.signers.get(signer),
+            self.ctx.observed.services.signers.get(signer),
+        ) {
             _ if is_independent => own,
             (Some(Err(error)), _) => error.clone().progress(),
             (Some(Ok(_)), Some(ObservedSigner::Stopped(problem))) => unavailable(match problem {

@@ -20,6 +20,7 @@ impl StatusContext<'_> {
         let stores = self
             .ctx
             .observed
+            .answers
             .reports
             .get(name)
             .filter(|_| runs)
@@ -55,7 +56,7 @@ impl StatusContext<'_> {
             return Some("its ledgers have left the database: remove spec.storage.connection".to_owned());
         }
         let namespace = &self.ctx.manifests.namespace;
-        let is_superseded = self.ctx.observed.superseded.contains(name);
+        let is_superseded = self.ctx.observed.folders.superseded.contains(name);
         is_superseded.then(|| format!("it no longer uses its volume: kubectl -n {namespace} delete pvc {name}-data"))
     }
 }

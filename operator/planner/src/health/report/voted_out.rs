@@ -21,6 +21,7 @@ impl StatusContext<'_> {
         let is_genesis = self
             .ctx
             .observed
+            .answers
             .chains
             .get(group)
             .is_some_and(|chain| chain.now.height == 0);
@@ -45,7 +46,7 @@ impl StatusContext<'_> {
         if before.voted_out != removed {
             return vec![];
         }
-        let Some(removals) = self.ctx.observed.removals.get(group) else {
+        let Some(removals) = self.ctx.observed.answers.removals.get(group) else {
             return before.voted_out_by;
         };
         let voters = removed

@@ -49,7 +49,7 @@ impl Context<'_> {
 
     /// Returns the number of the key that [`Self::agency_ca`] names.
     pub(crate) fn ca_number(&self, agency: &AgencyName) -> u16 {
-        let stored = || stored(&self.observed.identities, agency);
+        let stored = || stored(&self.observed.keys.identities, agency);
         // A user may delete a certificate, and a status is lost with its manifest. Attestations outlive both.
         let recorded = self.recorded_ca_number(agency);
         let highest = recorded.map_or(u16::MAX, |recorded| self.wanted_ca_number(agency, recorded));

@@ -46,7 +46,10 @@ pub fn plan(
 ) -> PlannedAccess {
     let status = ctx.status_details(&ObjectRef::Agency(name.clone()));
     let account = account.or_else(|| status?.governance_account);
-    let mut before = revoked::combined(ctx.observed.access.get(name), status.and_then(|it| it.access.as_ref()));
+    let mut before = revoked::combined(
+        ctx.observed.records.access.get(name),
+        status.and_then(|it| it.access.as_ref()),
+    );
     let [authority, sdk, admin] =
         [Identity::ClientAuthority, Identity::Sdk, Identity::Admin].map(|kind| kind(name.clone()));
     let mut identities = vec![authority.clone(), sdk.clone(), admin.clone()];
@@ -141,7 +144,7 @@ pub fn plan(
 /// Lists the stored keys for the client ports of the agency's nodes.
 fn keys_of_client_ports<'a>(ctx: &Context<'a>, agency: &'a AgencyName) -> impl Iterator<Item = &'a Identity> {
     let manifests = ctx.manifests;
-    ctx.observed.identities.keys().filter(move |identity| {
+    ctx.observed.keys.identities.keys().filter(move |identity| {
         matches!(identity, Identity::Listener(node) | Identity::Channel(node)
             if manifests.agency_name_of(node.as_str()) == Some(agency.as_str()))
     })

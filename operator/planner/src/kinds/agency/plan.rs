@@ -239,7 +239,7 @@ fn seat_evidence(ctx: &Context<'_>, agency: &ValidatedAgency) -> Option<String> 
         .manifests
         .groups
         .iter()
-        .filter(|(name, _)| ctx.observed.genesis.contains_key(*name));
+        .filter(|(name, _)| ctx.observed.groups.genesis.contains_key(*name));
     let mut seated = groups.filter(|(_, group)| {
         let seats = group
             .spec

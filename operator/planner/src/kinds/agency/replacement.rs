@@ -53,7 +53,7 @@ pub(super) fn plan_next_key(
 pub(super) fn answer_for(ctx: &Context<'_>, identity: &Identity, written: Option<&Certificate>) -> Option<Certificate> {
     let written = written?;
     let (agency, number) = identity.as_agency_ca()?;
-    match ca_keys::number_of(&ctx.observed.identities, agency, written.info.public_key) {
+    match ca_keys::number_of(&ctx.observed.keys.identities, agency, written.info.public_key) {
         Some(other) if other != number => Certificate::read(ctx.identity(identity)?.certificate.as_deref()?).ok(),
         _ => Some(written.clone()),
     }

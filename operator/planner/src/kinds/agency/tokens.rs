@@ -99,7 +99,7 @@ impl Translator<'_> {
     /// Returns the cluster's API server as an issuer, if the agency runs on a cluster and has ServiceAccounts to admit:
     /// those that it lists, and that of the namespace's shared web console.
     fn service_accounts(&mut self, agency: &AgencyName, accounts: &[ServiceAccountGrant]) -> Option<Issuer> {
-        let cluster = self.ctx.observed.cluster_issuer.clone()?;
+        let cluster = self.ctx.observed.credentials.cluster_issuer.clone()?;
         let namespace = &self.ctx.manifests.namespace;
         let grant = |namespace: &str, name: &str, rights| Grant {
             claim: "sub".to_owned(),

@@ -312,7 +312,7 @@ impl Planner<'_> {
         let spec = self.ctx.manifests.bridges.get(&bridge.name).map(|it| &it.spec);
         let secret = spec.and_then(|spec| spec.endpoints_secret(agency.as_str())).cloned();
         let key = |name| (ObjectRef::Bridge(bridge.name.clone()), UserSecret::endpoints(name));
-        let faults = &self.ctx.observed.secret_faults;
+        let faults = &self.ctx.observed.credentials.secret_faults;
         if let Some(fault) = secret.as_deref().and_then(|name| faults.get(&key(name))) {
             return Err(PlanError::pending(Reason::WrongEndpoints, fault));
         }

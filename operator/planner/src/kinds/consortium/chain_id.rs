@@ -14,13 +14,13 @@ use crate::name::GroupName;
 pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outcome<()> {
     // Only an edit counts. A Group that is changed to name another Consortium must not block that consortium's nodes.
     let object = ObjectRef::Consortium(consortium.name.clone());
-    let accepted = ctx.observed.accepted.get(&object);
+    let accepted = ctx.observed.records.accepted.get(&object);
     let before = accepted.and_then(|text| serde_json::from_str::<ConsortiumSpec>(text).ok());
     let before = before.and_then(|spec| u64::try_from(spec.chain_id).ok());
     let Some(before) = before.filter(|before| *before != consortium.chain_id) else {
         return Ok(());
     };
-    let mut records = ctx.observed.genesis.iter();
+    let mut records = ctx.observed.groups.genesis.iter();
     let found = records.find(|(group, document)| {
         let declared = ctx.manifests.groups.get(*group);
         declared.is_none_or(|it| it.spec.consortium == consortium.name.as_str())
@@ -38,6 +38,11 @@ pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outc
 /// proof, because anyone who may create a ConfigMap could have written it.
 fn is_used(ctx: &Context<'_>, group: &GroupName) -> bool {
     let status = ctx.status_details(&ObjectRef::Group(group.clone()));
-    let mut run = ctx.observed.processes.values().flat_map(|found| &found.process.groups);
+    let mut run = ctx
+        .observed
+        .nodes
+        .processes
+        .values()
+        .flat_map(|found| &found.process.groups);
     status.is_some_and(|details| details.genesis_hash.is_some()) || run.any(|it| it.name == *group)
 }

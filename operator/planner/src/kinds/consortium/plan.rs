@@ -166,7 +166,7 @@ fn is_fault_of_secret(ctx: &Context<'_>, consortium: &ValidatedConsortium, error
 
 fn accepted_spec(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Option<ConsortiumSpec> {
     let object = ObjectRef::Consortium(consortium.name.clone());
-    read_spec::<ConsortiumSpec>("Consortium", ctx.observed.accepted.get(&object)?)
+    read_spec::<ConsortiumSpec>("Consortium", ctx.observed.records.accepted.get(&object)?)
 }
 
 /// Refuses an edit that replaces `managed` by `secretName` in one step, or that removes `secretName` while nodes depend
@@ -254,7 +254,12 @@ fn former(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Vec<Certificat
 fn chain_certificates(ctx: &Context<'_>, consortium: &ValidatedConsortium, but: &Identity) -> Vec<Certificate> {
     let is_chain = |identity: &Identity| matches!(identity, Identity::ChainCa(_));
     // `ChainCa` sorts before all other identities.
-    let chains = ctx.observed.identities.keys().take_while(|identity| is_chain(identity));
+    let chains = ctx
+        .observed
+        .keys
+        .identities
+        .keys()
+        .take_while(|identity| is_chain(identity));
     let others = chains.filter(|identity| match identity {
         Identity::ChainCa(key) => *key.consortium() == consortium.name && *identity != but,
         _ => false,

@@ -185,12 +185,13 @@ impl<'a> Members<'a> {
     /// certificates that are or were trusted. An agency's bundle of public data is ignored unless one of them issued
     /// its certificate.
     fn of(ctx: &Context<'a>, consortium: &ValidatedConsortium, chains: &[Certificate]) -> Self {
-        let tls = |node: &NodeName| ctx.observed.reports.get(node).map(|it| &it.tls);
+        let tls = |node: &NodeName| ctx.observed.answers.reports.get(node).map(|it| &it.tls);
         let mut all = Self {
             agencies: BTreeMap::new(),
             own: BTreeMap::new(),
             peer_reports: ctx
                 .observed
+                .answers
                 .reports
                 .values()
                 .flat_map(|report| &report.tls.peers)
@@ -233,6 +234,7 @@ impl<'a> Members<'a> {
                 member.external_nodes.extend(id.map(|id| (name, id)));
             } else if ctx
                 .observed
+                .nodes
                 .processes
                 .get(name)
                 .is_some_and(|found| found.state != ProcessState::Stopped)

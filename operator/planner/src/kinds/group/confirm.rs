@@ -47,7 +47,7 @@ pub(super) fn conflicting_hash(
         ""
     };
     let name = &group.name;
-    let if_recorded = if ctx.observed.genesis.contains_key(name) {
+    let if_recorded = if ctx.observed.groups.genesis.contains_key(name) {
         format!(
             ". If that is you, first delete Group {name} (with spec.local.allowDelete), and then the recorded genesis (ConfigMap \
              {name}-genesis, or genesis/{name}.json of the state directory)"

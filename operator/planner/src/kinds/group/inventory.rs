@@ -20,13 +20,14 @@ pub fn id_of(group: &Group) -> Option<GroupId> {
 /// Returns the groups that a node runs or would run if started: those that it was started with, those that it reports,
 /// and those whose genesis file it has.
 pub(crate) fn groups_run(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<GroupId> {
-    let process = ctx.observed.processes.get(node).map(|found| &found.process);
+    let process = ctx.observed.nodes.processes.get(node).map(|found| &found.process);
     let recorded = process
         .into_iter()
         .flat_map(|process| &process.groups)
         .map(|group| group.id);
     let reported = ctx
         .observed
+        .answers
         .reports
         .get(node)
         .into_iter()
@@ -46,6 +47,7 @@ pub(crate) fn groups_written(ctx: &Context<'_>, node: &NodeName) -> BTreeSet<Gro
     };
     let files = ctx
         .observed
+        .folders
         .files
         .range(first..)
         .map(|(at, _)| at)
@@ -65,7 +67,7 @@ pub(crate) fn undeclared(ctx: &Context<'_>, node: &NodeName, declared: &BTreeSet
     undeclared.peek()?;
     let ended = ended(ctx);
     let lost = undeclared.find(|id| !ended.contains_key(id))?;
-    let process = ctx.observed.processes.get(node).map(|found| &found.process);
+    let process = ctx.observed.nodes.processes.get(node).map(|found| &found.process);
     let mut recorded = process.into_iter().flat_map(|process| &process.groups);
     Some(match recorded.find(|group| group.id == lost) {
         Some(group) => format!("Group {}", group.name),
@@ -78,11 +80,12 @@ pub(crate) fn undeclared(ctx: &Context<'_>, node: &NodeName, declared: &BTreeSet
 pub(crate) fn ended<'a>(ctx: &Context<'a>) -> BTreeMap<GroupId, &'a GroupName> {
     let ended = ctx
         .observed
+        .groups
         .ended
         .iter()
         .filter(|name| !ctx.manifests.groups.contains_key(*name));
     let numbered = ended.filter_map(|name| {
-        let document = ctx.observed.genesis.get(name)?;
+        let document = ctx.observed.groups.genesis.get(name)?;
         Some((parse_canonical(document.as_bytes()).ok()?.group_id, name))
     });
     numbered.collect()

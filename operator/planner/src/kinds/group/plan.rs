@@ -72,6 +72,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     let rendered = render(&group, known, ctx);
     let recorded = ctx
         .observed
+        .groups
         .genesis
         .get(&group.name)
         .map(|document| GenesisDocument::recorded(document));
@@ -195,7 +196,7 @@ fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u3
     // Skip members that already run the group, so that a lost record can be rewritten while one of them is down.
     let is_new = |name: &&NodeName| !groups_run(ctx, name).contains(&group.id);
     for node in group.members.iter().filter(is_local).filter(is_new) {
-        let Some(newest) = ctx.observed.reports.get(node).map(|it| it.protocol_version) else {
+        let Some(newest) = ctx.observed.answers.reports.get(node).map(|it| it.protocol_version) else {
             let text = format!("{FIELD}: Node {node} has not yet reported whether it supports version {version}");
             return Err(PlanError::pending(Reason::DependencyNotReady, text));
         };
@@ -212,7 +213,12 @@ fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u3
 /// accepted before, or a node runs the group. Anyone who may create a ConfigMap could have written any other record.
 fn is_proven(ctx: &Context<'_>, group: &ValidatedGroup, record: &GenesisDocument) -> bool {
     let status = ctx.status_details(&ObjectRef::Group(group.name.clone()));
-    let mut run = ctx.observed.processes.values().flat_map(|found| &found.process.groups);
+    let mut run = ctx
+        .observed
+        .nodes
+        .processes
+        .values()
+        .flat_map(|found| &found.process.groups);
     group.pin.is_some()
         || status.is_some_and(|details| details.genesis_hash == Some(record.hash))
         || run.any(|it| it.id == group.id && it.name == group.name)
@@ -255,7 +261,7 @@ fn check_number(ctx: &Context<'_>, group: &ValidatedGroup, document: &GenesisDoc
     for (node, object) in &ctx.manifests.nodes {
         let agency = ctx.manifests.agencies.get(object.spec.agency.as_str());
         let is_of_consortium = agency.is_some_and(|it| it.spec.consortium == group.consortium.as_str());
-        let has_orphan = || ctx.observed.orphaned_ledgers.contains(&(node.clone(), id));
+        let has_orphan = || ctx.observed.folders.orphaned_ledgers.contains(&(node.clone(), id));
         if is_of_consortium && (has_another_genesis(ctx, node, document) || has_orphan()) {
             let accepted = format!(
                 "another number: Node {node} has a group {id} already (conf/group.{id}.genesis or data/group{id})"
@@ -282,7 +288,11 @@ pub(crate) fn has_another_genesis(ctx: &Context<'_>, node: &NodeName, document: 
             .configured(&format!("group.{}.genesis", document.genesis.group_id)),
     };
     let wanted = ObservedFile::Text(FileDigest::of(&render_genesis(&document.genesis)));
-    ctx.observed.files.get(&at).is_some_and(|found| *found != wanted)
+    ctx.observed
+        .folders
+        .files
+        .get(&at)
+        .is_some_and(|found| *found != wanted)
 }
 
 fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'_>) -> Outcome<althing_types::Genesis> {
@@ -328,7 +338,7 @@ fn without_deleted_nodes(
     known: &GroupDependencies<'_>,
     agreed: Option<Agreed>,
 ) -> (Option<Agreed>, Vec<String>) {
-    let chain = ctx.observed.chains.get(name).map(|chain| &chain.governance);
+    let chain = ctx.observed.answers.chains.get(name).map(|chain| &chain.governance);
     let is_known = |id: &NodeId| known.nodes.values().any(|known| known == id);
     let are_known = chain
         .is_some_and(|chain| chain.sealers().as_slice().iter().all(is_known) && chain.observers().iter().all(is_known));

@@ -78,7 +78,7 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
         members.insert(node("spec.agreed.members", &member.node)?);
     }
     // A recorded group is already running. Refusing it would block all its nodes because of one.
-    if !ctx.observed.genesis.contains_key(name) {
+    if !ctx.observed.groups.genesis.contains_key(name) {
         check_consortium(ctx, &consortium, &sealers, &members)?;
     }
     let pin = spec.genesis.hash.as_deref().map(|text| {
@@ -161,7 +161,7 @@ fn recovery(text: Option<&str>, group: GroupId) -> Outcome<Option<Recovery>> {
 /// A group with a recorded genesis wins against a new one, and otherwise the first by name wins. Two recorded groups
 /// may share a chain id, and also a number if their consortia differ.
 fn check_unique(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<()> {
-    let recorded = |name: &GroupName| ctx.observed.genesis.contains_key(name);
+    let recorded = |name: &GroupName| ctx.observed.groups.genesis.contains_key(name);
     // The names are swapped on purpose: a record wins, and then the smaller name.
     let wins = |other: &GroupName| (recorded(other), name) > (recorded(name), other);
     let mut preceding = ctx

@@ -78,14 +78,15 @@ pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) ->
 
 /// Describes any evidence that the node's key has existed.
 fn evidence(ctx: &Context<'_>, node: &ValidatedNode) -> Option<String> {
-    if ctx.observed.data.contains(&node.name) {
+    if ctx.observed.folders.data.contains(&node.name) {
         return Some("the node already has data".to_owned());
     }
-    if ctx.observed.processes.contains_key(&node.name) {
+    if ctx.observed.nodes.processes.contains_key(&node.name) {
         return Some("it has run".to_owned());
     }
     let mut groups = ctx.manifests.groups.iter().filter(|(name, group)| {
-        ctx.observed.genesis.contains_key(*name) && group.spec.genesis.sealers.iter().any(|s| s == node.name.as_str())
+        ctx.observed.groups.genesis.contains_key(*name)
+            && group.spec.genesis.sealers.iter().any(|s| s == node.name.as_str())
     });
     groups
         .next()
@@ -195,7 +196,7 @@ pub fn plan(
 fn account_error(ctx: &Context<'_>, node: &NodeName) -> Option<PlanError> {
     let account = target::account_of(ctx.manifests, node)?;
     let field = account.field();
-    let fault = ctx.observed.account_faults.get(&(node.clone(), account))?;
+    let fault = ctx.observed.credentials.account_faults.get(&(node.clone(), account))?;
     let text = format!("{field}: {fault}");
     Some(PlanError::pending(Reason::ReferenceMissing, text))
 }
@@ -207,7 +208,7 @@ fn usable_secrets(ctx: &Context<'_>, node: &NodeName, is_in_container: bool) -> 
     let variables = template::secret_variables(ctx.manifests, node);
     for secret in secrets.iter().chain(variables.values()) {
         let key = (ObjectRef::Node(node.clone()), secret.clone());
-        if let Some(fault) = ctx.observed.secret_faults.get(&key) {
+        if let Some(fault) = ctx.observed.credentials.secret_faults.get(&key) {
             if !ctx.observed.platform.may_gain_secrets() && *secret == target::generated_key() {
                 return Err(PlanError::pending(Reason::AwaitingKeyBackup, fault.clone()));
             }

@@ -31,7 +31,7 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
         .status_details(&ObjectRef::Node(node.clone()))
         .and_then(|details| details.store);
     let recorded = recorded.map(|status| advanced(ctx, node, status));
-    let is_superseded = ctx.observed.superseded.contains(node);
+    let is_superseded = ctx.observed.folders.superseded.contains(node);
     let engine = recorded.and_then(|it| it.engine);
     let phase = recorded.map(|it| it.phase);
     let refuse = |text: String| Err(PlanError::stalled(Reason::InvalidSpec, text));
@@ -48,7 +48,7 @@ pub(super) fn plan(ctx: &Context<'_>, node: &NodeName, storage: &NodeStorage) ->
         }
         return Ok(None);
     }
-    let has_ledgers = ctx.observed.data.contains(node) && !is_superseded;
+    let has_ledgers = ctx.observed.folders.data.contains(node) && !is_superseded;
     let next = match (server(storage), phase) {
         (Some(wanted), Some(phase)) if phase != StorePhase::MovedOut && engine.is_some_and(|it| it != wanted) => {
             return refuse(format!(
@@ -90,7 +90,10 @@ fn advanced(ctx: &Context<'_>, node: &NodeName, status: NodeStoreStatus) -> Node
 /// Returns whether the node reports one of `states` for the external database of each of its groups. A group without a
 /// report, such as one that a user has stopped, makes the result false.
 fn every_group_is(ctx: &Context<'_>, node: &NodeName, states: &[StoreState]) -> bool {
-    let (Some(report), Some(found)) = (ctx.observed.reports.get(node), ctx.observed.processes.get(node)) else {
+    let (Some(report), Some(found)) = (
+        ctx.observed.answers.reports.get(node),
+        ctx.observed.nodes.processes.get(node),
+    ) else {
         return false;
     };
     let stores = &report.stores;

@@ -38,15 +38,15 @@ impl History {
         claims: &BlockClaims<'_>,
         is_checkpoint_given: bool,
     ) -> Self {
-        let restore = ctx.observed.restore.as_ref();
+        let restore = ctx.observed.keys.restore.as_ref();
         let is_declared_new = restore.is_some_and(|it| it.new_groups.contains(&group.group.name));
         let presumed = presumed_checkpoint(group.genesis.hash);
-        let has_presumed_file = ctx.observed.checkpoints.values().any(|it| *it == presumed);
+        let has_presumed_file = ctx.observed.folders.checkpoints.values().any(|it| *it == presumed);
         if claims.count_for(ctx, node) {
             Self::Known
         } else if is_declared_new && !is_checkpoint_given {
             Self::Denied
-        } else if has_presumed_file || ctx.observed.restore.is_some() {
+        } else if has_presumed_file || ctx.observed.keys.restore.is_some() {
             Self::Presumed
         } else {
             Self::New
@@ -55,7 +55,7 @@ impl History {
 
     /// Returns a message for the status of a Group that has no known block after a restore.
     pub(super) fn note(self, ctx: &Context<'_>) -> Option<String> {
-        ctx.observed.restore.as_ref()?;
+        ctx.observed.keys.restore.as_ref()?;
         let platform = ctx.observed.platform;
         let program = platform.restore_program();
         match self {
@@ -89,16 +89,17 @@ impl<'a> BlockClaims<'a> {
         let id = group.group.id;
         let genesis = group.genesis.hash;
         let has_block = |report: &GroupStatus| report.height > 0 && report.genesis_hash == Some(genesis);
-        let reports = observed.reports.iter().map(|(node, it)| (node, &it.groups));
+        let reports = observed.answers.reports.iter().map(|(node, it)| (node, &it.groups));
         let reporting = reports
             .filter(|(_, groups)| groups.get(&id).is_some_and(has_block))
             .map(|(node, _)| node);
         let has_origin = |at: &FileRef| {
             let mut origin = at.clone();
             origin.path.push_str("-origin");
-            observed.files.contains_key(&origin)
+            observed.folders.files.contains_key(&origin)
         };
         let with_file = observed
+            .folders
             .checkpoints
             .iter()
             .filter(|(at, file)| file.genesis == genesis && (**file != presumed_checkpoint(genesis) || has_origin(at)))
@@ -106,11 +107,11 @@ impl<'a> BlockClaims<'a> {
         // On one machine, the record shows only that a node has run the group. It matters once every folder with the
         // group is gone, and with them the checkpoint files.
         let genesis_file = format!("group.{id}.genesis");
-        let has_folder =
-            observed.platform.has_node_folders() && observed.files.keys().any(|at| at.path.ends_with(&genesis_file));
+        let has_folder = observed.platform.has_node_folders()
+            && observed.folders.files.keys().any(|at| at.path.ends_with(&genesis_file));
         Self {
             nodes: reporting.chain(with_file).collect(),
-            is_recorded: observed.started.contains(&group.group.name) && !has_folder,
+            is_recorded: observed.groups.started.contains(&group.group.name) && !has_folder,
             witnesses,
         }
     }

@@ -86,6 +86,7 @@ impl<'a> Member<'a> {
         let is_voted_out = status.is_some_and(|it| it.voted_out.contains(&node.name));
         let recorded = ctx
             .observed
+            .folders
             .checkpoints
             .get(&at)
             .filter(|it| it.genesis == group.genesis.hash);
@@ -101,12 +102,13 @@ impl<'a> Member<'a> {
             reported: latest.filter(|it| it.validate().is_ok()),
             is_provisional: false,
             is_leaving: has_left || is_voted_out || agreed == Some(MemberRole::Free),
-            writes_own_file: ctx.observed.platform.has_node_folders() && ctx.observed.files.contains_key(&genesis_file),
+            writes_own_file: ctx.observed.platform.has_node_folders()
+                && ctx.observed.folders.files.contains_key(&genesis_file),
             has_left,
             at,
         };
         // A restore presumes height 1 without having seen it.
-        let presumed_height = u64::from(ctx.observed.restore.is_some());
+        let presumed_height = u64::from(ctx.observed.keys.restore.is_some());
         let unseen = member.recorded.filter(|it| it.seen_height <= presumed_height);
         member.is_provisional = unseen.is_some_and(|it| member.has_origin(ctx, Origin::OtherAgency, it));
         Some(member)
@@ -165,6 +167,7 @@ impl<'a> Member<'a> {
     pub(super) fn former(&self, ctx: &Context<'a>) -> Option<&'a CheckpointFile> {
         let genesis = self.recorded?.genesis;
         ctx.observed
+            .folders
             .checkpoints
             .get(&self.beside(FORMER))
             .filter(|it| it.genesis == genesis)
@@ -173,7 +176,7 @@ impl<'a> Member<'a> {
     /// Returns whether `althing up` must overwrite the checkpoint file of a node that normally updates this file
     /// itself.
     pub(super) fn needs_write(&self, ctx: &Context<'_>, file: &CheckpointFile, origin: Option<Origin>) -> bool {
-        let is_malformed = self.recorded.is_none() && ctx.observed.files.contains_key(&self.at);
+        let is_malformed = self.recorded.is_none() && ctx.observed.folders.files.contains_key(&self.at);
         let is_pending = self.pending_pin(ctx).is_some();
         if matches!(origin, Some(Origin::Person | Origin::PersonConfirmed)) {
             // Write a pinned checkpoint only once, so that the node can advance the file afterwards.
@@ -194,7 +197,7 @@ impl<'a> Member<'a> {
     /// `origin`.
     fn has_origin(&self, ctx: &Context<'_>, origin: Origin, file: &CheckpointFile) -> bool {
         let wanted = self.origin_file(origin, file);
-        wanted.is_at_rest(ctx.observed.files.get(&wanted.at))
+        wanted.is_at_rest(ctx.observed.folders.files.get(&wanted.at))
     }
 
     /// Renders `group.N.checkpoint`, and its `-origin` and `-former` companion files where `origin` needs them.
@@ -237,7 +240,7 @@ impl<'a> Member<'a> {
 
 /// Returns a node's report on the group, if it has opened the ledger.
 fn report<'a>(ctx: &Context<'a>, group: &PlannedGroup, node: &NodeName) -> Option<&'a GroupStatus> {
-    let groups = &ctx.observed.reports.get(node)?.groups;
+    let groups = &ctx.observed.answers.reports.get(node)?.groups;
     groups
         .get(&group.group.id)
         .filter(|it| it.genesis_hash == Some(group.genesis.hash))

@@ -182,12 +182,15 @@ impl World {
                 (true, true) => ProcessState::Ready,
             };
             let process = Self::process(i, member.image);
-            observed.processes.insert(name(i), ObservedProcess { process, state });
+            observed
+                .nodes
+                .processes
+                .insert(name(i), ObservedProcess { process, state });
             if member.answers {
-                observed.reports.insert(name(i), self.report(i));
+                observed.answers.reports.insert(name(i), self.report(i));
             }
         }
-        observed.evictable = self.evictable.iter().map(|i| name(*i)).collect();
+        observed.nodes.evictable = self.evictable.iter().map(|i| name(*i)).collect();
         let all = || (0..self.members.len()).filter(|i| self.members[*i].own);
         let groups = self.groups.iter().enumerate().map(|(g, ledger)| DeclaredGroup {
             name: GroupName::new(format!("group-{}", g + 1)).unwrap(),

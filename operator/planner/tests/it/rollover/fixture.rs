@@ -83,7 +83,7 @@ impl Fixture {
     }
 
     pub(super) fn nodes(&self) -> Vec<NodeName> {
-        self.edge.observed.processes.keys().cloned().collect()
+        self.edge.observed.nodes.processes.keys().cloned().collect()
     }
 
     pub(super) fn file(&self, node: &NodeName, end: &str) -> String {
@@ -114,6 +114,7 @@ impl Fixture {
         let ids: BTreeMap<_, _> = self
             .edge
             .observed
+            .nodes
             .processes
             .iter()
             .map(|(name, it)| (name, it.process.node_id))
@@ -165,10 +166,10 @@ impl Fixture {
 
     /// Puts a copy of the first managed key and its certificate into the user's Secret.
     pub(super) fn provide_first_pair(&mut self) {
-        let pair = self.edge.observed.identities[&chain_key(1)].clone();
+        let pair = self.edge.observed.keys.identities[&chain_key(1)].clone();
         let pem = self.edge.keys[&chain_key(1)].to_pem();
         let key = PrivateKey::read(provided_key().purpose(), pem.as_bytes(), None).unwrap();
-        self.edge.observed.identities.insert(provided_key(), pair);
+        self.edge.observed.keys.identities.insert(provided_key(), pair);
         self.edge.keys.insert(provided_key(), key);
     }
 
@@ -180,7 +181,13 @@ impl Fixture {
 
     pub(super) fn chain(&self, number: u16) -> String {
         let identity = chain_key(number);
-        blocks(self.edge.observed.identities[&identity].certificate.as_deref().unwrap())[0].clone()
+        blocks(
+            self.edge.observed.keys.identities[&identity]
+                .certificate
+                .as_deref()
+                .unwrap(),
+        )[0]
+        .clone()
     }
 
     /// A fifth agency with its node elsewhere, certified by this chain key, as its bundle says it.
@@ -262,9 +269,9 @@ impl Fixture {
             namespace.nodes.clear();
             namespace.agencies.clear();
         });
-        fixture.edge.observed.processes.clear();
+        fixture.edge.observed.nodes.processes.clear();
         fixture.edge.tls.clear();
-        fixture.edge.observed.statuses.clear();
+        fixture.edge.observed.records.statuses.clear();
         fixture.loaded.clear();
         fixture
     }

@@ -212,7 +212,7 @@ fn an_old_chain_certificate_does_not_come_back_once_it_is_out() {
     let plan = fixture.settle();
     assert_eq!(
         consortium(&plan).details.trusted,
-        [fixture.edge.observed.identities[&chain_key(2)]
+        [fixture.edge.observed.keys.identities[&chain_key(2)]
             .certificate
             .clone()
             .unwrap()]
@@ -225,7 +225,14 @@ fn a_second_chain_key_is_made_once() {
     fixture.keys(&[1, 2]);
     fixture.settle();
     fixture.edge.keys.remove(&chain_key(2));
-    fixture.edge.observed.identities.get_mut(&chain_key(2)).unwrap().key = KeyState::Missing;
+    fixture
+        .edge
+        .observed
+        .keys
+        .identities
+        .get_mut(&chain_key(2))
+        .unwrap()
+        .key = KeyState::Missing;
     fixture.keys(&[2]);
     let plan = fixture.edge.plan(&fixture.all, "trade", now());
     assert!(
@@ -247,7 +254,7 @@ fn chain_certificate_renewal_keeps_key_and_does_not_wait() {
     assert_ne!(before, after);
     assert_eq!((signs(&plan), waits_for(&plan)), (fingerprint(&after).as_str(), None));
     assert_eq!(
-        fixture.edge.observed.identities[&chain_key(1)].key.public(),
+        fixture.edge.observed.keys.identities[&chain_key(1)].key.public(),
         inspect::first(&before).unwrap().key().as_ref()
     );
     fixture.reload_all();
@@ -283,13 +290,19 @@ fn bought_chain_key_is_replaced_when_all_trust_new_certificate() {
     fixture.keys(&[1]);
     let old = fixture.chain(1);
     let new = fixture.chain(2);
-    let next = fixture.edge.observed.identities.remove(&chain_key(2)).unwrap();
+    let next = fixture.edge.observed.keys.identities.remove(&chain_key(2)).unwrap();
     let next_key = fixture.edge.keys.remove(&chain_key(2)).unwrap();
     fixture.provide_first_pair();
     bought(&mut fixture, "bought-2026", None);
     assert_eq!(waits_for(&fixture.settle()), None);
     // The Secret changes, and the spec does not list the old certificate, which all nodes still use.
-    let first = fixture.edge.observed.identities.insert(provided_key(), next).unwrap();
+    let first = fixture
+        .edge
+        .observed
+        .keys
+        .identities
+        .insert(provided_key(), next)
+        .unwrap();
     let first_key = fixture.edge.keys.insert(provided_key(), next_key).unwrap();
     bought(&mut fixture, "bought-2036", None);
     let plan = fixture.converge();
@@ -362,7 +375,7 @@ fn outside_certificate_waits_until_all_trust_its_issuer() {
     fixture.all = crate::support::changed(&fixture.all, "trade", |namespace| {
         for (name, agency) in &mut namespace.agencies {
             let identity = althing_planner::plan::Identity::AgencyCa(name.clone());
-            agency.spec.certificate = authority.edge.observed.identities[&identity].certificate.clone();
+            agency.spec.certificate = authority.edge.observed.keys.identities[&identity].certificate.clone();
         }
     });
     fixture.spec(|spec| {

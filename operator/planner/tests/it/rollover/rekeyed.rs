@@ -48,7 +48,7 @@ impl Fixture {
     fn step(&mut self) -> NamespacePlan {
         let plan = self.converge();
         let trusted = plan.desired.trust.values().next().unwrap().concat();
-        self.edge.observed.identities.get_mut(&agency_a()).unwrap().trusted = Some(trusted);
+        self.edge.observed.keys.identities.get_mut(&agency_a()).unwrap().trusted = Some(trusted);
         plan
     }
 
@@ -63,7 +63,7 @@ impl Fixture {
 
     fn rekey(&mut self, identity: &Identity, seed: u8) {
         let key = PrivateKey::generate(self.edge.keys[identity].kind(), &mut |bytes| bytes.fill(seed)).unwrap();
-        let observed = self.edge.observed.identities.get_mut(identity).unwrap();
+        let observed = self.edge.observed.keys.identities.get_mut(identity).unwrap();
         (observed.key, observed.is_tls_pair) = (KeyState::Present(key.public()), true);
         self.edge.keys.insert(identity.clone(), key);
     }
@@ -91,6 +91,7 @@ impl Fixture {
         let pem = issue(&order, &key.public(), &issuer, &mut |bytes| bytes.fill(seed)).unwrap();
         self.edge
             .observed
+            .keys
             .identities
             .get_mut(&provided_key())
             .unwrap()
@@ -100,10 +101,10 @@ impl Fixture {
 
     /// Whether a lost file of a node is written again.
     fn repairs(&mut self) -> bool {
-        let count = self.edge.observed.files.len();
-        self.edge.observed.files.pop_first();
+        let count = self.edge.observed.folders.files.len();
+        self.edge.observed.folders.files.pop_first();
         self.step();
-        self.edge.observed.files.len() == count
+        self.edge.observed.folders.files.len() == count
     }
 }
 
@@ -154,8 +155,11 @@ fn the_old_certificate_signs_on_for_a_partner_or_a_pin() {
 #[test]
 fn a_wrong_pair_holds_only_the_consortium() {
     let faults: [fn(&mut Fixture); 4] = [
-        |it| it.edge.observed.identities.get_mut(&provided_key()).unwrap().key = KeyState::Unreadable("RSA".to_owned()),
-        |it| drop(it.edge.observed.identities.remove(&provided_key())),
+        |it| {
+            it.edge.observed.keys.identities.get_mut(&provided_key()).unwrap().key =
+                KeyState::Unreadable("RSA".to_owned())
+        },
+        |it| drop(it.edge.observed.keys.identities.remove(&provided_key())),
         |it| it.rekey(&provided_key(), 1),
         |it| drop(it.renew_chain(1, -1)),
     ];
@@ -180,7 +184,7 @@ fn a_certificate_removed_too_early_stays_in_force() {
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         for (name, agency) in &mut namespace.agencies {
             let identity = Identity::AgencyCa(name.clone());
-            agency.spec.certificate = fixture.edge.observed.identities[&identity].certificate.clone();
+            agency.spec.certificate = fixture.edge.observed.keys.identities[&identity].certificate.clone();
         }
     });
     for pem in [&old, &other] {
@@ -218,14 +222,14 @@ fn a_new_key_of_an_agency_gets_new_certificates() {
 fn a_revoked_agency_gets_no_certificate_for_a_new_key() {
     let mut fixture = Fixture::new();
     let revoked = fixture.edge.key_hash("agency-a");
-    let certificate = fixture.edge.observed.identities[&agency_a()].certificate.as_ref();
+    let certificate = fixture.edge.observed.keys.identities[&agency_a()].certificate.as_ref();
     let account = inspect::first(certificate.unwrap()).unwrap().governance_account;
     let list = json!({"sequence": 1, "accounts": [format!("{:#x}", account.unwrap())]});
     fixture.spec(|spec| spec.revocations = serde_json::from_value(list).unwrap());
     fixture.step();
     fixture.rekey(&agency_a(), 1);
     assert_eq!(not_ready(&fixture.step()), ["Agency/agency-a"]);
-    let stored = fixture.edge.observed.identities[&agency_a()]
+    let stored = fixture.edge.observed.keys.identities[&agency_a()]
         .certificate
         .as_ref()
         .unwrap();
@@ -237,7 +241,7 @@ fn a_wrong_key_of_an_agency_holds_only_the_agency() {
     for is_readable in [false, true] {
         let mut fixture = Fixture::new();
         fixture.rekey(&agency_a(), 1);
-        let observed = fixture.edge.observed.identities.get_mut(&agency_a()).unwrap();
+        let observed = fixture.edge.observed.keys.identities.get_mut(&agency_a()).unwrap();
         observed.is_tls_pair = false;
         if !is_readable {
             observed.key = KeyState::Unreadable("RSA".to_owned());
@@ -251,7 +255,7 @@ fn a_wrong_key_of_an_agency_holds_only_the_agency() {
 fn accounts_keep_their_clients_through_new_keys_of_the_chain_and_of_an_agency() {
     let mut fixture = Fixture::with_provided_pair();
     let mut expected = fixture.edge.agency_keys("node-3");
-    let processes = fixture.edge.observed.processes.clone();
+    let processes = fixture.edge.observed.nodes.processes.clone();
     let old_key = fixture.edge.key_hash("agency-a");
     fixture.renew_chain(1, 90);
     fixture.follow();
@@ -267,7 +271,7 @@ fn accounts_keep_their_clients_through_new_keys_of_the_chain_and_of_an_agency() 
     assert_eq!(expected.remove(&old_key), Some(account));
     expected.insert(fixture.edge.key_hash("agency-a"), account);
     assert_eq!(fixture.edge.agency_keys("node-3"), expected);
-    assert_eq!(fixture.edge.observed.processes, processes, "no node restarts");
+    assert_eq!(fixture.edge.observed.nodes.processes, processes, "no node restarts");
 }
 
 #[test]
@@ -308,7 +312,7 @@ fn a_secret_that_is_lost_during_a_move_changes_no_issuer() {
         let (mut fixture, _) = Fixture::before_a_move();
         fixture.registrar(json!({"managed": {}, "secretName": "issued"}));
         let before = if has_signed { fixture.follow() } else { fixture.step() };
-        fixture.edge.observed.identities.remove(&provided_key());
+        fixture.edge.observed.keys.identities.remove(&provided_key());
         let plan = fixture.step();
         assert_eq!(not_ready(&plan), ["Consortium/trade"]);
         assert_eq!(signs(&plan), signs(&before));

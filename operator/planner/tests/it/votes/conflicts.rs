@@ -99,7 +99,7 @@ fn sealer_from_elsewhere_gives_a_note_on_peer_slots_and_no_hold() {
     let mut fixture = Fixture::new();
     set_peer_limit(&mut fixture, "node-3", "4");
     fixture.plan();
-    let mut genesis = GenesisDocument::recorded(&fixture.edge.observed.genesis[&group()]).unwrap();
+    let mut genesis = GenesisDocument::recorded(&fixture.edge.observed.groups.genesis[&group()]).unwrap();
     let sealers = [genesis.genesis.sealers.as_slice(), &[NodeId::new([9; 64])]].concat();
     genesis.genesis.sealers = SealerSet::new(sealers);
     fixture.chain = Governance::new(&genesis.genesis, genesis.hash);

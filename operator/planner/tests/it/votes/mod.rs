@@ -33,7 +33,7 @@ impl Fixture {
     /// Agencies A and B have a seat each; both must vote.
     fn new() -> Self {
         let (all, edge) = running();
-        let document = &edge.observed.genesis[&group()];
+        let document = &edge.observed.groups.genesis[&group()];
         let genesis = GenesisDocument::recorded(document).unwrap();
         let mut fixture = Self {
             chain: Governance::new(&genesis.genesis, genesis.hash),
@@ -54,7 +54,7 @@ impl Fixture {
             now: self.now,
             governance: self.chain.clone().as_of(self.now),
         };
-        self.edge.observed.chains.insert(group(), view);
+        self.edge.observed.answers.chains.insert(group(), view);
     }
 
     fn declare(&mut self, agreed: Value) {
@@ -82,7 +82,7 @@ impl Fixture {
     }
 
     fn id(&self, name: &str) -> NodeId {
-        self.edge.observed.processes[&node(name)].process.node_id
+        self.edge.observed.nodes.processes[&node(name)].process.node_id
     }
 
     /// One block with these transactions and a proof of life of every sealer.
@@ -238,7 +238,7 @@ fn declared_role_gets_all_local_votes_and_is_applied() {
         ..GroupStatus::default()
     };
     let groups = BTreeMap::from([(GroupId::try_from(1).unwrap(), before_the_block)]);
-    fixture.edge.observed.reports.insert(
+    fixture.edge.observed.answers.reports.insert(
         node("node-0"),
         NodeStatus {
             groups,
@@ -436,13 +436,13 @@ fn vote_is_reported_and_not_sent_when_chain_would_refuse_it() {
 fn another_chain_under_the_same_number_causes_no_vote() {
     let mut fixture = Fixture::new();
     fixture.declare(member("node-1", "Observer", 1));
-    let document = GenesisDocument::recorded(&fixture.edge.observed.genesis[&group()]).unwrap();
+    let document = GenesisDocument::recorded(&fixture.edge.observed.groups.genesis[&group()]).unwrap();
     fixture.chain = Governance::new(&document.genesis, althing_types::B256::repeat_byte(7));
     fixture.publish_reports();
     let plan = fixture.plan();
     assert!(plan.transactions.is_empty());
     assert_eq!(in_sync(&plan).0, ConditionStatus::Unknown);
-    fixture.edge.observed.chains = BTreeMap::new();
+    fixture.edge.observed.answers.chains = BTreeMap::new();
     assert_eq!(
         in_sync(&fixture.plan()).0,
         ConditionStatus::Unknown,

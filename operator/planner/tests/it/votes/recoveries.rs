@@ -12,7 +12,7 @@ use crate::support::{changed, node, now};
 
 /// A document that keeps the sealers, and the block that records it.
 fn recover(fixture: &mut Fixture) -> Recovery {
-    let genesis = GenesisDocument::recorded(&fixture.edge.observed.genesis[&group()]).unwrap();
+    let genesis = GenesisDocument::recorded(&fixture.edge.observed.groups.genesis[&group()]).unwrap();
     let document = Recovery {
         genesis: genesis.hash,
         group: genesis.genesis.group_id,
@@ -60,7 +60,7 @@ fn restored_namespace_keeps_a_recovery_once_a_checkpoint_records_it() {
     fixture.publish_reports();
     assert!(!is_missed(&mut fixture, Some(&second)));
     let accepted = fixture.plan().desired.accepted;
-    fixture.edge.observed.restore = Some(althing_planner::plan::Restore::default());
+    fixture.edge.observed.keys.restore = Some(althing_planner::plan::Restore::default());
     for (recorded, written, is_kept) in [(2, None, true), (2, Some(&first), true), (1, Some(&first), false)] {
         let mut file = CheckpointFile::new(second.genesis);
         file.checkpoint = Some(Checkpoint {
@@ -74,7 +74,7 @@ fn restored_namespace_keeps_a_recovery_once_a_checkpoint_records_it() {
             node: node("node-0"),
             path: CheckpointFile::name(second.group),
         };
-        fixture.edge.observed.checkpoints = [(at, file)].into();
+        fixture.edge.observed.folders.checkpoints = [(at, file)].into();
         let all = changed(&fixture.all, "trade", |namespace| {
             namespace.groups.get_mut(&group()).unwrap().spec.recovery = written.map(render_recovery);
         });

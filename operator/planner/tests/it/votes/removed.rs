@@ -25,12 +25,17 @@ fn voted_out_founder_stays_out_when_chain_is_unreported() {
     let plan = fixture.plan();
     assert!(!has_files_of_group_1(&plan, "node-2") && has_files_of_group_1(&plan, "node-1"));
     assert_eq!(groups_of(&plan, "node-2"), [], "so that its manifest can be deleted");
-    fixture.edge.observed.files.retain(|at, _| at.node != node("node-2"));
+    fixture
+        .edge
+        .observed
+        .folders
+        .files
+        .retain(|at, _| at.node != node("node-2"));
     fixture.declare(json!({}));
     let plan = fixture.plan();
     assert_eq!(groups_of(&plan, "node-2"), [], "without its entry it stays out");
     assert!(crate::cluster::status(&plan, "node-2").is(ConditionType::Ready) && plan.disruptions.is_empty());
-    fixture.edge.observed.chains.clear();
+    fixture.edge.observed.answers.chains.clear();
     let plan = fixture.plan();
     assert!(!has_files_of_group_1(&plan, "node-2"), "the status remembers it");
     assert!(has_files_of_group_1(&plan, "node-1"));
@@ -55,7 +60,7 @@ fn node_report_of_membership_wins_when_newer_than_chain_view() {
             groups,
             ..NodeStatus::default()
         };
-        fixture.edge.observed.reports.insert(node("node-2"), report);
+        fixture.edge.observed.answers.reports.insert(node("node-2"), report);
         has_files_of_group_1(&fixture.plan(), "node-2")
     };
     assert!(says(1_000_000), "it has been voted in again since");
@@ -80,7 +85,7 @@ fn group_reports_a_removal_unless_it_is_declared() {
     fixture.declare(member("node-5", "Sealer", 1));
     assert!(!is_reported(&mut fixture), "it has yet to join");
     // The votes are cast by others: this namespace sees only their result.
-    let untrusting = fixture.edge.observed.statuses.clone();
+    let untrusting = fixture.edge.observed.records.statuses.clone();
     fixture.declare(member("node-2", "Free", 1));
     for _ in 0..6 {
         let transactions = fixture.plan().transactions;
@@ -88,7 +93,7 @@ fn group_reports_a_removal_unless_it_is_declared() {
         fixture.prove_all_live();
     }
     assert_eq!(fixture.role("node-2"), Role::Free);
-    fixture.edge.observed.statuses = untrusting;
+    fixture.edge.observed.records.statuses = untrusting;
     for (agreed, wanted) in [
         (json!({}), true),
         (member("node-2", "Sealer", 2), true),

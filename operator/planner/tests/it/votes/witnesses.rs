@@ -14,7 +14,7 @@ use crate::support::{namespace_of, node};
 
 /// Returns the state of a chain whose only sealer is node-3.
 fn node_3_alone(fixture: &Fixture) -> Governance {
-    let mut document = GenesisDocument::recorded(&fixture.edge.observed.genesis[&group()]).unwrap();
+    let mut document = GenesisDocument::recorded(&fixture.edge.observed.groups.genesis[&group()]).unwrap();
     document.genesis.sealers = SealerSet::new(vec![fixture.id("node-3")]);
     Governance::new(&document.genesis, document.hash)
 }
@@ -43,7 +43,7 @@ fn witnesses(fixture: &mut Fixture, recovery: Option<&Recovery>, recoveries: Opt
     let manifests = namespace_of(&fixture.all, "trade");
     let mut object = manifests.groups[&group()].clone();
     object.spec.recovery = recovery.map(render_recovery);
-    let id_of = |name: &NodeName| Some(fixture.edge.observed.processes.get(name)?.process.node_id);
+    let id_of = |name: &NodeName| Some(fixture.edge.observed.nodes.processes.get(name)?.process.node_id);
     Witnesses::new(&manifests, &object, Some(&details), id_of)
 }
 

@@ -54,14 +54,14 @@ impl Arrivals {
 }
 
 pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
-    let stored = ctx.observed.bundles.iter();
+    let stored = ctx.observed.records.bundles.iter();
     let mut arrivals = Arrivals {
         records: stored
             .filter_map(|(name, text)| Some((name.clone(), Record::read(text)?)))
             .collect(),
         ..Arrivals::default()
     };
-    let received = ctx.observed.received.values();
+    let received = ctx.observed.answers.received.values();
     let received = received.filter_map(|it| Some((&**it, Certificate::read(&it.certificate).ok()?)));
     let mut received: Vec<_> = received.collect();
     received.sort_by_key(|(bundle, certificate)| Reverse((certificate.info.not_before, bundle.sequence)));
@@ -135,7 +135,7 @@ fn confirmed_owner<'a>(ctx: &Context<'a>, key: PublicKey) -> Option<&'a AgencyNa
 /// Returns whether `key` is an earlier CA key of a local agency, or of an external one whose new key is confirmed.
 fn is_replaced(ctx: &Context<'_>, name: &AgencyName, key: PublicKey) -> bool {
     let confirmed = ConfirmedKeys::of(ctx.manifests, name.as_str());
-    let number = ca_keys::number_of(&ctx.observed.identities, name, key.node_id());
+    let number = ca_keys::number_of(&ctx.observed.keys.identities, name, key.node_id());
     key.node_id().is_some_and(|key| confirmed.is_replaced(&key)) || number.is_some_and(|it| it < ctx.ca_number(name))
 }
 

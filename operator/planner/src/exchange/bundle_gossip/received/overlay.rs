@@ -40,7 +40,7 @@ pub(crate) fn overlay<'a>(
         result: Overlaid::default(),
     };
     for (name, agency) in &written.agencies {
-        let Some(record) = observed.bundles.get(name).and_then(|text| Record::read(text)) else {
+        let Some(record) = observed.records.bundles.get(name).and_then(|text| Record::read(text)) else {
             continue;
         };
         match &agency.spec.external {
@@ -63,7 +63,7 @@ impl Overlay<'_, '_> {
     fn own_certificate(&mut self, name: &AgencyName, written: Option<&str>, record: Record) -> Option<()> {
         let written = inspect::first(written?).ok()?;
         let stored = inspect::first(record.certificate.as_deref()?).ok()?;
-        let number = |key| ca_keys::number_of(&self.observed.identities, name, key);
+        let number = |key| ca_keys::number_of(&self.observed.keys.identities, name, key);
         let is_renewal = stored.key() == written.key() && stored.not_before > written.not_before;
         if is_renewal || number(stored.public_key) > number(written.public_key) {
             self.manifests.to_mut().agencies.get_mut(name)?.spec.certificate = record.certificate;
@@ -119,7 +119,12 @@ impl Overlay<'_, '_> {
         }
         let id = external_id(&stored)?;
         let object = ObjectRef::Node(name.clone());
-        let status = self.observed.statuses.iter().find(|status| status.object == object);
+        let status = self
+            .observed
+            .records
+            .statuses
+            .iter()
+            .find(|status| status.object == object);
         // A manifest with an empty `external` takes the first gossiped nodeID, which the status then pins.
         let refusal = match external_id(written).or_else(|| status?.details.node_id) {
             Some(pinned) if pinned == id => None,
@@ -146,6 +151,7 @@ impl Overlay<'_, '_> {
         let has_it = |name: &NodeName, external: Option<&ExternalNode>| {
             let own = || {
                 self.observed
+                    .keys
                     .identities
                     .get(&Identity::Node(name.clone()))?
                     .key
@@ -155,6 +161,7 @@ impl Overlay<'_, '_> {
             let object = ObjectRef::Node(name.clone());
             let pinned = || {
                 self.observed
+                    .records
                     .statuses
                     .iter()
                     .find(|it| it.object == object)?

@@ -41,7 +41,7 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
         let (Some(Ok(present)), Some(Ok(chain))) = (present, chain) else {
             continue;
         };
-        let number = |it: &Certificate| ca_keys::number_of(&ctx.observed.identities, name, it.info.public_key);
+        let number = |it: &Certificate| ca_keys::number_of(&ctx.observed.keys.identities, name, it.info.public_key);
         let version = |it: &Certificate| (number(it), it.info.not_before);
         let newest = offers
             .iter()

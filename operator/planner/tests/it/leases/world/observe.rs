@@ -31,12 +31,15 @@ impl World {
                 MemberState::Disturbed(_) | MemberState::Healing(_) | MemberState::Crashed => ProcessState::Running,
             };
             let process = process(i, operator);
-            observed.processes.insert(name(i), ObservedProcess { process, state });
+            observed
+                .nodes
+                .processes
+                .insert(name(i), ObservedProcess { process, state });
             if member.answers {
-                observed.reports.insert(name(i), self.report(operator, i));
+                observed.answers.reports.insert(name(i), self.report(operator, i));
             }
         }
-        observed.evictable = self.operators[operator].evictable.iter().map(|i| name(*i)).collect();
+        observed.nodes.evictable = self.operators[operator].evictable.iter().map(|i| name(*i)).collect();
         observed
     }
 
