@@ -52,6 +52,18 @@ async fn declare(consortium: &Consortium, name: &str, id: u32, fields: &str) {
     consortium.up().await.unwrap();
 }
 
+fn snapshot_of(fields: &str) -> Value {
+    serde_yaml::from_str::<Value>(fields).unwrap()["snapshot"].take()
+}
+
+/// Copies `main.snapshot`, which these fields of a Group describe, to where a node with this backup target looks for it.
+fn put_into_target(consortium: &Consortium, target: &Path, fields: &str) {
+    let folder = target.join("snapshots");
+    std::fs::create_dir_all(&folder).unwrap();
+    let object = folder.join(snapshot_of(fields)["hash"].as_str().unwrap());
+    std::fs::copy(consortium.scratch().join("main.snapshot"), object).unwrap();
+}
+
 /// A geth that seals a block for each transaction, and signs for one account.
 struct Geth {
     process: Child,
@@ -191,7 +203,7 @@ async fn raft_group_with_tables_continues_as_a_pbft_group() {
 
     let export = page("## Make a snapshot of a group").commands().unwrap();
     let fields = althing(consortium, &export).await.unwrap();
-    let snapshot = serde_yaml::from_str::<Value>(&fields).unwrap()["snapshot"].take();
+    let snapshot = snapshot_of(&fields);
     // The other agency exports the same block after the group has gone on.
     table::add(&account, &old, "too late").await.unwrap();
     consortium.ledgers_are_equal(1, nodes, BOUND).await.unwrap();
@@ -222,14 +234,17 @@ async fn raft_group_with_tables_continues_as_a_pbft_group() {
         althing(consortium, &load).await.unwrap();
     }
 
-    // A node finds the snapshot of a further group, with a trie, in its backup target.
-    let object = backups
-        .path()
-        .join("snapshots")
-        .join(snapshot["hash"].as_str().unwrap());
-    std::fs::create_dir_all(object.parent().unwrap()).unwrap();
-    std::fs::copy(consortium.scratch().join("main.snapshot"), object).unwrap();
+    // A node cannot know that the source of a snapshot in its backup target is a group of its own consortium.
+    put_into_target(consortium, backups.path(), &fields);
     declare(consortium, "with-trie", 4, &format!("    state: MPT\n{fields}")).await;
+    let is_refused = || async {
+        let findings = althing(consortium, "althing doctor").await;
+        findings.is_err_and(|error| format!("{error:#}").contains("--original-stopped"))
+    };
+    until("the refusal of the snapshot", BOUND, is_refused).await.unwrap();
+    althing(consortium, &load.replace("successor", "with-trie"))
+        .await
+        .unwrap();
     for id in [3, 4] {
         let rpc = nodes[3].rpc(id).unwrap();
         let is_loaded = || async { table::names(&rpc).await.is_ok() };
@@ -239,6 +254,32 @@ async fn raft_group_with_tables_continues_as_a_pbft_group() {
         assert_eq!(table::names(&rpc).await.unwrap(), ["tea", "rice", "salt"]);
         consortium.ledgers_are_equal(id, nodes, BOUND).await.unwrap();
     }
+
+    // A converted snapshot records no source, so a node loads it from its backup target by itself.
+    let lines = [
+        json!({"format": "althing-state/1"}),
+        json!({"type": "account", "address": account.address(), "balance": "7"}),
+        json!({"type": "end", "records": 1}),
+    ];
+    std::fs::write(
+        consortium.scratch().join("state.jsonl"),
+        lines.map(|it| format!("{it}\n")).concat(),
+    )
+    .unwrap();
+    std::fs::remove_file(consortium.scratch().join("main.snapshot")).unwrap();
+    let fields = althing(consortium, "althing state convert state.jsonl --out main.snapshot")
+        .await
+        .unwrap();
+    put_into_target(consortium, backups.path(), &fields);
+    declare(consortium, "converted", 5, &fields).await;
+    let rpc = nodes[3].rpc(5).unwrap();
+    let is_loaded = || async {
+        let balance = rpc
+            .call::<U256>("eth_getBalance", json!([account.address(), "latest"]))
+            .await;
+        balance.is_ok_and(|it| it == U256::from(7))
+    };
+    until("the snapshot to be loaded", BOUND, is_loaded).await.unwrap();
 
     // A node without its peers cannot know the newest block.
     for node in &consortium.members().unwrap()[1..] {
