@@ -289,30 +289,35 @@ impl Scheduler {
 
     /// Returns the transactions of unthrottled clients, interleaved fairly by estimated cost, with at most `of_node`
     /// per node. Each client's order is kept.
+    ///
+    /// All that have waited for a while count as having used the same. Of those, the one that has really used the least
+    /// goes first. A fixed order would starve the last ones whenever a block holds only a few transactions.
     pub(super) fn in_order(&self, of_node: usize) -> impl Iterator<Item = (Address, Slot)> {
         let mut rounds: BTreeMap<Option<NodeId>, Round<'_>> = BTreeMap::new();
         let unthrottled = self.queues.iter().filter(|(_, queue)| !queue.is_throttled(self.now_ms));
         for (origin, queue) in unthrottled.filter(|(_, queue)| !queue.entries.is_empty()) {
             let round = rounds.entry(origin.peer).or_default();
             let taken = queue.taken.max(self.least_taken(origin.peer));
-            round
-                .next
-                .push(Reverse((taken.saturating_add(queue.estimate), round.queues.len())));
+            round.next.push(Reverse((
+                taken.saturating_add(queue.estimate),
+                queue.taken,
+                round.queues.len(),
+            )));
             round.queues.push(Turn {
                 entries: queue.entries.values(),
                 estimate: queue.estimate,
             });
         }
-        let taken = rounds.keys().map(|node| self.taken_by_node(*node));
-        let mut next: BinaryHeap<_> = taken
-            .enumerate()
-            .map(|(round, taken)| Reverse((taken, round)))
-            .collect();
+        let position = |(number, node): (usize, &Option<NodeId>)| {
+            let used = self.taken_by_nodes.get(node).copied().unwrap_or_default();
+            Reverse((self.taken_by_node(*node), used, number))
+        };
+        let mut next: BinaryHeap<_> = rounds.keys().enumerate().map(position).collect();
         let mut rounds: Vec<Round<'_>> = rounds.into_values().collect();
         std::iter::from_fn(move || {
-            while let Some(Reverse((taken, number))) = next.pop() {
+            while let Some(Reverse((taken, used, number))) = next.pop() {
                 if let Some((item, estimate)) = rounds.get_mut(number)?.take(of_node) {
-                    next.push(Reverse((taken.saturating_add(estimate), number)));
+                    next.push(Reverse((taken.saturating_add(estimate), used, number)));
                     return Some((item.sender, item.slot));
                 }
             }
@@ -349,7 +354,7 @@ struct Turn<'a> {
 #[derive(Default)]
 struct Round<'a> {
     queues: Vec<Turn<'a>>,
-    next: BinaryHeap<Reverse<(u64, usize)>>,
+    next: BinaryHeap<Reverse<(u64, u64, usize)>>,
     count: usize,
 }
 
@@ -361,10 +366,11 @@ impl Round<'_> {
             return None;
         }
         self.count += 1;
-        while let Some(Reverse((taken, number))) = self.next.pop() {
+        while let Some(Reverse((taken, used, number))) = self.next.pop() {
             let turn = self.queues.get_mut(number)?;
             let Some(item) = turn.entries.next() else { continue };
-            self.next.push(Reverse((taken.saturating_add(turn.estimate), number)));
+            self.next
+                .push(Reverse((taken.saturating_add(turn.estimate), used, number)));
             return Some((*item, turn.estimate));
         }
         None
@@ -414,6 +420,31 @@ mod tests {
             .map(|(_, slot)| slot)
             .collect();
         assert_eq!(own, [0, 1, 2, 3].map(Slot::Nonce));
+    }
+
+    #[test]
+    fn nobody_starves_when_a_block_holds_few_of_the_waiting_nodes_or_clients() {
+        let large = Cost {
+            time: 0,
+            room: AHEAD_MAX,
+        };
+        let of_node = |number: u8| Origin::of_peer(NodeId::new([number; 64]), 0);
+        let of_client = |number: u8| Origin::client(number.into());
+        for origin in [of_node, of_client] {
+            let mut scheduler = Scheduler::default();
+            for number in 0..20 {
+                insert(&mut scheduler, origin(number), 0, number);
+                scheduler.charge(origin(number), large);
+            }
+            let mut served = BTreeSet::new();
+            for _ in 0..8 {
+                for number in order(&scheduler).into_iter().take(5) {
+                    scheduler.charge(origin(number), large);
+                    served.insert(number);
+                }
+            }
+            assert_eq!(served.len(), 20);
+        }
     }
 
     #[test]
