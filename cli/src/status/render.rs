@@ -479,7 +479,7 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
             let lines = wrap(&format!("group {id}: {}", tolerance::describe(found)), width);
             notes.extend(lines.iter().map(|line| paint.paint(style, line) + "\n"));
             if found.agencies > 1 && !found.alone.is_empty() {
-                notes += "  This is not a fault, but the trust that the shares of sealers and votes require.\n";
+                notes += "  This is not a fault. It is the trust that these sealers and votes require.\n";
             }
         }
         if let Some(raised) = group.raised {

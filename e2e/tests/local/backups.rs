@@ -389,6 +389,7 @@ async fn damaged_or_foreign_backup_is_named_and_not_restored() {
         .await;
     std::fs::write(&increment, whole).unwrap();
     let key = scene.node(0).folder.join("backup/encryption-key");
+    scene.consortium.suspend_supervisor().unwrap();
     std::fs::write(&key, "x".repeat(32)).unwrap();
     scene.refuses("backup now", "put the key back").await;
     scene.refuses("doctor", "is not backed up").await;

@@ -49,7 +49,7 @@ async fn committee_starts_a_group_for_which_a_partner_signed_a_false_checkpoint(
 
     // B starts the group on its own node first, and signs an invented block 50.
     let lie = r#"cp group-2.yaml agency-b
-        genesis=$(b up 2>&1 | grep -oE 'has hash 0x[0-9a-f]+' | sed -n '1s/.* //p')
+        genesis=$(b up 2>&1 | grep -oE 'have the hash 0x[0-9a-f]+' | sed -n '1s/.* //p')
         sed -i "s/^  genesis:/&\n    hash: \"$genesis\"/" agency-b/group-2.yaml
         b up --timeout 1 || true
         conf=../state-b/default/nodes/node-2/conf

@@ -305,7 +305,7 @@ async fn abstains_and_votes_again(mut scene: Scene) {
     scene.blocks(2).await;
     scene.althing(&["store", "verify"]).await.unwrap();
     let said = scene.althing(&["down", "--delete", "--yes"]).await.unwrap();
-    assert!(said.contains("/node-3 are left"), "{said}");
+    assert!(said.contains("The databases of node-3 are left"), "{said}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -184,7 +184,7 @@ pub(crate) async fn somebody_else_s_node_is_dialled_and_never_run(case: Case) ->
         .wait_for_condition("Reconciling", "GenesisUnconfirmed", TOLD)
         .await?;
     ensure!(message.contains("spec.genesis.hash"), "it says: {message}");
-    let hash = message.split("has hash ").nth(1).and_then(|rest| rest.get(..66));
+    let hash = message.split("have the hash ").nth(1).and_then(|rest| rest.get(..66));
     let hash = hash.context("a hash in the message")?;
     ensure!(
         !config(&case, "node-0").await?.contains_key("group.1.genesis"),
