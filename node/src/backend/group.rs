@@ -159,6 +159,19 @@ impl GroupRpc {
             .or_else(|error| if is_known_to_pool() { Ok(()) } else { Err(error) })
     }
 
+    /// Fails if the block at `height` may be on a branch that will be abandoned, so that its receipts and logs prove nothing
+    /// (ADR 0055).
+    fn require_undisputed(&self, height: u64) -> Result<(), BackendError> {
+        match self.group.forked_at().filter(|fork| *fork <= height) {
+            None => Ok(()),
+            Some(fork) => Err(BackendError::NotReady(format!(
+                "group {} has forked at block {fork}. This node gives no receipts or logs from that block on until its \
+                 administrators have settled the fork. Do not send the transaction again meanwhile, because it may have been executed",
+                self.info.group
+            ))),
+        }
+    }
+
     fn require_loaded(&self, address: Option<Address>, height: u64) -> Result<(), BackendError> {
         self.with_holders(state_transfer::require_loaded(self.group.ledger(), address, height))
     }
@@ -255,6 +268,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn receipts(&self, height: u64) -> Result<Option<Arc<Vec<Receipt>>>, BackendError> {
+        self.require_undisputed(height)?;
         self.with_holders(reads::receipts(self.group.ledger(), height))
     }
 
@@ -279,7 +293,11 @@ impl GroupBackend for GroupRpc {
 
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError> {
         let read = || self.with_holders(reads::receipt(self.group.ledger(), hash));
-        gaps::find(read, || self.may_deny_transaction(hash))
+        let found = gaps::find(read, || self.may_deny_transaction(hash))?;
+        if let Some(receipt) = &found {
+            self.require_undisputed(receipt.mined.location.height)?;
+        }
+        Ok(found)
     }
 
     fn transactions(&self, search: &TransactionQuery, cancel: &Cancel) -> Result<TransactionPage, BackendError> {
@@ -290,6 +308,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn logs(&self, search: &LogQuery, cancel: &Cancel) -> Result<LogPage, BackendError> {
+        self.require_undisputed(search.to)?;
         self.with_holders(reads::logs(self.group.ledger(), search, cancel))
     }
 
@@ -299,6 +318,7 @@ impl GroupBackend for GroupRpc {
         filter: &LogFilter,
         bytes_max: usize,
     ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
+        self.require_undisputed(from.height)?;
         self.with_holders(reads::block_logs(self.group.ledger(), from, filter, bytes_max))
     }
 

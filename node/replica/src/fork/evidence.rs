@@ -14,6 +14,9 @@ use serde_json::{Value, json};
 use super::message::Certified;
 use super::rules::Decided;
 
+/// The maximum number of evidence files of unresolved forks. A quorum of faulty sealers could prove a fork at every height.
+const UNSETTLED_MAX: usize = 16;
+
 /// The folder that holds the evidence files of forks.
 #[derive(Debug)]
 pub(super) struct EvidenceFolder {
@@ -51,11 +54,17 @@ impl EvidenceFolder {
         }))
     }
 
-    /// Writes two conflicting certified blocks to an evidence file, unless there already is one for their height.
+    /// Writes two conflicting certified blocks to an evidence file, unless there already is one for their height, or too many
+    /// forks are unresolved.
     pub(super) fn keep(&self, own: &Decided, other: &Certified, peer: &NodeId) -> io::Result<()> {
         let file = self.file(own.height());
         if self.files.exists(&file) {
             return Ok(());
+        }
+        if self.heights(".json")?.filter(|it| !self.is_settled(*it)).count() >= UNSETTLED_MAX {
+            return Err(io::Error::other(format!(
+                "{UNSETTLED_MAX} other forks are not settled yet"
+            )));
         }
         let evidence = json!({
             "height": own.height(),

@@ -24,8 +24,7 @@ pub(crate) struct Forks {
     pub(super) inbox: Box<dyn Inbox>,
     pub(super) folder: EvidenceFolder,
     pub(super) compared: Mutex<Throttle<NodeId>>,
-    /// The height of the unresolved fork, if any. Only one fork is tracked at a time, which bounds the number of
-    /// evidence files.
+    /// The lowest height of an unresolved fork, if any.
     alarm: Mutex<Option<u64>>,
     metrics: Arc<dyn Metrics>,
 }
@@ -82,12 +81,13 @@ impl Forks {
     pub(super) fn record(&self, own: &Decided, other: &Certified, peer: &NodeId) -> io::Result<()> {
         let height = own.height();
         let raised = self.height();
-        if raised.is_some_and(|raised| raised != height) || self.folder.is_settled(height) {
+        // The alarm moves only downwards, because it must cover every block that may be abandoned.
+        if raised.is_some_and(|raised| raised < height) || self.folder.is_settled(height) {
             return Ok(());
         }
         // A full disk must not silence the alarm. The next exchange tries the file again.
         let kept = self.folder.keep(own, other, peer);
-        if raised.is_none() {
+        if raised != Some(height) {
             let own = own.block.certificate.block;
             let other = other.certificate.block;
             warn!(peer = %peer.short(), height, %own, %other, "a peer holds a different certified block at the same height");

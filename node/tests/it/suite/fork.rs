@@ -125,8 +125,29 @@ fn fork_alarm_outlasts_a_restart_and_ends_when_settled() {
     assert!(sealer.page("/readyz?group=1").contains("has forked"));
     sealer.until("clients are served", |node| node.page("/readyz?group=any") == "ready\n");
 
+    let questions = |node: &Running, height: u64| {
+        let height = format!("{height:#x}");
+        let block = node.ask("eth_getBlockByNumber", json!([height, false]))["result"].take();
+        let transaction = &block["transactions"][0];
+        [
+            node.ask("eth_getTransactionReceipt", json!([transaction])),
+            node.ask("getTransactionReceipt", json!([1, transaction])),
+            node.ask("eth_getBlockReceipts", json!([height])),
+            node.ask("eth_getLogs", json!([{"fromBlock": "0x0", "toBlock": height}])),
+        ]
+    };
+    let is_answered = |node: &Running, height| questions(node, height).iter().all(|it| !it["result"].is_null());
+    assert!(is_answered(&sealer, PARTED - 1));
+    for answer in questions(&sealer, PARTED) {
+        assert!(
+            answer["error"].to_string().contains("has forked at block 2"),
+            "{answer}"
+        );
+    }
+
     folders[0].write("data/group1/fork-2.settled", "");
     sealer.until("ready", |node| node.page("/readyz") == "ready\n");
+    assert!(is_answered(&sealer, PARTED));
     // The member finds the fork anew, so the sealer has verified the other block again.
     folders[1].remove("data/group1/fork-2.json");
     let mut member = run(&folders[1]);
