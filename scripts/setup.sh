@@ -23,6 +23,7 @@
 # Only make test-full, make conformance, make bench and the targets for releases need:
 #
 #   scripts/setup.sh audit     cargo-audit
+#   scripts/setup.sh coverage  the programs that read the coverage counters of the compiler's LLVM
 #   scripts/setup.sh node      nothing; it only checks that Node.js is there
 #   scripts/setup.sh web3py    web3.py with its test suite
 #   scripts/setup.sh ethclient the test program for go-ethereum's client library
@@ -228,6 +229,26 @@ fisco_go_client() {
   (cd "$root/e2e/clients/fisco-go" && go build -o "$cache/bin/fisco-go" .)
 }
 
+# Makes $cache/llvm/bin have llvm-cov and llvm-profdata. The format of the counters changes with LLVM's major version.
+coverage() {
+  local major of_rustup
+  major=$(rustc -vV | sed -n 's/^LLVM version: \([0-9]*\).*/\1/p')
+  if [[ $("$cache/llvm/bin/llvm-cov" --version 2>/dev/null) == *"version $major."* ]]; then
+    say 'unchanged'
+    return
+  fi
+  rm -rf "$cache/llvm"
+  if rustup component add llvm-tools; then
+    of_rustup=$(dirname "$(rustc --print target-libdir)")
+    mkdir -p "$cache" && ln -s "$of_rustup" "$cache/llvm"
+  elif has micromamba; then
+    MAMBA_REGISTER_ENVS=false micromamba create --yes --quiet --prefix "$cache/llvm" --override-channels --channel conda-forge "llvm-tools=$major" </dev/null
+  else
+    say "rustup cannot install its component llvm-tools: put llvm-cov and llvm-profdata of LLVM $major into $cache/llvm/bin" >&2
+    return 1
+  fi
+}
+
 # cargo_tool NAME installs the version that scripts/setup/tools.txt pins into $tools/NAME. It comes ready made from the maintainers of a
 # public tool chain, or from source where that fails.
 cargo_tool() {
@@ -420,6 +441,7 @@ for part in "$@"; do
     geth) step 'geth (the first time takes some minutes)' current_geth ;;
     deny) step 'cargo-deny' cargo_tool cargo-deny ;;
     audit) step 'cargo-audit' cargo_tool cargo-audit ;;
+    coverage) step 'llvm-cov' coverage ;;
     toolchains) step 'Go and Node.js' toolchains go node npm ;;
     cluster) cluster ;;
     kube-checks) kube_checks ;;

@@ -13,7 +13,7 @@ cd "$root"
 
 # The tests of these packages compute for minutes, so `make test` runs them beside the other tests, which often wait.
 computing='althing-planner althing-program-generator althing-sim'
-# These seeds take about a minute on two cores. They are fixed, so that a commit always gives the same result.
+# These seeds take about two minutes on two cores. They are fixed, so that a commit always gives the same result.
 first_seed=1000 seeds=400
 # These test targets need PostgreSQL, SoftHSM or anvil, so they are not part of `make test`. Neither are modules named `postgres`.
 e2e_targets='postgres softhsm agent contracts'
@@ -61,10 +61,11 @@ check_sources() {
   "$1" 'references to pages' scripts/check/references.py
   "$1" 'unused settings' scripts/check/settings.py
   "$1" "the simulator's mutants" scripts/check/mutants.py --check
+  "$1" "the simulator's unreached refusals" scripts/check/refusals.py --check
   "$1" 'import cycles' scripts/check/cycles.py
   "$1" "the fuzzer's lock file" cargo tree --locked --depth 0 --manifest-path fuzz/Cargo.toml
   "$1" 'licences and sources of dependencies' scripts/check/supply_chain.sh deny
-  "$1" 'doctests of scripts' python3 -m doctest scripts/check/cycles.py scripts/check/references.py scripts/check/settings.py
+  "$1" 'doctests of scripts' python3 -m doctest scripts/check/cycles.py scripts/check/{references,refusals,settings}.py
   "$1" 'shared Cargo features' scripts/check/features.py
   "$1" 'lints' cargo clippy --workspace --all-targets -- -D warnings
 }
@@ -147,6 +148,10 @@ run_part() {
       try_step 'integration tests of planner and simulator, and its seeds' computing_tests
       ;;
     mutants) step 'planted bugs' scripts/check/mutants.py ;;
+    refusals)
+      step "install LLVM's coverage tools" scripts/setup.sh coverage
+      step 'refusals that no seed reaches' scripts/check/refusals.py "$cache/llvm/bin"
+      ;;
     specification)
       step "install Ethereum's executable specification" scripts/setup.sh specification
       step 'build the generator' cargo build --package althing-program-generator

@@ -98,22 +98,28 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
         Some(format!("{} {step}\n", node.name))
     });
     let mut steps: String = steps.collect();
+    let sealers = || status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer);
+    let is_new = group.height == Some(0) && status.known_height(group.id, &[]) <= Some(0);
     if !awaited.is_empty() {
         return format!(
             "not connected: {}. Ask their agencies whether they run, and check the addresses (spec.p2p.advertise) and firewalls between you\n\
-             {steps}The group begins once enough sealers are connected",
-            awaited.join(", ")
+             {steps}A new group begins once all of its sealers are connected{}",
+            awaited.join(", "),
+            if is_new {
+                start_without_founder(status, group)
+            } else {
+                String::new()
+            }
         );
     }
-    let sealers = || status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer);
-    let is_new = group.height == Some(0) && status.known_height(group.id, &[]) <= Some(0);
     if is_new && sealers().any(|(node, _)| !node.is_own) && sealers().all(|(node, it)| !node.is_own || it.abstains) {
         return format!(
             "a new group begins once its sealers are ready, so ask the other agencies to run {0} doctor. An agency that has restored \
              its keys must first declare the group new, with `{1} start-group`. If the group has had blocks before, see \
-             docs/guides/disaster-recovery.md",
+             docs/guides/disaster-recovery.md{2}",
             status.platform.program(),
-            status.platform.restore_program()
+            status.platform.restore_program(),
+            start_without_founder(status, group)
         );
     }
     if steps.is_empty() {
@@ -149,6 +155,22 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
         steps = format!("{steps} {name} --restored --sealers {own}{others} --as AGENCY");
     }
     steps
+}
+
+/// Returns a line, to append to other advice, on how a new group starts without a founder that will not come.
+fn start_without_founder(status: &NamespaceStatus, group: &GroupState) -> String {
+    let own = status.hosts(group.id).filter_map(|(_, member)| member.incarnation);
+    let options: String = own.map(|it| format!(" --incarnation {it}")).collect();
+    let mut text = format!(
+        "\nIf a founder will not come, and its agency confirms that it has no block, the committee can start the group without it: \
+         {} recover {} --new-group (docs/guides/quorum-recovery.md)",
+        status.platform.program(),
+        group.label()
+    );
+    if !options.is_empty() {
+        text += &format!(". If another agency runs that command, it needs these options from you:{options}");
+    }
+    text
 }
 
 /// A pending change that would admit a node to a group. It is either declared in a manifest or being voted on.

@@ -61,7 +61,11 @@ pub struct RecoverArgs {
     /// Let your sealers in the new set vote although their vote logs are lost, as after a restore from backups
     #[arg(long, conflicts_with_all = ["documents", "recorded"])]
     restored: bool,
-    /// Let another agency's sealer vote although its vote log is lost; give the incarnation from its `status -o json`.
+    /// Start a group that has never had a block without the founders that do not answer. Confirm with their agencies first
+    /// that they have no block of it
+    #[arg(long, conflicts_with_all = ["restored", "recorded"])]
+    new_group: bool,
+    /// Let another agency's sealer vote although its vote log is lost or new; give the incarnation from its `status -o json`.
     /// May be repeated
     #[arg(long = "incarnation", value_name = "INCARNATION", conflicts_with_all = ["documents", "recorded"])]
     incarnations: Vec<B256>,
@@ -204,7 +208,7 @@ async fn prepare(
     let status = NamespaceStatus::of(&backend.observe().await?);
     let mut document = if options.documents.is_empty() {
         let mut document = context.create(options)?;
-        if options.restored {
+        if options.restored || options.new_group {
             let own = own_incarnations(&status, &document);
             if let Some(first) = first_block(&status, &document) {
                 output::line_to_stderr(&format!(
@@ -237,8 +241,11 @@ async fn prepare(
             &document,
             governance.fault_model(),
             options.restored,
-            options.may_be_empty,
+            options.may_be_empty || options.new_group,
         );
+        if options.new_group {
+            objections.extend(objections::to_new_group(&document, governance.fault_model()));
+        }
         if !options.documents.is_empty() {
             let unverified = unverified_sealers(&document.sealers, governance, context.index.names());
             check_verified(&unverified, backend.platform(), document.group).context("the document was not signed")?;
@@ -253,7 +260,7 @@ async fn prepare(
         context.sign(backend, agency, &mut document).await?;
     }
     let cryptography = context.genesis.genesis.cryptography;
-    if !document.incarnations.is_empty() {
+    if !document.incarnations.is_empty() && !options.new_group {
         let time = jiff::Timestamp::from_millisecond(view.now.unix_ms.try_into()?)?;
         output::line_to_stderr(&format!(
             "lost, if there were any: the transactions of group {} that were acknowledged after {time}, which is the time of block {}. They \

@@ -57,6 +57,26 @@ pub(super) fn of(
     objections
 }
 
+/// Explains why `document` cannot start a new group without some of its founders, or returns `None` if it can.
+pub(super) fn to_new_group(document: &Recovery, fault_model: FaultModel) -> Option<String> {
+    if document.height > 0 {
+        return Some(format!(
+            "group {} is not new, because it has {} blocks; leave out --new-group",
+            document.group, document.height
+        ));
+    }
+    // No sealer of a group that has not begun votes, unless the document lists its incarnation.
+    let quorum = fault_model.quorum(document.sealers.len());
+    (document.incarnations.len() < quorum).then(|| {
+        format!(
+            "the document lets only {} of its {} sealers vote, and a block needs {quorum}. Ask the other agencies for the \
+             --incarnation options that their doctor prints, and create the document with them",
+            document.incarnations.len(),
+            document.sealers.len()
+        )
+    })
+}
+
 /// Returns the highest block that is known to have existed and that `document` would abandon, or `None` if there is none.
 /// The sources are the nodes' checkpoints, their records of backups, and the recovery in the Group's manifest.
 pub(super) fn later_height(status: &NamespaceStatus, document: &Recovery) -> Option<u64> {
@@ -84,7 +104,7 @@ fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool,
         objections.push(format!(
             "this recovery would restart group {id} empty at block 0, which discards every transaction that it has ever had{}. Start \
              or connect a member that has the blocks, or restore them from a backup (docs/guides/disaster-recovery.md); if no copy is \
-             left anywhere, add --force",
+             left anywhere, add --force. If the group has never had a block, add --new-group",
             evidence.unwrap_or_default()
         ));
     } else if !has_new_disks && let Some(known) = known {
@@ -190,6 +210,18 @@ mod tests {
             let found = of(&status, &document(0, &["a"]), FaultModel::Byzantine, true, true);
             assert_eq!(found.iter().any(|it| it.contains(words)), expected);
         }
+    }
+
+    #[test]
+    fn new_group_has_no_block_and_needs_the_incarnations_of_a_quorum() {
+        let objection = |height, incarnations| {
+            let mut document = document(height, &["a", "b"]);
+            document.incarnations = (0..incarnations).map(althing_types::B256::repeat_byte).collect();
+            to_new_group(&document, FaultModel::Byzantine).unwrap_or_default()
+        };
+        assert_eq!(objection(0, 2), "");
+        assert!(objection(0, 1).contains("only 1 of its 2 sealers"));
+        assert!(objection(3, 2).contains("is not new"));
     }
 
     #[test]

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use althing_e2e::{Account, Consortium, Manifests, Member, PATIENCE, Rpc, run, until};
+use althing_e2e::{Account, Consortium, MACHINE_FUNCTIONS, Manifests, Member, PATIENCE, Rpc, Shell, run, until};
 use serde_json::json;
 use tokio::process::Child;
 
@@ -310,4 +310,62 @@ async fn failed_recovery_is_superseded_by_its_replacement() {
     scene.become_equal(&[0, 1]).await;
     assert_eq!(scene.sealers(1).await, 1);
     back.kill().await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn two_companies_start_a_new_group_without_its_third_founder() {
+    let _room = room::enter().await;
+    let mut shell = Shell::new().unwrap();
+    for company in ["a", "b", "c"] {
+        shell.add_machine(company).unwrap();
+    }
+    let script = r#"
+a init trade --agency a --nodes 3 -f a
+a invite b -f a
+b join b-invitation.yaml --nodes 1 -f b
+a admit b-application.yaml --phrase "$(cat b/application-phrase.txt)" -f a
+b accept b-welcome.yaml --phrase "$(cat a/phrase.txt)" -f b
+a invite c -f a
+c join c-invitation.yaml --nodes 1 -f c
+a admit c-application.yaml --phrase "$(cat c/application-phrase.txt)" -f a
+c accept c-welcome.yaml --phrase "$(cat a/phrase.txt)" --phrase "$(cat b/phrase.txt)" -f c
+a approve c -f a
+b approve c --phrase "$(cat c/phrase.txt)" -f b
+eventually 'b status | grep -E "^c-0 .*connected .*sealer"'
+c down --yes
+
+tee a/rates.yaml >b/rates.yaml <<END
+apiVersion: althing.dev/v1alpha1
+kind: Group
+metadata: {name: rates}
+spec:
+  consortium: trade
+  groupId: 2
+  genesis:
+    timestamp: "2026-01-01T00:00:00Z"
+    sealers: [a-0, a-1, b-0, c-0]
+    committee: {seats: [{agency: a}, {agency: b}, {agency: c}], threshold: 50}
+END
+hash=$( (a up -f a --timeout 2 2>&1 || true) | grep -oP 'have the hash \K0x[0-9a-f]+' | sed -n 1p)
+sed -i "s/^  genesis:/&\n    hash: '$hash'/" a/rates.yaml b/rates.yaml
+a up -f a --timeout 2 || true
+b up -f b --timeout 2 || true
+advice() { ($1 doctor || true) | tr -s ' \n' ' '; }
+eventually 'advice a | grep "needs all of its 4 sealers to begin; it waits for c-0"'
+advice a; b doctor || true
+
+create="a recover rates --sealers a-0,a-1,b-0 --as a"
+refused 'add --new-group' $create
+refused 'lets only 2 of its 3 sealers vote' $create --new-group
+$create --new-group $(advice b | grep -o -- '--incarnation 0x[0-9a-f]*') >group.2.recovery
+refused 'add --new-group' b recover rates --document group.2.recovery --as b
+b recover rates --document group.2.recovery --as b --new-group >signed.recovery
+{ echo '  recovery: |'; sed 's/^/    /' signed.recovery; } | tee -a a/rates.yaml >>b/rates.yaml
+a up -f a --timeout 2 || true
+b up -f b
+eventually 'a status | grep -E "^2 +rates .* 3 of 3"'
+[ $(b console --group 2 getBlockNumber) -gt 0 ]
+"#;
+    let script = format!("{MACHINE_FUNCTIONS}{script}");
+    println!("{}", shell.run_commands(&script, 6 * COMMAND).await.unwrap());
 }

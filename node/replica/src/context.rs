@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use althing_consensus::{ConsensusStatus, Protocol};
 use althing_crypto::{SigningKey, Suite};
 use althing_ledger::Ledger;
+use althing_replication::TurnTimes;
 use althing_replication::gossip::GossipEvent;
 use althing_replication::sync::silent;
 use althing_types::NodeId;
@@ -71,6 +72,8 @@ pub(crate) struct Context {
 
     /// The latest status of the consensus, published by the consensus task.
     pub(crate) consensus: Latest<ConsensusStatus>,
+    /// The durations of the leaders' recent turns, measured by the consensus task.
+    pub(crate) turn_times: Mutex<TurnTimes>,
     /// Whether this node ever voted in this group, or knows that the group has had blocks; announced to peers.
     pub(crate) voted: AtomicBool,
     /// The latest state of block sync, including the peers' statuses, published by the sync task.

@@ -9,6 +9,7 @@ use althing_replication::gossip::GossipEvent;
 use althing_types::Checkpoint;
 use althing_types::available_range::HistoryStatus;
 use althing_types::available_range::PastStatus;
+use althing_types::status::SlowSealer;
 use althing_types::{B256, HashFn, NodeId, Part};
 
 use crate::block::assemble::Assembler;
@@ -223,6 +224,16 @@ impl Replica {
     /// Returns the sealers that keep the group from starting or from making its next block, in ascending order.
     pub fn silent_sealers(&self) -> Vec<NodeId> {
         self.context.silent_sealers()
+    }
+
+    /// Returns the sealers whose recent turns as the leader have taken much longer than the others', in ascending order.
+    pub fn slow_sealers(&self) -> Vec<SlowSealer> {
+        let consensus = self.consensus();
+        let now_ms = self.context.clock.monotonic_ms();
+        self.context
+            .turn_times
+            .lock()
+            .slow(now_ms, consensus.sealers.as_slice())
     }
 
     /// Returns the reason why the group has halted on this node, or `None` while it runs.

@@ -31,7 +31,8 @@
 //! - `rollback_check` asks peers whether an external database has lost votes.
 //! - `start_log` supplies the vote log records for each start of the consensus.
 //!
-//! Besides these, `bundles` spreads the agencies' signed public data, and `throttle` provides rate limits.
+//! Besides these, `bundles` spreads the agencies' signed public data, `turn_times` finds slow leaders, and `throttle`
+//! provides rate limits.
 
 mod abstention;
 pub mod bundles;
@@ -46,10 +47,12 @@ mod start_log;
 pub mod sync;
 pub mod throttle;
 pub mod trust;
+mod turn_times;
 
 pub use abstention::{Abstention, AbstentionEnd, LostVotes};
 pub use pool_report::{PoolReport, PoolState, WAITING_REPORTED};
 pub use start_log::StartLog;
+pub use turn_times::TurnTimes;
 
 /// The longest message that a link between peers carries (spec/ledger.md 6).
 pub const MESSAGE_LIMIT_BYTES: usize = 8 << 20;

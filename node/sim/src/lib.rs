@@ -58,6 +58,8 @@ pub fn run(seed: u64, options: &Options) -> Report {
     let mut cluster = cluster::Cluster::new(plan, random, options.verbosity);
     cluster.run();
     cluster.counts.add(&cluster.network.counts);
+    cluster.counts.runs_with_locks = cluster.counts.locks.min(1);
+    cluster.counts.byzantine_runs = u64::from(!cluster.plan.has(Feature::Raft));
     Report {
         seed,
         trace_hash: cluster.trace.hash(),

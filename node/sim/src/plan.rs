@@ -1,6 +1,7 @@
 //! The configuration of a run, which is drawn from the seed before the first node starts.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use althing_consensus::{Protocol, protocol_of};
 use althing_types::config::StorageEngine;
@@ -16,8 +17,8 @@ use crate::trace::Verbosity;
 
 /// The greatest number of sealers.
 pub(crate) const SEALERS_MAX: usize = 7;
-/// The numbers of the accounts that have seats in the committee. Any two of them are a majority.
-pub(crate) const SEATS: [u64; 3] = [1, 2, 3];
+/// The numbers of the accounts that may have seats in the committee.
+pub(crate) const SEAT_ACCOUNTS: RangeInclusive<u64> = 1..=5;
 /// The number of the account that signs the transactions of clients.
 pub(crate) const CLIENT: u64 = 10;
 /// The wei with which that account starts, if it sends generated programs and the genesis names no snapshot.
@@ -67,15 +68,7 @@ impl Plan {
         let sealers = SealerSet::new(founders.into_iter().map(|identity| ids[identity]).collect());
         let group = GroupId::try_from(1_u32).expect("1 is a group number");
         let mut genesis = Genesis::with_defaults(1, group, sealers).expect("1 is a chain ID");
-        let mut seats = SEATS.map(|number| Seat {
-            account: crypto.account(number).address(),
-            weight: 1,
-        });
-        seats.sort();
-        genesis.committee = Committee {
-            seats: seats.into(),
-            threshold: 50,
-        };
+        genesis.committee = committee(&crypto, &[1, 1, 1], 50);
         Self {
             selected: Selection::default(),
             sealers: genesis.sealers.len(),
@@ -91,7 +84,12 @@ impl Plan {
     pub(crate) fn draw(random: &mut Random, options: &Options) -> Self {
         let selected = draw_selection(random, options);
         let has = |feature| selected.features.contains(&feature);
-        let is_small = random.per_mille(250);
+        // A small group tolerates no lying sealer.
+        let is_small = random.per_mille(if selected.faults.contains(&Fault::Liar) {
+            100
+        } else {
+            350
+        });
         let sealers = if is_small {
             1 + random.index(3)
         } else {
@@ -135,7 +133,11 @@ impl Plan {
 
     fn draw_chain_settings(&mut self, random: &mut Random) {
         let has = |feature| self.selected.features.contains(&feature);
+        let weights = Vec::from_iter((0..random.between(1, 4)).map(|_| [1, 1, 1, 2, 3, 10][random.index(6)]));
+        self.genesis.committee = committee(&self.crypto, &weights, [50, 50, 50, 66, 75, 99][random.index(6)]);
         let consensus = &mut self.genesis.consensus;
+        // A short timeout fits more rounds into a run.
+        consensus.timeout_ms = [1_000, 3_000][random.index(2)];
         if let Some((_, kind)) = PROTOCOLS.into_iter().find(|(feature, _)| has(*feature)) {
             consensus.kind = kind;
         }
@@ -218,6 +220,17 @@ impl Plan {
     }
 }
 
+/// A committee whose first seats have these weights.
+fn committee(crypto: &Crypto, weights: &[u32], threshold: u32) -> Committee {
+    let seats = SEAT_ACCOUNTS.zip(weights).map(|(number, weight)| Seat {
+        account: crypto.account(number).address(),
+        weight: *weight,
+    });
+    let mut seats = Vec::from_iter(seats);
+    seats.sort();
+    Committee { seats, threshold }
+}
+
 /// Makes a node keep its ledger in a database.
 pub(crate) fn use_database(config: &mut GroupConfig) {
     config.storage = StorageEngine::PostgreSql;
@@ -228,16 +241,13 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
     // Runs with few faults reach states that many faults would prevent, and the other way round.
     let density = [100, 250, 500][random.index(3)];
     // The options change no draw, so that leaving out one fault changes nothing else of a seed's group.
-    let chance = |fault| if fault == Fault::Liar { 500 } else { density };
-    let mut faults: BTreeSet<Fault> = Fault::value_variants()
-        .iter()
-        .copied()
-        .filter(|fault| match fault {
-            // It has a stream of its own, so that the runs without it stay those that the mutants and the tests know.
-            Fault::ExecutionBug => random.clone().fork().per_mille(density),
-            _ => random.per_mille(chance(*fault)),
-        })
-        .collect();
+    let chance = |fault| match fault {
+        Fault::Liar => 600,
+        Fault::HeldMessages => 750,
+        _ => density,
+    };
+    let all = Fault::value_variants().iter().copied();
+    let mut faults: BTreeSet<Fault> = all.filter(|fault| random.per_mille(chance(*fault))).collect();
     // A false snapshot or chain needs a node that downloads one.
     if faults.contains(&Fault::FalseSnapshot) || faults.contains(&Fault::FalseChain) {
         faults.insert(Fault::LostDisk);
@@ -247,12 +257,7 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
     }
 
     let mut features: BTreeSet<Feature> = options.features.iter().copied().collect();
-    let is_drawn = |feature: &&Feature| match feature {
-        // These have streams of their own, so that the runs without them stay those that the mutants and the tests know.
-        Feature::GenesisSnapshot => random.clone().fork().per_mille(chance_of(**feature)),
-        Feature::Programs => random.clone().fork().fork().per_mille(chance_of(**feature)),
-        _ => random.per_mille(chance_of(**feature)),
-    };
+    let is_drawn = |feature: &&Feature| random.per_mille(chance_of(**feature));
     features.extend(Feature::value_variants().iter().filter(is_drawn));
     let all_protocols = PROTOCOLS.map(|(protocol, _)| protocol);
     let named: Vec<Feature> = all_protocols
@@ -276,6 +281,9 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
             features.remove(&excluded);
         }
     }
+    if features.contains(&Feature::RealSignatures) && options.faults.is_empty() {
+        faults.insert(Fault::FalseHints);
+    }
     faults.retain(|fault| features.iter().all(|feature| feature.allows(*fault)));
     Selection { features, faults }
 }
@@ -284,7 +292,7 @@ fn draw_selection(random: &mut Random, options: &Options) -> Selection {
 const fn chance_of(feature: Feature) -> u64 {
     match feature {
         Feature::Pbft | Feature::Raft | Feature::Aura | Feature::Recovery => 0,
-        Feature::RealSignatures => 10,
+        Feature::RealSignatures => 20,
         Feature::Retention => 25,
         Feature::Documents | Feature::GenesisSnapshot => 80,
         Feature::SmEdition | Feature::NewGroup | Feature::Outsider | Feature::Heartbeat | Feature::Backlog => 200,
@@ -295,6 +303,6 @@ const fn chance_of(feature: Feature) -> u64 {
         | Feature::Programs
         | Feature::ProtocolUpgrade
         | Feature::Replacements => 300,
-        Feature::Snapshots | Feature::MembershipChanges | Feature::Checkpoints => 500,
+        Feature::Snapshots | Feature::MembershipChanges | Feature::CommitteeChanges | Feature::Checkpoints => 500,
     }
 }

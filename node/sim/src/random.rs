@@ -54,6 +54,27 @@ impl Random {
         }
     }
 
+    /// A different number: usually a neighbour, and sometimes a distant or an extreme one.
+    pub fn near(&mut self, number: u64) -> u64 {
+        let distance = [1, 1, 1, 1, 2, 3, self.below(1_000), self.below(100_000)][self.index(8)];
+        let other = match self.below(12) {
+            0 => 0,
+            1 => u64::MAX - self.below(2),
+            2..7 => number.saturating_sub(distance),
+            _ => number.saturating_add(distance),
+        };
+        if other == number { number ^ 1 } else { other }
+    }
+
+    /// The elements in a random order.
+    pub fn shuffled<T>(&mut self, elements: impl IntoIterator<Item = T>) -> Vec<T> {
+        let mut elements = Vec::from_iter(elements);
+        for last in 1..elements.len() {
+            elements.swap(last, self.index(last + 1));
+        }
+        elements
+    }
+
     /// A random subset.
     pub fn subset(&mut self, length: usize) -> Vec<bool> {
         (0..length).map(|_| self.per_mille(500)).collect()

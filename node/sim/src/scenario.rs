@@ -227,6 +227,12 @@ impl Scenario {
         self.0.stall(node, task, ms);
     }
 
+    /// Restarts a node with another `consensus.min_block_generation_time`.
+    pub fn set_block_interval(&mut self, node: usize, ms: u64) {
+        self.0.plan.configs[node].min_block_generation_ms = ms;
+        self.restart(node);
+    }
+
     /// Sets how many milliseconds a node's wall clock is ahead.
     pub fn set_clock_off(&mut self, node: usize, ms: i64) {
         self.0.nodes[node].clock_offset_ms = ms;

@@ -17,7 +17,7 @@ pub enum Feature {
     Trie,
     /// The hash and the cipher are those of the SM edition.
     SmEdition,
-    /// Keys sign on the edition's curves, which is much slower than the substitute.
+    /// Keys sign on the edition's curves, which is much slower than the substitute. Even a single forwarded signature is verified as a batch.
     RealSignatures,
     /// Ledgers and vote logs are encrypted.
     Encryption,
@@ -37,6 +37,8 @@ pub enum Feature {
     SoleFounder,
     /// The committee adds and removes sealers during the faults.
     MembershipChanges,
+    /// The seats vote at random, also on their weights and the threshold. They withdraw votes, and their calls are repeated.
+    CommitteeChanges,
     /// Nodes get a newer program, and the committee raises the protocol version.
     ProtocolUpgrade,
     /// The committee signs a recovery. Only faults cause this.
@@ -98,6 +100,8 @@ pub enum Fault {
     Partition,
     /// Only one node learns that a block is decided, and is then isolated.
     LoneCommit,
+    /// Consensus messages are held back by round, kind and receiver, so that sealers lock blocks and change views.
+    HeldMessages,
     /// Messages are dropped, repeated, delayed and reordered.
     LossyLinks,
     /// Some nodes have little bandwidth.
@@ -106,7 +110,7 @@ pub enum Fault {
     SlowTask,
     /// The HSM with a node's key, or with the keys of all nodes, is down, fails now and then, or is slow.
     FailingSigner,
-    /// Up to f sealers, and any observers, lie in the consensus or in sync.
+    /// Up to f sealers, and any observers, lie. Most of them draw their messages at random.
     Liar,
     /// The only sealer of the genesis lies after the group has grown.
     LyingFounder,
@@ -114,7 +118,7 @@ pub enum Fault {
     FalseSnapshot,
     /// A member sends false blocks and certificates to sync.
     FalseBlocks,
-    /// A member forwards transactions with false hints for their signatures.
+    /// A member forwards altered transactions, or false hints for their signatures.
     FalseHints,
     /// A node is given a recovery with too few signatures.
     ForgedRecovery,

@@ -6,7 +6,7 @@ use althing_execution::governance;
 use althing_governance::Subject;
 use althing_network::{DialTarget, NetworkHandle};
 use althing_replica::txpool::STANDSTILL_MS;
-use althing_replication::sync::{LAG_BLOCKS_MAX, START_WAIT_MS, STATUS_AGE_MS_MAX, SyncView, live};
+use althing_replication::sync::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live};
 use althing_types::NodeId;
 use althing_types::status::{GroupRole, GroupStatus};
 use anyhow::{anyhow, bail};
@@ -159,6 +159,7 @@ impl Group {
             incarnation: self.abstains().then(|| self.incarnation()),
             live: live.into_iter().collect(),
             silent: self.silent_sealers().into_iter().collect(),
+            slow_sealers: self.slow_sealers(),
             peers: consensus.connected.len() as u64,
             blocks_behind: sync.highest.map_or(0, |it| it.height.saturating_sub(head.height)),
             block_time_ms: head.unix_ms(),
@@ -205,16 +206,8 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
     let waits =
         consensus.sealing && consensus.abstaining_through == Some(u64::MAX) && !(sync.group_has_begun && knows_height);
     waits.then(|| {
-        let new_group = match consensus.fault_model.liars_tolerated(consensus.sealers.len()) {
-            0 => "needs all of them to begin".to_owned(),
-            _ => format!(
-                "begins with all of them, or after {} s with a quorum",
-                START_WAIT_MS / 1_000
-            ),
-        };
-        format!(
-            "waits for the other sealers to report their heights before it votes; if the group is new, it {new_group}"
-        )
+        "waits for the other sealers to report their heights before it votes; if the group is new, it needs all of them to begin"
+            .to_owned()
     })
 }
 

@@ -1,7 +1,8 @@
 //! Names, units and help texts of all node metrics. Labels are group ids or values from a fixed set, never identities.
-//! The one exception, with a bounded number of series, is in `faulty`.
+//! The exceptions, with a bounded number of series, are in `faulty` and `slow_sealers`.
 
 mod faulty;
+mod slow_sealers;
 pub(crate) mod store;
 
 use std::path::Path;
@@ -20,6 +21,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::{Registry, Unit};
 
 use self::faulty::FaultyTransactions;
+use self::slow_sealers::SlowSealers;
 use crate::os::disk::file_system_of;
 
 const DAY_SECONDS: f64 = 86_400.0;
@@ -56,6 +58,7 @@ struct Families {
     recovery_refused: ByGroup<Gauge>,
     fork: ByGroup<Gauge>,
     faulty: FaultyTransactions,
+    slow_sealers: SlowSealers,
     height: ByGroup<Gauge>,
     highest: ByGroup<Gauge>,
     syncing: ByGroup<Gauge>,
@@ -120,6 +123,7 @@ impl NodeMetrics {
         let registry = registry.sub_registry_with_prefix("althing");
         families.register_blocks(registry);
         families.register_sampled(registry);
+        families.slow_sealers.register(registry);
         Self(Arc::new(families))
     }
 
@@ -184,6 +188,7 @@ impl Families {
             recovery_refused: Family::default(),
             fork: Family::default(),
             faulty: FaultyTransactions::default(),
+            slow_sealers: SlowSealers::default(),
             height: Family::default(),
             highest: Family::default(),
             syncing: Family::default(),
@@ -504,6 +509,7 @@ impl Metrics {
         set(&f.peers, status.peers);
         set(&f.in_sync, u64::from(status.in_sync));
         set(&f.ready, u64::from(status.not_ready.is_none()));
+        f.slow_sealers.set(self.group, &status.slow_sealers);
     }
 
     /// Resets the gauges of a stopped or removed group.
@@ -521,6 +527,7 @@ impl Metrics {
         ] {
             family.get_or_create(&label).set(0);
         }
+        f.slow_sealers.set(self.group, &[]);
     }
 
     /// Sets the gauge that shows whether this sealer casts no votes because it may have lost earlier ones.

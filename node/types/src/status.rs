@@ -160,6 +160,9 @@ pub struct GroupStatus {
     /// not connected, are behind, abstain or do not vote. The set is empty while the group is able to make blocks.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub silent: BTreeSet<NodeId>,
+    /// The sealers whose turns as the leader have lately taken much longer than those of the others.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub slow_sealers: Vec<SlowSealer>,
     /// The number of other members of the group that the node is connected to.
     pub peers: u64,
     /// The number of blocks by which the node is behind the highest one that a peer has announced.
@@ -178,6 +181,17 @@ pub struct GroupStatus {
     /// The latest transactions that have made the execution of a block fail on this node, oldest first (ADR 0120).
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub faulty_transactions: Vec<FaultyTransaction>,
+}
+
+/// A sealer that keeps transactions waiting much longer than the other sealers do when it is the leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct SlowSealer {
+    pub sealer: NodeId,
+    /// The median time for which transactions have waited in its recent turns, in milliseconds.
+    pub turn_ms: u64,
+    /// The median of that time among the other sealers.
+    pub others_ms: u64,
 }
 
 /// A transaction that a node has left out of its block, because executing it has failed in a way that the ledger's rules

@@ -155,6 +155,7 @@ fn connect(
         sync,
         gossip,
         consensus: Latest::new(starting_status(ledger, &spec.own, records)),
+        turn_times: Default::default(),
         // Peers do not count a node that announces this flag as evidence that the group is new.
         voted: AtomicBool::new(
             spec.checkpoint.is_some() || Record::forgotten(records) > 0 || records.iter().any(Record::is_signed),

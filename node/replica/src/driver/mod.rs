@@ -21,7 +21,9 @@ mod timers;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use althing_consensus::{Consensus, Domains, Head, Input, Now, Record, Settings, Slot, Start, WorkReason};
+use althing_consensus::{
+    Consensus, ConsensusStatus, Domains, Head, Input, Now, Record, Settings, Slot, Start, WorkReason,
+};
 use althing_ledger::store::Votes;
 use althing_replication::compact::{Offers, Rebuilds};
 use althing_replication::rollback_check::{RollbackCheck, Signer};
@@ -73,6 +75,8 @@ pub(crate) struct Driver {
     start_log: StartLog,
     peers: BTreeSet<NodeId>,
     pool_report: PoolReport,
+    /// Whether the pool had an executable transaction when it was last examined.
+    has_work: bool,
     /// The last height that was decided; the executor may still be writing it.
     decided: u64,
     abstention: Abstention,
@@ -120,6 +124,7 @@ impl Task for Driver {
         if let Some((_, hash)) = self.built.take_if(has_failed) {
             self.job(Job::Check(hash));
         }
+        self.measure_turn(&status);
         self.context.consensus.store(Arc::new(status));
         NextPoll::new(!self.events.is_empty() || !self.inbox.is_empty(), self.deadline_ms())
     }
@@ -172,6 +177,7 @@ impl Driver {
             start_log: StartLog::new(records),
             peers: BTreeSet::new(),
             pool_report: PoolReport::default(),
+            has_work: false,
             decided: 0,
             abstention,
             has_voted: false,
@@ -209,6 +215,19 @@ impl Driver {
         let mut received = Ok(());
         Arc::clone(&self.inbox).serve(&mut |peer, payload| received = self.receive(peer, payload));
         received
+    }
+
+    fn measure_turn(&self, status: &ConsensusStatus) {
+        // Until a decided block is written, the pool still holds its transactions. Aura's blocks are due without any.
+        let is_block_due =
+            (self.has_work && !self.is_writing()) || self.context.ledger.genesis().consensus.steps().is_some();
+        let slot = Slot {
+            height: status.height,
+            view: status.view,
+        };
+        let now_ms = self.context.clock.monotonic_ms();
+        let mut turn_times = self.context.turn_times.lock();
+        turn_times.observe(now_ms, slot, status.leader, is_block_due);
     }
 
     fn now(&self) -> Now {
@@ -311,6 +330,7 @@ impl Driver {
             DriverEvent::Peer { id, up } => {
                 if up {
                     self.peers.insert(id);
+                    self.context.turn_times.lock().forget(&id);
                     self.apply(self.rollback_check.connected(id))?;
                 } else {
                     self.peers.remove(&id);
@@ -423,6 +443,7 @@ impl Driver {
             let first = to_record.into_iter().chain(waiting).take(WAITING_REPORTED).collect();
             (pool.size(), first)
         });
+        self.has_work = size.executable > 0;
         self.context.metrics.pool(size.executable, size.queued);
         let pool = PoolState {
             first,

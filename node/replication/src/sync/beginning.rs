@@ -11,8 +11,7 @@ use super::{Local, Status};
 ///
 /// A sealer with an empty vote log may have lost votes, so it waits until enough peers report that they have never
 /// signed, or a new block is committed. If signing began before a quorum had those reports, the rest would wait for a
-/// block that cannot be made without them: for a minute, or for ever in a group that tolerates no liar.
-/// A peer's claim that it has already voted does not count, because a single
+/// block that cannot be made without them. A peer's claim that it has already voted does not count, because a single
 /// liar could make it.
 pub(super) fn may_begin(own: &NodeId, local: &Local, statuses: &BTreeMap<NodeId, Status>, model: FaultModel) -> bool {
     let votes = |sealer: &&NodeId| {

@@ -19,6 +19,5 @@ pub use event::{SyncEvent, SyncOutput};
 pub use host::{Local, SyncHost, TransactionStatus};
 pub use machine::{BlockSync, TICK_MS};
 pub use message::{Request, Status, SyncMessage, SyncedBlock};
-pub use new_group::START_WAIT_MS;
 pub use requests::Requests;
 pub use view::{LAG_BLOCKS_MAX, STATUS_AGE_MS_MAX, SyncView, live, silent};

@@ -2,25 +2,20 @@
 //! (spec/ledger.md 3, ADR 0007).
 //!
 //! A node that has a block, a vote or a checkpoint file never does. Any other node does once all other sealers report
-//! that they have never signed. A group that tolerates f Byzantine sealers must also start without their help, so it
-//! has two further rules, in which a sealer counts itself:
+//! that they have never signed.
 //!
-//! - A quorum has been without a block for [`START_WAIT_MS`], and nobody has supplied one in that time.
-//! - A quorum has never signed, and f + 1 of the others are already free to vote. Without this rule, a liar could help
-//!   some sealers to make the first block while the rest still wait, and then stop voting.
+//! In a group that tolerates f Byzantine sealers, it also does if a quorum, itself included, has never signed, and f + 1
+//! of the others are already free to vote. Without this rule, a liar could help some sealers to make the first block
+//! while the rest still wait, and then stop voting.
 //!
-//! These rules can mislead only a sealer that has voted and then lost both its disk and its checkpoint file. Such a
-//! sealer counts as one of the f faults. Raft tolerates no sealer that votes twice, so it uses neither rule.
+//! Time proves nothing here: the sealer that stays silent may be the only one that still has the ledger. A group starts
+//! without one of its founders only through a recovery.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use althing_types::{FaultModel, NodeId};
 
 use super::{Local, Status};
-
-/// How long a quorum of a new group waits for the remaining sealers, in milliseconds. If the group is not new after
-/// all, a member has this long to connect and to prove a block. It exceeds the time that choosing a snapshot may take.
-pub const START_WAIT_MS: u64 = 60_000;
 
 /// Collects the sealers' reports that bear on whether the group is new.
 #[derive(Debug)]
@@ -33,8 +28,6 @@ pub(super) struct NewGroupCheck {
     never_signed: BTreeSet<NodeId>,
     /// Those of `never_signed` that have also reported being free to vote on the first block.
     ready: BTreeSet<NodeId>,
-    /// The time since which a quorum has been connected without a block.
-    waiting_since_ms: Option<u64>,
 }
 
 impl NewGroupCheck {
@@ -45,7 +38,6 @@ impl NewGroupCheck {
             is_ruled_out: false,
             never_signed: BTreeSet::new(),
             ready: BTreeSet::new(),
-            waiting_since_ms: None,
         }
     }
 
@@ -55,15 +47,7 @@ impl NewGroupCheck {
     }
 
     /// Returns whether the group is new, or `None` while that depends on sealers that have not reported.
-    ///
-    /// If only the reports of other sealers have led to `Some(false)`, the answer changes when those sealers fail to
-    /// make a block for [`START_WAIT_MS`].
-    pub(super) fn is_group_new(
-        &mut self,
-        now_ms: u64,
-        local: &Local,
-        statuses: &BTreeMap<NodeId, Status>,
-    ) -> Option<bool> {
+    pub(super) fn is_group_new(&mut self, local: &Local, statuses: &BTreeMap<NodeId, Status>) -> Option<bool> {
         if local.has_begun() || local.is_below_checkpoint || self.is_ruled_out {
             return Some(false);
         }
@@ -80,26 +64,12 @@ impl NewGroupCheck {
 
         let liars = self.fault_model.liars_tolerated(local.sealers.len());
         let needed = others().count() - liars;
-        if liars > 0 {
-            let has_quorum = reporting(awaits_first_block).count() >= needed;
-            self.waiting_since_ms = has_quorum.then(|| self.waiting_since_ms.unwrap_or(now_ms));
-            let has_waited = self
-                .waiting_since_ms
-                .is_some_and(|since_ms| now_ms >= since_ms + START_WAIT_MS);
-            let others_are_ready = self.never_signed.len() >= needed && self.ready.len() > liars;
-            if has_waited || others_are_ready {
-                return Some(true);
-            }
+        if liars > 0 && self.never_signed.len() >= needed && self.ready.len() > liars {
+            return Some(true);
         }
         let may_be_new = others().filter(|it| self.never_signed.contains(it) || !statuses.contains_key(it));
         (may_be_new.count() < needed).then_some(false)
     }
-}
-
-/// Returns whether a sealer knows of no block, although it may have voted on the first. A sealer that has lost its
-/// blocks also announces height 0, but it abstains.
-const fn awaits_first_block(status: &Status) -> bool {
-    !status.begun || (status.height == 0 && status.abstains_through == 0)
 }
 
 #[cfg(test)]
@@ -125,7 +95,6 @@ mod tests {
     /// Node 1 with an empty disk, in a group of the nodes 1 to `sealers`.
     struct Fixture {
         check: NewGroupCheck,
-        now_ms: u64,
         local: Local,
         statuses: BTreeMap<NodeId, Status>,
     }
@@ -147,7 +116,6 @@ mod tests {
             };
             Self {
                 check: NewGroupCheck::new(node(1), fault_model),
-                now_ms: 0,
                 local,
                 statuses: BTreeMap::new(),
             }
@@ -166,13 +134,7 @@ mod tests {
                 distance: None,
             };
             self.statuses.extend(peers.iter().map(|peer| (node(*peer), status)));
-            self.waits(0)
-        }
-
-        /// Whether the group is new after this many more milliseconds.
-        fn waits(&mut self, ms: u64) -> Option<bool> {
-            self.now_ms += ms;
-            self.check.is_group_new(self.now_ms, &self.local, &self.statuses)
+            self.check.is_group_new(&self.local, &self.statuses)
         }
     }
 
@@ -195,18 +157,15 @@ mod tests {
         assert_eq!(fixture.hears(&[3], READY), None);
         assert_eq!(fixture.hears(&[4], BEGUN), None);
         fixture.local.head.height = 1;
-        assert_eq!(fixture.waits(START_WAIT_MS), Some(false));
+        assert_eq!(fixture.hears(&[], NEW), Some(false));
     }
 
     #[test]
-    fn only_a_quorum_without_blocks_starts_after_the_wait() {
-        for (report, starts) in [(NEW, true), (VOTING, true), (WIPED, false), (BEGUN, false)] {
+    fn quorum_does_not_begin_without_the_last_founder() {
+        for report in [NEW, VOTING, WIPED, BEGUN] {
             let mut fixture = Fixture::new(4, FaultModel::Byzantine);
             fixture.hears(&[2], NEW);
-            assert_eq!(fixture.waits(START_WAIT_MS), None);
-            fixture.hears(&[3], report);
-            assert_eq!(fixture.waits(START_WAIT_MS - 1), None);
-            assert_eq!(fixture.waits(1), starts.then_some(true), "{report:?}");
+            assert_eq!(fixture.hears(&[3], report), None, "{report:?}");
         }
     }
 
@@ -214,10 +173,8 @@ mod tests {
     fn group_that_tolerates_no_liar_waits_for_all_sealers() {
         for (sealers, fault_model) in [(3, FaultModel::Byzantine), (5, FaultModel::Crash)] {
             let mut fixture = Fixture::new(sealers, fault_model);
-            fixture.hears(&[2, 4, 5], READY);
-            assert_eq!(fixture.waits(START_WAIT_MS), None);
-            fixture.hears(&[3], VOTING);
-            assert_eq!(fixture.waits(START_WAIT_MS), Some(false));
+            assert_eq!(fixture.hears(&[2, 4, 5], READY), None);
+            assert_eq!(fixture.hears(&[3], VOTING), Some(false));
         }
     }
 
@@ -262,7 +219,6 @@ mod tests {
                 let mut fixture = Fixture::new(sealers, FaultModel::Byzantine);
                 learn(&mut fixture);
                 assert_eq!(fixture.hears(&[2, 3, 4], NEW), Some(false));
-                assert_eq!(fixture.waits(START_WAIT_MS), Some(false));
             }
         }
     }

@@ -94,7 +94,7 @@ impl Rejoin {
         if self.is_reported || local.abstaining_through != Some(u64::MAX) {
             return None;
         }
-        let is_new = self.new_group.is_group_new(now_ms, local, statuses);
+        let is_new = self.new_group.is_group_new(local, statuses);
         self.group_has_begun = is_new == Some(false);
         if is_new? {
             return Some(self.report(0));

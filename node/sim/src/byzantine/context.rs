@@ -1,11 +1,10 @@
-//! The state and actions available to a Byzantine node. It holds only its own key.
+//! The state and actions available to a Byzantine node.
 
 use std::sync::Arc;
 
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::pbft::{
-    Message, Phase, PreparedClaim, Proposal, RoundChange, RoundChangeMessage, SignedBy, Tag, Vote, VoteCertificate,
-    encode_message,
+    Message, Phase, PreparedClaim, Proposal, RoundChange, SignedBy, Tag, Vote, VoteCertificate, encode_message,
 };
 use althing_consensus::{Candidate, Domains, Head, Slot};
 use althing_crypto::{HashFn, NodeKey};
@@ -45,12 +44,6 @@ impl LiarContext<'_> {
         NodeId::new(self.key.public_key())
     }
 
-    /// The first view at or above `from` that this node leads at the current height.
-    pub fn view_it_leads(&self, from: u64) -> Option<u64> {
-        let end = from.checked_add(8)?;
-        (from..end).find(|view| self.leads(*view))
-    }
-
     /// Whether this node leads a view of the current height.
     pub fn leads(&self, view: u64) -> bool {
         self.sealers.leader(self.first_turn(), view) == Some(&self.id())
@@ -58,6 +51,10 @@ impl LiarContext<'_> {
 
     /// A valid signature with this node's key.
     pub fn sign(&self, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
+        self.sign_with(self.key, slot, phase, subject)
+    }
+
+    pub(super) fn sign_with(&self, key: &dyn NodeKey, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
         let Slot { height, view } = slot;
         let digest = Tag {
             genesis: self.domains.at(height, self.hash),
@@ -68,8 +65,8 @@ impl LiarContext<'_> {
         }
         .digest(self.hash);
         SignedBy {
-            sealer: self.id(),
-            signature: self.key.sign(&digest),
+            sealer: NodeId::new(key.public_key()),
+            signature: key.sign(&digest),
         }
     }
 
@@ -92,6 +89,10 @@ impl LiarContext<'_> {
     }
 
     pub fn change(&self, slot: Slot, claim: Option<PreparedClaim>) -> RoundChange {
+        self.change_with(self.key, slot, claim)
+    }
+
+    pub(super) fn change_with(&self, key: &dyn NodeKey, slot: Slot, claim: Option<PreparedClaim>) -> RoundChange {
         let unsigned = RoundChange {
             slot,
             claim,
@@ -101,20 +102,9 @@ impl LiarContext<'_> {
             },
         };
         RoundChange {
-            by: self.sign(slot, Phase::RoundChange, unsigned.subject(self.hash)),
+            by: self.sign_with(key, slot, Phase::RoundChange, unsigned.subject(self.hash)),
             ..unsigned
         }
-    }
-
-    /// An encoded round change.
-    pub fn round_change(&self, slot: Slot, claim: Option<PreparedClaim>, proof: Option<VoteCertificate>) -> Bytes {
-        let certificate = proof.map(Arc::new);
-        let message = RoundChangeMessage {
-            change: self.change(slot, claim),
-            certificate,
-            candidate: None,
-        };
-        encode_message(&Message::RoundChange(Box::new(message)))
     }
 
     pub fn proposal(
@@ -160,6 +150,11 @@ impl LiarContext<'_> {
         block.header.timestamp = block.section.unix_ms / 1_000;
         block.header.beneficiary = beneficiary(block.section.proposer().as_ref(), self.hash);
         block.header.extra_data = block.section.hash(self.hash).into();
+        self.candidate(&block)
+    }
+
+    /// Describes a block as it is, even if its header does not match its body.
+    pub(super) fn candidate(&self, block: &Block) -> Candidate {
         Candidate {
             height: block.height(),
             parent: block.header.parent_hash,

@@ -1,12 +1,14 @@
 //! Sends false parts of a ledger, or false hints for signatures. A group must tolerate any number of such members, under any consensus protocol.
 
+use althing_crypto::HashFn;
 use althing_replica::env::Module;
 use althing_replication::gossip;
 use althing_replication::snapshot::{Ask, BLOCKS_MAX, Item, Page, WholeBlock, list};
 use althing_replication::sync::SyncMessage;
 use althing_types::Bytes;
 
-use crate::env::host::Frame;
+use super::tree::Tree;
+use crate::env::frame::Frame;
 use crate::random::Random;
 
 /// The kind of answer that a [`Falsifier`] alters. It keeps to one, because a joining node asks it nothing more after a lie.
@@ -20,7 +22,7 @@ pub(crate) enum Target {
     SnapshotBlocks,
 }
 
-/// Inverts one bit in most answers of one kind.
+/// Changes one field or one bit in most answers of one kind.
 #[derive(Debug)]
 pub(crate) struct Falsifier {
     target: Target,
@@ -61,21 +63,29 @@ impl Falsifier {
     }
 
     /// Returns the false form of a message that the node sends, or `None` to leave it as it is.
-    pub(crate) fn outgoing(&self, random: &mut Random, frame: &Frame) -> Option<Bytes> {
+    pub(crate) fn outgoing(&self, random: &mut Random, hash: HashFn, frame: &Frame) -> Option<Bytes> {
         if !self.is_active {
             return None;
         }
         // Certificates are a small part of an answer, which a random bit would rarely hit.
         let aims_at_certificate = self.target == Target::SnapshotBlocks && random.per_mille(600);
-        let mut alter = |bytes: &[u8]| {
+        let aims_at_transaction = self.target == Target::Hints && random.per_mille(300);
+        let mut alter = |bytes: &Bytes| {
             let mut altered = bytes.to_vec();
-            random.flip_bit(&mut altered);
-            (!bytes.is_empty() && random.per_mille(700)).then(|| Bytes::from(altered))
+            if random.per_mille(500) {
+                random.flip_bit(&mut altered);
+            } else {
+                let mut tree = Tree::parse(bytes);
+                tree.mutate(random, hash, &[]);
+                altered = tree.encode().into();
+            }
+            (altered != bytes[..] && random.per_mille(700)).then(|| Bytes::from(altered))
         };
         match frame.module {
             Module::Sync if self.target == Target::SyncedBlocks && SyncMessage::is_blocks(&frame.bytes) => {
                 alter(&frame.bytes)
             }
+            Module::Transactions if aims_at_transaction => alter(&frame.bytes),
             Module::Transactions if self.target == Target::Hints => {
                 // A frame ends with the hints of its last client.
                 let hints = gossip::decode(&frame.bytes).ok()?.batches.pop()?.hints?;

@@ -1,47 +1,43 @@
-//! Byzantine behaviours, one per file. Each runs a real replica to track the protocol, and alters its outgoing messages.
+//! Byzantine behaviours. Each liar runs a real replica to track the protocol, and alters its outgoing messages.
+//!
+//! Most liars are a `fuzzer`, which has no script. The others implement [`Liar`], and tell a lie that must stay consistent over many
+//! messages, or one that a scripted test needs.
 
-mod amnesiac;
 mod bad_blocks;
-mod body_swapper;
+mod composer;
 mod context;
 mod denier;
 mod deserter;
-mod equivocator;
 pub(crate) mod falsifier;
-mod forger;
+pub(crate) mod fuzzer;
 mod liar;
-mod lying_sync;
+mod material;
 mod out_of_turn;
 mod silent;
-mod usurper;
+mod tree;
 mod withholder;
 
-pub use amnesiac::Amnesiac;
 pub use bad_blocks::BadBlocks;
-pub use body_swapper::BodySwapper;
 pub use context::LiarContext;
 pub use denier::Denier;
 pub use deserter::Deserter;
-pub use equivocator::Equivocator;
-pub use forger::Forger;
 pub use liar::{Liar, Outbox, Recipient};
-pub use lying_sync::LyingSync;
 pub use out_of_turn::OutOfTurn;
 pub use silent::Silent;
-pub use usurper::Usurper;
 pub use withholder::Withholder;
 
 use crate::plan::Plan;
 use crate::random::Random;
 use crate::swarm::Feature;
 
-/// One of two nodes that have the same key. Each behaves honestly, and together they equivocate.
+/// A faulty node that leaves its replica's messages as they are: one of two twins with the same key, which equivocate together, or a node
+/// whose fuzzer does the lying.
 #[derive(Debug)]
-pub(crate) struct Twin;
+pub(crate) struct Unscripted;
 
-impl Liar for Twin {}
+impl Liar for Unscripted {}
 
-/// Draws a behaviour.
+/// Draws a scripted behaviour.
 pub(crate) fn draw(random: &mut Random, plan: &Plan) -> Box<dyn Liar> {
     if plan.has(Feature::NewGroup) && random.per_mille(500) {
         let share = [0, 700][random.index(2)];
@@ -51,19 +47,12 @@ pub(crate) fn draw(random: &mut Random, plan: &Plan) -> Box<dyn Liar> {
             last_height: random.below(2),
         });
     }
-    match random.below(16) {
-        0 | 1 => Box::<Equivocator>::default(),
-        2 | 3 => Box::<Forger>::default(),
-        4 | 5 => Box::<Usurper>::default(),
-        6 => Box::<Amnesiac>::default(),
-        7 | 8 => Box::new(LyingSync),
-        9 | 10 => Box::new(Withholder::new(random.per_mille(700))),
-        11 => Box::new(BadBlocks),
-        12 => Box::new(BodySwapper),
-        13 => Box::new(Denier {
+    match random.below(6) {
+        0..3 => Box::new(Withholder::new(random.per_mille(700))),
+        3 => Box::new(Denier {
             height: random.below(3),
         }),
-        14 if plan.genesis.consensus.step_ms.is_some() => Box::new(OutOfTurn),
+        4 if plan.genesis.consensus.step_ms.is_some() => Box::new(OutOfTurn),
         _ => Box::new(Silent::new(random, plan.ids.len())),
     }
 }

@@ -10,8 +10,8 @@ use althing_types::{Checkpoint, CheckpointFile};
 use super::Cluster;
 use super::event::Event;
 use super::faults::LostFiles;
-use crate::byzantine::Twin;
-use crate::env::host::Frame;
+use crate::byzantine::Unscripted;
+use crate::env::frame::Frame;
 use crate::invariants::history::Decided;
 use crate::swarm::{Fault, Feature};
 
@@ -162,7 +162,7 @@ impl Cluster {
         self.plan.configs[n].archive = true;
         self.plan.configs[n].retention = althing_types::config::Retention::default();
         self.nodes[n].checkpoint_file = None;
-        self.nodes[n].liar = Some(Box::new(Twin));
+        self.nodes[n].liar = Some(Box::new(Unscripted));
         self.nodes[n].record.has_false_chain = true;
     }
 

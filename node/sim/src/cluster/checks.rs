@@ -3,22 +3,24 @@
 use std::path::Path;
 use std::rc::Rc;
 
-use althing_consensus::{Settings, open_envelope, pbft, raft};
+use althing_consensus::{Domains, RecoveredHeight, Settings, open_envelope, pbft, raft};
 use althing_ledger::Ledger;
 use althing_ledger::storage::Engine;
 use althing_replica::env::Module;
 use althing_replica::folder::LEDGER;
 use althing_replica::{ForkMessage, HaltReason};
+use althing_replication::MESSAGE_LIMIT_BYTES;
 use althing_replication::sync::SyncMessage;
-use althing_replication::{MESSAGE_LIMIT_BYTES, compact};
 use althing_types::genesis::ConsensusKind;
-use althing_types::{HaltCause, NodeId};
+use althing_types::{B256, HaltCause, NodeId};
 
 use super::transport::ConsensusMessage;
 use super::{Cluster, Phase};
 use crate::env::disk::{DAMAGE, FOLDER};
-use crate::env::host::{BEGINNING_UNIX_MS, Frame};
+use crate::env::frame::Frame;
+use crate::env::host::BEGINNING_UNIX_MS;
 use crate::invariants::history::Decided;
+use crate::invariants::justified_votes::Height;
 use crate::invariants::{Verdict, blocks, ledgers, require, stored};
 use crate::swarm::{Fault, Feature};
 
@@ -111,7 +113,10 @@ impl Cluster {
         record.head = Some(Rc::clone(&block));
         record.highest = record.highest.max(height);
         if is_new {
-            self.history.insert(&block)?;
+            // A script goes on after a fork, and its committee then needs the tally of the other branch.
+            let inserted = self.history.insert(&block);
+            let counted = self.tallies.add(&self.plan, &self.history, &block);
+            self.counts.refused_votes += inserted.and(counted)?;
         }
         let Some(parent) = self.history.get(&block.block.header.parent_hash).cloned() else {
             return require(height == 0, "validity", "its parent was never committed");
@@ -200,6 +205,11 @@ impl Cluster {
             let roles: Vec<_> = self.plan.ids.iter().map(|id| block.governance.role(id)).collect();
             self.say(format_args!("the roles are now {roles:?}"));
         }
+        let [before, after] = [parent, block].map(|it| (it.governance.seats(), it.governance.threshold()));
+        if before != after {
+            self.counts.committee_changes += 1;
+            self.reached.features.insert(Feature::CommitteeChanges);
+        }
         if block.carried_recovery().is_some() {
             self.counts.recoveries += 1;
             self.reached.features.insert(Feature::Recovery);
@@ -229,9 +239,8 @@ impl Cluster {
                     .record
                     .lost_ledger_ms
                     .is_some_and(|at_ms| cluster.clock.now_ms() < at_ms + STALE_STATUS_MS);
-                *other != cluster.nodes[n].identity
-                    && !retention(*other).is_set()
-                    && (has_blocks || has_just_lost || !node.is_honest())
+                let keeps_all = !retention(*other).is_set() && (has_blocks || has_just_lost);
+                *other != cluster.nodes[n].identity && (keeps_all || !node.is_honest())
             };
             let copies = (0..cluster.plan.ids.len()).filter(claims_copy).count();
             require(
@@ -269,16 +278,12 @@ impl Cluster {
 
     fn check_vote(&mut self, n: usize, frame: &Frame) -> Verdict {
         let Some(message) = self.decode(frame) else {
-            if let (Module::Consensus, Ok(Some(compact::Message::Compact(compact)))) =
-                (frame.module, compact::Message::decode(&frame.bytes))
-            {
-                self.proposals.insert((n, compact.block));
-            }
             return Ok(());
         };
         let (recovery, _) = open_envelope(&frame.bytes);
         let next_height = self.nodes[n].height() + 1;
-        if recovery.and_then(|digest| self.signed_recoveries.get(&digest)) == Some(&next_height) {
+        let signed = recovery.and_then(|digest| self.signed_recoveries.get(&digest));
+        if signed.is_some_and(|it| it.recovered_height() == next_height) {
             self.nodes[n].record.adopted.insert(next_height);
         }
         let (pbft_votes, raft_votes) = self.votes.entry(recovery).or_default();
@@ -293,10 +298,68 @@ impl Cluster {
                 raft_votes.sent(n, &message)
             }
             ConsensusMessage::Pbft(message) => {
-                if let pbft::Message::Proposal(proposal) = &message {
-                    self.proposals.insert((n, proposal.candidate.hash));
+                pbft_votes.sent(n, &message)?;
+                self.check_justification(n, recovery, &message)
+            }
+        }
+    }
+
+    fn check_justification(&mut self, n: usize, recovery: Option<B256>, message: &pbft::Message) -> Verdict {
+        let Some(parent) = &self.nodes[n].record.head else {
+            return Ok(());
+        };
+        let height = message.slot().height;
+        let recovered = recovery.map(|digest| RecoveredHeight { height, digest });
+        let domain = Domains::new(parent.governance.genesis(), recovered).at(height, self.plan.crypto.suite.hash_fn());
+        match message {
+            pbft::Message::Vote(vote) if !self.justifications.add_vote(domain, vote) => return Ok(()),
+            pbft::Message::RoundChange(it) => self.counts.locks += u64::from(it.certificate.is_some()),
+            _ => {}
+        }
+        let signed = recovery.and_then(|digest| self.signed_recoveries.get(&digest));
+        let sealers = match signed.filter(|it| it.recovered_height() == height) {
+            Some(recovery) => recovery.sealers.clone(),
+            None => parent.governance.sealers(),
+        };
+        if parent.height() + 1 != height || !self.tolerates_liars(sealers.as_slice(), 0) {
+            return Ok(());
+        }
+        let height = Height {
+            plan: &self.plan,
+            parent,
+            domain,
+            liars: self.liars_among(sealers.as_slice()),
+            sealers,
+            proposed: &self.proposals,
+        };
+        self.justifications.check(&height, message)
+    }
+
+    /// Records the block of a proposal that a node's replica has made, unless a fuzzer decides what becomes of it.
+    pub(super) fn note_proposal(&mut self, n: usize, frame: &Frame) {
+        if self.nodes[n].fuzzer.is_some() {
+            return;
+        }
+        let block = match self.decode(frame) {
+            Some(ConsensusMessage::Pbft(pbft::Message::Proposal(proposal))) => Some(proposal.candidate.hash),
+            Some(_) => None,
+            None => frame.compact_block(),
+        };
+        self.proposals
+            .extend(block.map(|block| (self.nodes[n].identity, block)));
+    }
+
+    /// Records a liar's message to a peer, if it is a proposal in its own name.
+    pub(super) fn note_lie(&mut self, n: usize, peer: usize, frame: &Frame) {
+        match self.decode(frame) {
+            Some(ConsensusMessage::Pbft(pbft::Message::Proposal(proposal))) if proposal.by.sealer == self.id(n) => {
+                self.justifications.add_lie(self.id(peer), *proposal);
+            }
+            Some(_) => {}
+            None => {
+                if let Some(block) = frame.compact_block() {
+                    self.justifications.add_compact(self.id(peer), block);
                 }
-                pbft_votes.sent(n, &message)
             }
         }
     }

@@ -1,15 +1,14 @@
 //! The committee, which changes members, the snapshot interval and the protocol version by votes on the chain.
 
-use alloy_primitives::TxKind;
-use althing_execution::GOVERNANCE;
-use althing_governance::{
-    Ballot, ChangeRequest, Governance, PROTOCOL_VERSION, Role, SNAPSHOT_INTERVAL, SeenBlock, Subject, abi,
-};
+use althing_governance::{Ballot, ChangeRequest, Governance, PROTOCOL_VERSION, Role, SNAPSHOT_INTERVAL, Subject};
 use althing_types::NodeId;
 
+use super::committee_calls::{ABSENT_NODE, seen};
 use super::process::NEXT_RELEASE;
 use super::{Cluster, Phase};
-use crate::plan::{CLIENT, SEALERS_MAX, SEATS};
+use crate::invariants::committee::{Action, Call};
+use crate::invariants::history::Decided;
+use crate::plan::SEALERS_MAX;
 use crate::swarm::Feature;
 
 impl Cluster {
@@ -114,56 +113,41 @@ impl Cluster {
 
     /// Submits the votes of a majority of the committee.
     pub(crate) fn vote(&mut self, request: ChangeRequest, force: bool) {
-        self.submit_votes(&SEATS[..2], request, force);
+        let Some(head) = self.best_head() else { return };
+        let ballot = ballot(&head, request, force);
+        let accounts = self.majority(&head, |seat| head.governance.has_voted(seat, &ballot));
+        self.submit_votes(&head, accounts, &ballot);
     }
 
-    /// Lets one seat and a stranger vote for a node that the committee does not want. Returns whether a pool has taken a vote.
+    /// Lets a minority and strangers vote for a node that the committee does not want. Returns whether a pool has taken a vote.
     pub(super) fn vote_without_majority(&mut self) -> bool {
-        let intruder = NodeId::new([0xee; 64]);
-        self.submit_votes(
-            &[SEATS[2], CLIENT],
-            ChangeRequest::Role(intruder, Role::Observer),
-            false,
-        )
+        let Some(head) = self.best_head() else { return false };
+        let accounts = self.minority(&head);
+        let request = ChangeRequest::Role(ABSENT_NODE, Role::Observer);
+        self.submit_votes(&head, accounts, &ballot(&head, request, false))
     }
 
     /// Submits the votes of those accounts that have not voted yet.
-    fn submit_votes(&mut self, accounts: &[u64], request: ChangeRequest, force: bool) -> bool {
-        let Some(head) = self.best_head() else { return false };
+    fn submit_votes(&mut self, head: &Decided, mut accounts: Vec<u64>, ballot: &Ballot) -> bool {
         let state = &head.governance;
-        let is_current = |n: &usize| {
-            self.nodes[*n]
-                .replica()
-                .is_some_and(|it| it.is_member() && it.ledger().head().hash == head.hash)
-        };
-        let Some(n) = (0..self.nodes.len()).find(is_current) else {
-            return false;
-        };
-        if state.target_value(&request.subject()) == request.to() {
+        if state.target_value(&ballot.request.subject()) == ballot.request.to() {
             return false;
         }
-        let ballot = Ballot {
-            number: state.next_number(&request.subject()),
-            request,
-            force,
-        };
-        let seen = SeenBlock {
-            height: head.height(),
-            hash: head.hash,
-        };
-        let input = abi::vote(&ballot, seen);
-        let mut votes = Vec::new();
-        for account in accounts {
-            if !state.has_voted(&self.plan.crypto.account(*account).address(), &ballot) {
-                votes.push(self.sign(n, *account, TxKind::Call(GOVERNANCE), input.clone()));
-            }
-        }
-        self.submit(n, votes)
+        accounts.retain(|account| !state.has_voted(&self.address(*account), ballot));
+        let calls = accounts.into_iter().map(|account| Call {
+            account,
+            action: Action::Vote(ballot.clone()),
+            seen: seen(head),
+        });
+        self.submit_calls(head, calls.collect())
     }
 
     /// Whether a vote of the committee still waits in the pool of a node that has the newest block.
     pub(super) fn has_pending_vote(&self) -> bool {
-        let seat = self.plan.crypto.account(SEATS[1]).address();
+        let Some(call) = self.committee_calls.last() else {
+            return false;
+        };
+        let seat = self.address(call.account);
         let head = self.best_head().map(|head| head.hash);
         let mut members = self
             .nodes
@@ -172,5 +156,13 @@ impl Cluster {
             .filter(|replica| replica.is_member());
         members
             .any(|replica| Some(replica.ledger().head().hash) == head && replica.pool().with(|pool| pool.has_of(&seat)))
+    }
+}
+
+fn ballot(head: &Decided, request: ChangeRequest, force: bool) -> Ballot {
+    Ballot {
+        number: head.governance.next_number(&request.subject()),
+        request,
+        force,
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use althing_replica::task::TaskKind;
 use althing_types::Recovery;
 
-use crate::env::host::Frame;
+use crate::env::frame::Frame;
 use crate::swarm::Fault;
 
 #[derive(Debug)]
@@ -20,6 +20,12 @@ pub(crate) enum Event {
         from: usize,
         to: usize,
         start: u32,
+        frame: Frame,
+    },
+    /// A message that was held back is sent.
+    Release {
+        from: usize,
+        to: usize,
         frame: Frame,
     },
     /// Connections are made and lost as the network allows.
@@ -48,6 +54,8 @@ pub(crate) enum Event {
         tip: u64,
         last_tip: u64,
     },
+    /// A seat of the committee, or a stranger, makes a random call.
+    CommitteeCall,
     /// The periodic work of the administrators and the committee.
     Administer,
     /// The committee signs a recovery for the nodes that run.

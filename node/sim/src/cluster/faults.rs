@@ -45,7 +45,7 @@ impl Cluster {
                 Fault::Liar | Fault::SlowLines | Fault::FalseSnapshot | Fault::FalseBlocks | Fault::FalseHints => {
                     (3, 0)
                 }
-                Fault::LyingFounder | Fault::FalseChain | Fault::LossyLinks => (1, 0),
+                Fault::LyingFounder | Fault::FalseChain | Fault::LossyLinks | Fault::HeldMessages => (1, 0),
                 Fault::LostSite
                 | Fault::LostQuorum
                 | Fault::ClockJump
@@ -155,6 +155,10 @@ impl Cluster {
                 self.begin_lone_commit(n);
                 return false;
             }
+            Fault::HeldMessages => {
+                self.hold_salt = Some(self.random.any());
+                return false;
+            }
             Fault::LossyLinks => self.network.quality = LinkQuality::lossy(&mut self.random),
             Fault::SlowLines => self.lines.lock().set(n, Line::slow(&mut self.random)),
             Fault::SlowTask => {
@@ -188,7 +192,12 @@ impl Cluster {
                 ));
                 nodes.for_each(|node| self.nodes[node].hsm.impair(trouble, duration_ms));
             }
-            Fault::Liar => return self.make_liar(n),
+            Fault::Liar => {
+                let sealers = self.best_head().map(|head| head.governance.sealers());
+                let sealer = sealers.and_then(|it| self.plan.identity(self.random.choose(it.as_slice())?));
+                let liar = sealer.filter(|_| self.random.per_mille(700)).unwrap_or(n);
+                return self.make_liar(liar);
+            }
             Fault::LyingFounder => {
                 let [founder] = self.plan.genesis.sealers.as_slice() else {
                     return false;

@@ -10,16 +10,20 @@ use althing_types::{FaultModel, Lane, NodeId};
 use super::Cluster;
 use super::node::Node;
 use super::transport::ConsensusMessage;
-use crate::byzantine::{self, Liar, LiarContext, Outbox, Recipient, Twin};
-use crate::env::host::Frame;
-use crate::swarm::Fault;
+use crate::byzantine::fuzzer::Fuzzer;
+use crate::byzantine::{self, Liar, LiarContext, Outbox, Recipient, Unscripted};
+use crate::env::frame::Frame;
+use crate::swarm::{Fault, Feature};
 
 impl Cluster {
     /// Whether a group with these sealers tolerates its liars, and `more` further ones.
     pub(super) fn tolerates_liars(&self, sealers: &[NodeId], more: usize) -> bool {
+        self.liars_among(sealers) + more <= self.plan.fault_model().faults_tolerated(sealers.len())
+    }
+
+    pub(super) fn liars_among(&self, sealers: &[NodeId]) -> usize {
         let identities = sealers.iter().filter_map(|id| self.plan.identity(id));
-        let liars = identities.filter(|identity| !self.nodes[*identity].is_honest()).count();
-        liars + more <= self.plan.fault_model().faults_tolerated(sealers.len())
+        identities.filter(|identity| !self.nodes[*identity].is_honest()).count()
     }
 
     /// Gives a node a random Byzantine behaviour if the group tolerates that, and returns whether it does.
@@ -39,6 +43,11 @@ impl Cluster {
                     self.network.hide(peer, *hidden);
                 }
             }
+        } else if self
+            .random
+            .per_mille(if self.plan.has(Feature::NewGroup) { 400 } else { 800 })
+        {
+            self.make_fuzzer(n);
         } else {
             let liar = byzantine::draw(&mut self.random, &self.plan);
             self.say(format_args!("node {n} lies from now on: {liar:?}"));
@@ -47,13 +56,24 @@ impl Cluster {
         true
     }
 
+    fn make_fuzzer(&mut self, n: usize) {
+        let mut fuzzer = Fuzzer::new(&mut self.random, &self.plan.crypto, n);
+        self.say(format_args!("node {n} lies at random from now on: {:?}", fuzzer.rates));
+        for accomplice in self.nodes.iter_mut().filter_map(|node| node.fuzzer.as_mut()) {
+            accomplice.own_keys.push(Arc::clone(&fuzzer.own_keys[0]));
+            fuzzer.own_keys.push(Arc::clone(&accomplice.own_keys[0]));
+        }
+        self.nodes[n].liar = Some(Box::new(Unscripted));
+        self.nodes[n].fuzzer = Some(fuzzer);
+    }
+
     /// Starts a second machine with a copy of a node's key and disk, and returns its number.
     pub(crate) fn make_twin(&mut self, n: usize) -> usize {
         let twin = self.nodes.len();
         self.say(format_args!("node {twin} is a copy of node {n}"));
-        self.nodes[n].liar = Some(Box::new(Twin));
+        self.nodes[n].liar = Some(Box::new(Unscripted));
         self.nodes.push(Node {
-            liar: Some(Box::new(Twin)),
+            liar: Some(Box::new(Unscripted)),
             database: Arc::new(self.nodes[n].database.copy()),
             checkpoint_file: self.nodes[n].checkpoint_file.clone(),
             ..Node::new(n, self.nodes[n].disk.copy(), Arc::clone(&self.nodes[n].hsm))
@@ -62,11 +82,19 @@ impl Cluster {
         twin
     }
 
-    /// Returns whether the node has sent something else in place of its replica's message, or has withheld it.
-    pub(super) fn send_lies_instead(&mut self, n: usize, to: &[usize], is_broadcast: bool, frame: &Frame) -> bool {
+    /// Returns whether the node has sent something else in place of its replica's message, or has withheld it. `frame` is the
+    /// message with its whole block, and `sent` the form in which the replica has sent it.
+    pub(super) fn send_lies_instead(
+        &mut self,
+        n: usize,
+        to: &[usize],
+        is_broadcast: bool,
+        sent: &Frame,
+        frame: &Frame,
+    ) -> bool {
         let Some(first) = to.first().copied() else { return false };
         if let Some(falsifier) = &self.nodes[n].falsifier
-            && let Some(bytes) = falsifier.outgoing(&mut self.random, frame)
+            && let Some(bytes) = falsifier.outgoing(&mut self.random, self.plan.crypto.suite.hash_fn(), frame)
         {
             self.reached.faults.insert(match frame.module {
                 Module::Sync => Fault::FalseBlocks,
@@ -80,6 +108,9 @@ impl Cluster {
         }
         if self.nodes[n].is_honest() || self.nodes[n].record.has_false_chain {
             return false;
+        }
+        if self.let_fuzzer_send(n, |fuzzer, context| fuzzer.outgoing(context, to, sent, frame)) {
+            return true;
         }
         if let Some(ConsensusMessage::Pbft(message)) = self.decode(frame) {
             let recipient = if is_broadcast {
@@ -123,7 +154,12 @@ impl Cluster {
         if self.nodes[n].is_honest() || !self.nodes[from].is_honest() {
             return;
         }
-        if let Some(ConsensusMessage::Pbft(message)) = self.decode(frame) {
+        if self.nodes[n].fuzzer.is_some() {
+            let peers = self.peers_of(n);
+            let whole = self.expand(from, frame);
+            let frame = whole.as_ref().unwrap_or(frame);
+            self.let_fuzzer_send(n, |fuzzer, context| fuzzer.incoming(context, &peers, frame));
+        } else if let Some(ConsensusMessage::Pbft(message)) = self.decode(frame) {
             self.send_consensus_lies(n, |liar, context| liar.incoming(context, &message));
         } else if let (Module::Sync, Ok(SyncMessage::Status(status))) =
             (frame.module, SyncMessage::decode(&frame.bytes))
@@ -132,15 +168,34 @@ impl Cluster {
         }
     }
 
+    fn peers_of(&self, n: usize) -> Vec<usize> {
+        let process = self.nodes[n].process.as_ref();
+        process.map(|it| it.host.connected(|_| true)).unwrap_or_default()
+    }
+
+    /// Sends the frames that a node's fuzzer returns. Returns false if the node has no fuzzer.
+    fn let_fuzzer_send(
+        &mut self,
+        n: usize,
+        ask: impl FnOnce(&mut Fuzzer, &mut LiarContext<'_>) -> Vec<(usize, Frame)>,
+    ) -> bool {
+        let Some(mut fuzzer) = self.nodes[n].fuzzer.take() else {
+            return false;
+        };
+        let frames = self.ask_liar(n, |_, context| ask(&mut fuzzer, context));
+        self.nodes[n].fuzzer = Some(fuzzer);
+        for (peer, frame) in frames.unwrap_or_default() {
+            self.note_lie(n, peer, &frame);
+            self.transmit(n, peer, &frame);
+        }
+        true
+    }
+
     fn send_consensus_lies(&mut self, n: usize, ask: impl FnOnce(&mut dyn Liar, &mut LiarContext<'_>) -> Outbox) {
         let Some((outbox, domains)) = self.ask_liar(n, |liar, context| (ask(liar, context), context.domains)) else {
             return;
         };
-        let peers = self.nodes[n]
-            .process
-            .as_ref()
-            .map(|it| it.host.connected(|_| true))
-            .unwrap_or_default();
+        let peers = self.peers_of(n);
         for (recipient, bytes) in outbox {
             let frame = Frame {
                 lane: Lane::Consensus,
@@ -149,6 +204,7 @@ impl Cluster {
             };
             for peer in &peers {
                 if [Recipient::All, Recipient::One(self.nodes[*peer].identity)].contains(&recipient) {
+                    self.note_lie(n, *peer, &frame);
                     self.transmit(n, *peer, &frame);
                 }
             }

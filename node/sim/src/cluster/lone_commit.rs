@@ -9,7 +9,7 @@ use althing_replica::env::Module;
 use super::event::Event;
 use super::transport::ConsensusMessage;
 use super::{Cluster, Phase};
-use crate::env::host::Frame;
+use crate::env::frame::Frame;
 use crate::swarm::Fault;
 
 /// A temporary filter on consensus messages.

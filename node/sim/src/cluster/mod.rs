@@ -4,8 +4,10 @@ mod administration;
 mod checkpoints;
 mod checks;
 mod committee;
+mod committee_calls;
 pub(crate) mod event;
 pub(crate) mod faults;
+mod held_messages;
 mod liars;
 mod lone_commit;
 pub(crate) mod node;
@@ -33,7 +35,9 @@ use crate::env::disk::Disk;
 use crate::env::hsm::Hsm;
 use crate::env::lines::{Line, Lines};
 use crate::env::network::{LinkQuality, Network};
+use crate::invariants::committee::{Call, Tallies};
 use crate::invariants::history::History;
+use crate::invariants::justified_votes::Justifications;
 use crate::invariants::{NoDoubleVote, OneVoteATerm, Verdict, Violation};
 use crate::plan::Plan;
 use crate::random::Random;
@@ -60,6 +64,8 @@ pub(crate) struct Cluster {
     /// The node that the last fault has struck.
     victim: usize,
     lone_commit: Option<lone_commit::LoneCommit>,
+    /// Determines which consensus messages are held back, if any are.
+    hold_salt: Option<u64>,
     /// How far all wall clocks are ahead.
     clock_jump_ms: i64,
     /// The farthest that any wall clock has been ahead.
@@ -79,10 +85,14 @@ pub(crate) struct Cluster {
     pub(crate) history: History,
     /// The votes of honest nodes, by the digest of the recovery under which they were cast.
     votes: BTreeMap<Option<B256>, (NoDoubleVote, OneVoteATerm)>,
-    /// The blocks that each identity has proposed.
+    justifications: Justifications,
+    /// The calls of the governance contract that the committee has signed.
+    committee_calls: Vec<Call>,
+    tallies: Tallies,
+    /// The blocks that the replica of each identity has proposed.
     proposals: BTreeSet<(usize, B256)>,
-    /// The height of each recovery that a majority of the committee has ever signed, by its digest.
-    signed_recoveries: BTreeMap<B256, u64>,
+    /// Each recovery that a majority of the committee has ever signed, by its digest.
+    signed_recoveries: BTreeMap<B256, Arc<Recovery>>,
     pub(crate) violation: Option<Violation>,
     pub(crate) reached: Selection,
     pub(crate) counts: Counts,
@@ -114,6 +124,7 @@ impl Cluster {
             phase: Phase::Setup,
             victim: 0,
             lone_commit: None,
+            hold_salt: None,
             clock_jump_ms: 0,
             greatest_clock_offset_ms: 0,
             backups: Vec::new(),
@@ -123,6 +134,9 @@ impl Cluster {
             contracts: Vec::new(),
             history: History::default(),
             votes: BTreeMap::new(),
+            justifications: Justifications::default(),
+            committee_calls: Vec::new(),
+            tallies: Tallies::default(),
             proposals: BTreeSet::new(),
             signed_recoveries: BTreeMap::new(),
             violation: None,
@@ -155,6 +169,8 @@ impl Cluster {
         match event {
             Event::Poll { node, task } => self.poll_if_due(node, task),
             Event::Arrive { from, to, start, frame } => self.arrive(from, to, start, frame),
+            Event::Release { from, to, frame } => self.transmit(from, to, &frame),
+            Event::CommitteeCall => self.call_at_random(),
             Event::UpdateLinks => self.update_links(),
             Event::Start(node) => self.start(node),
             Event::Upgrade(node) => self.upgrade(node),

@@ -13,6 +13,7 @@ use althing_types::CheckpointFile;
 
 use crate::byzantine::Liar;
 use crate::byzantine::falsifier::Falsifier;
+use crate::byzantine::fuzzer::Fuzzer;
 use crate::env::database::Database;
 use crate::env::disk::Disk;
 use crate::env::host::SimulatedHost;
@@ -23,9 +24,9 @@ use crate::invariants::history::Decided;
 pub(crate) struct Node {
     pub(crate) identity: usize,
     pub(crate) disk: Disk,
-    /// `None` while the node is down.
     /// The node's key.
     pub(crate) hsm: Arc<Hsm>,
+    /// `None` while the node is down.
     pub(crate) process: Option<Process>,
     pub(crate) starts: u32,
     /// How far its wall clock is ahead, apart from a jump of all clocks.
@@ -44,6 +45,8 @@ pub(crate) struct Node {
     pub(crate) backup: Option<(usize, Disk)>,
     /// The behaviour of a Byzantine node.
     pub(crate) liar: Option<Box<dyn Liar>>,
+    /// The source of its lies, if `liar` has no script.
+    pub(crate) fuzzer: Option<Fuzzer>,
     /// Its way of sending false data. It may be honest otherwise.
     pub(crate) falsifier: Option<Falsifier>,
     pub(crate) record: NodeRecord,
@@ -126,6 +129,7 @@ impl Node {
             old_copy: None,
             backup: None,
             liar: None,
+            fuzzer: None,
             falsifier: None,
             record: NodeRecord::default(),
         }

@@ -45,6 +45,7 @@ impl Cluster {
                 Feature::Snapshots
                     | Feature::Retention
                     | Feature::MembershipChanges
+                    | Feature::CommitteeChanges
                     | Feature::ProtocolUpgrade
                     | Feature::Recovery
                     | Feature::Documents
@@ -107,9 +108,20 @@ impl Cluster {
     fn suffer_faults(&mut self, is_first: bool) {
         self.phase = Phase::Faults;
         self.say(format_args!("--- the faults begin"));
-        let duration_ms = self.random.between(4_000, 30_000);
+        // Each further view takes longer, and a liar must wait for one that it leads.
+        let has_views = self
+            .plan
+            .selected
+            .faults
+            .is_superset(&[Fault::Liar, Fault::HeldMessages].into());
+        let duration_ms = self.random.between(4_000, 30_000) * if has_views { 2 } else { 1 };
         self.schedule_faults(duration_ms, is_first);
         self.schedule_clients(duration_ms);
+        if self.plan.has(Feature::CommitteeChanges) {
+            for _ in 0..self.random.between(5, 40) {
+                self.clock.after(self.random.below(duration_ms), Event::CommitteeCall);
+            }
+        }
         if is_first && self.plan.has(Feature::ProtocolUpgrade) {
             for node in 0..self.nodes.len() {
                 self.clock.after(self.random.below(duration_ms), Event::Upgrade(node));
@@ -215,13 +227,13 @@ impl Cluster {
         has_cause && sealers.len() - faulty - late - bound < self.plan.quorum(sealers.len())
     }
 
-    /// Whether a sealer of a new group may have missed the beginning, and so depend on the others to commit its barrier
-    /// transaction. Liars alone must not bring that about for a founder. Except in Raft, it takes a block.
+    /// Whether a sealer of a new group may still wait for a founder, or have missed the beginning. Liars alone may keep the group from
+    /// making its first block, but must not leave a founder out of a group that has made it.
     fn may_be_late(&self, node: &Node) -> bool {
-        let has_begun = self.plan.has(Feature::Raft) || self.nodes.iter().any(|it| it.record.highest > 0);
+        let has_block = self.nodes.iter().any(|it| it.record.highest > 0);
         let is_founder = self.plan.genesis.sealers.contains(&self.plan.ids[node.identity]);
         let has_only_liars = self.reached.faults.iter().all(|fault| *fault == Fault::Liar);
-        self.plan.has(Feature::NewGroup) && !node.record.was_ready && has_begun && !(is_founder && has_only_liars)
+        self.plan.has(Feature::NewGroup) && !node.record.was_ready && !(has_block && is_founder && has_only_liars)
     }
 
     /// Calls `is_reached` every `interval_ms` until it returns true. If that takes too long, `failure` describes the violation.

@@ -7,6 +7,7 @@ use althing_types::{Address, Bytes};
 
 use super::Cluster;
 use crate::invariants::require;
+use crate::plan::CLIENT;
 use crate::swarm::Fault;
 
 /// The number of the account that signs the transactions which trigger bugs, and no others.
@@ -39,8 +40,10 @@ impl Cluster {
     pub(super) fn check_faulty_transaction(&mut self, n: usize, sender: Address) {
         self.counts.faulty_transactions += 1;
         self.reached.faults.insert(Fault::ExecutionBug);
+        // A real signature fits any transaction, so one that a liar has altered has some unknown sender.
+        let may_be_altered = self.plan.crypto.has_real_signatures && sender != self.address(CLIENT);
         let verdict = require(
-            sender == self.plan.crypto.account(TRIGGERER).address(),
+            sender == self.address(TRIGGERER) || may_be_altered,
             "no false accusation",
             format_args!("it reports a sound transaction of {sender} as faulty"),
         );

@@ -12,7 +12,7 @@ use althing_types::{Recovery, SealerSet};
 use super::Cluster;
 use super::event::Event;
 use crate::invariants::history::Decided;
-use crate::plan::{SEALERS_MAX, SEATS};
+use crate::plan::SEALERS_MAX;
 
 impl Cluster {
     /// The recoveries that a document vouches for, oldest first. It is itself the last.
@@ -64,13 +64,15 @@ impl Cluster {
         if sealers.is_empty() {
             return None;
         }
-        let recovery = self.recovery_document(head, &sealers, &SEATS[..2]);
+        let head = Rc::clone(head);
+        let signers = self.majority(&head, |_| false);
+        let recovery = self.recovery_document(&head, &sealers, &signers);
         let digest = recovery.digest(self.plan.crypto.suite.hash_fn());
         self.say(format_args!(
             "the committee signs recovery {digest:#} from block {}, with the sealers {sealers:?}",
             recovery.height
         ));
-        self.signed_recoveries.insert(digest, recovery.recovered_height());
+        self.signed_recoveries.insert(digest, Arc::clone(&recovery));
         self.recoveries.push(Arc::clone(&recovery));
         Some(recovery)
     }
@@ -118,15 +120,17 @@ impl Cluster {
         }
     }
 
-    /// Gives a node a recovery that makes it the only sealer, and that only one seat has signed.
+    /// Gives a node a recovery that makes it the only sealer, and that only a minority and strangers have signed.
     pub(super) fn forge_recovery(&mut self, n: usize) -> bool {
         let Some(head) = self
             .trusted_head(n)
             .filter(|head| self.recoveries.is_empty() && head.height() >= self.setup_height)
+            .cloned()
         else {
             return false;
         };
-        self.install(n, Some(self.recovery_document(head, &[n], &SEATS[2..])));
+        let signers = self.minority(&head);
+        self.install(n, Some(self.recovery_document(&head, &[n], &signers)));
         true
     }
 

@@ -1,16 +1,15 @@
 //! Connections between nodes, and the messages on them.
 
-use althing_consensus::{BlockSummary, Limits, open_envelope, pbft, raft};
+use althing_consensus::{pbft, raft};
 use althing_replica::env::Module;
 use althing_replication::compact::{Message, Named, Rebuilds, Source, Step};
 use althing_replication::sync::SyncMessage;
 use althing_replication::{gossip, snapshot};
-use althing_types::codec::BLOCK_BYTES_MAX;
-use althing_types::{Block, Bytes, FaultModel, Lane, NodeId};
+use althing_types::{Bytes, FaultModel, Lane, NodeId};
 
 use super::event::Event;
 use super::{Cluster, Phase};
-use crate::env::host::Frame;
+use crate::env::frame::Frame;
 use crate::trace::Verbosity;
 
 /// A consensus message, as the simulator reads it. Aura has the messages of PBFT.
@@ -75,6 +74,7 @@ impl Cluster {
         self.trace.record((n, to, &frame.bytes));
         let expanded = self.expand(n, frame);
         let whole = expanded.as_ref().unwrap_or(frame);
+        self.note_proposal(n, whole);
         if self.nodes[n].is_honest() {
             self.check_sent(n, to, whole);
         }
@@ -84,15 +84,19 @@ impl Cluster {
             let transactions: usize = gossip.batches.iter().map(|batch| batch.transactions.len()).sum();
             self.counts.gossiped += (transactions * to.len()) as u64;
         }
-        if !self.send_lies_instead(n, to, is_broadcast, whole) {
+        if !self.send_lies_instead(n, to, is_broadcast, frame, whole) {
+            let holds = self.holds(n, whole);
             for other in to {
-                self.transmit(n, *other, frame);
+                match holds.as_ref().and_then(|holds| holds[*other]) {
+                    None => self.transmit(n, *other, frame),
+                    Some(hold) => self.hold_back(n, *other, frame, hold),
+                }
             }
         }
     }
 
     /// Restores a compact message from its sender's pool, so that the checks and the liars can read it.
-    fn expand(&self, n: usize, frame: &Frame) -> Option<Frame> {
+    pub(super) fn expand(&self, n: usize, frame: &Frame) -> Option<Frame> {
         let (Module::Consensus, Ok(Some(Message::Compact(compact)))) = (frame.module, Message::decode(&frame.bytes))
         else {
             return None;
@@ -175,27 +179,11 @@ impl Cluster {
 
     /// Decodes a consensus message without verifying it. Returns `None` for any other frame, and for a compact message.
     pub(super) fn decode(&self, frame: &Frame) -> Option<ConsensusMessage> {
-        if frame.module != Module::Consensus {
-            return None;
+        let hash = self.plan.crypto.suite.hash_fn();
+        match self.plan.fault_model() {
+            FaultModel::Byzantine => frame.pbft(hash).map(ConsensusMessage::Pbft),
+            FaultModel::Crash => frame.raft(hash).map(ConsensusMessage::Raft),
         }
-        let hash_fn = self.plan.crypto.suite.hash_fn();
-        let summarise = |bytes: &Bytes| {
-            let block = Block::decode(bytes, hash_fn).ok()?;
-            Some(BlockSummary {
-                height: block.height(),
-                parent: block.header.parent_hash,
-                hash: block.hash(hash_fn),
-                unix_ms: block.section.unix_ms,
-            })
-        };
-        let (_, bytes) = open_envelope(&frame.bytes);
-        let limits = Limits {
-            block_bytes: BLOCK_BYTES_MAX,
-        };
-        Some(match self.plan.fault_model() {
-            FaultModel::Byzantine => ConsensusMessage::Pbft(pbft::decode_message(&bytes, limits, &summarise).ok()?),
-            FaultModel::Crash => ConsensusMessage::Raft(raft::decode_message(&bytes, limits, &summarise).ok()?),
-        })
     }
 
     fn describe(&self, frame: &Frame) -> String {

@@ -16,19 +16,12 @@ use parking_lot::Mutex;
 
 use super::clock::Time;
 use super::disk::Disk;
+use super::frame::Frame;
 use super::lines::Lines;
 use crate::random::Random;
 
 /// The wall clock at the beginning of every run.
 pub(crate) const BEGINNING_UNIX_MS: u64 = 1_800_000_000_000;
-
-/// A message between two replicas.
-#[derive(Clone, Debug)]
-pub(crate) struct Frame {
-    pub(crate) lane: Lane,
-    pub(crate) module: Module,
-    pub(crate) bytes: Bytes,
-}
 
 /// Something that a replica has done or reported.
 pub(crate) enum Effect {

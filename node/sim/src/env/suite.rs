@@ -11,6 +11,8 @@ use althing_types::genesis::Cryptography;
 use althing_types::{Address, B256, Bytes, U256};
 use zeroize::Zeroizing;
 
+use super::small_batches::SmallBatches;
+
 /// The greatest number of node keys in a run.
 pub(crate) const IDENTITIES_MAX: usize = 9;
 
@@ -32,13 +34,15 @@ impl Default for Crypto {
 
 impl Crypto {
     pub(crate) fn new(edition: Cryptography, has_real_signatures: bool) -> Self {
-        let mut suite: Arc<dyn Suite> = match edition {
+        let suite: Arc<dyn Suite> = match edition {
             Cryptography::Standard => Arc::new(StandardSuite),
             Cryptography::Sm => Arc::new(SmSuite),
         };
-        if !has_real_signatures {
-            suite = Arc::new(FastSuite(suite));
-        }
+        let suite: Arc<dyn Suite> = if has_real_signatures {
+            Arc::new(SmallBatches(suite))
+        } else {
+            Arc::new(FastSuite(suite))
+        };
         let key = |number| {
             suite
                 .node_key_of(&[number; 32])
@@ -51,6 +55,16 @@ impl Crypto {
             keys,
             has_real_signatures,
         }
+    }
+
+    /// A node key that belongs to no node of the run.
+    pub(crate) fn foreign_key(&self, number: u8) -> Arc<dyn NodeKey> {
+        // With substitute signatures, the keys are in the order of their secrets, and these lie between those of the nodes.
+        let mut secret = [number + 1; 32];
+        secret[31] = 0;
+        self.suite
+            .node_key_of(&secret)
+            .expect("the number is below the order of each curve")
     }
 
     /// The key of the account with this number.

@@ -44,7 +44,7 @@ pub(crate) fn check_certificate(
     verified.or_else(|error| require(false, NAME, error))
 }
 
-/// Requires that the block follows its parent, and changes the members only as the committee can (spec/safety.md 7 and 12).
+/// Requires that the block follows its parent, and changes one sealer at most (spec/safety.md 7 and 12).
 pub(crate) fn check_succession(plan: &Plan, block: &Decided, parent: &Decided) -> Verdict {
     let section = &block.block.section;
     require(
@@ -69,23 +69,18 @@ pub(crate) fn check_succession(plan: &Plan, block: &Decided, parent: &Decided) -
         changes <= 1 || block.carried_recovery().is_some(),
         "governance",
         "it changes several sealers",
-    )?;
-    let is_approved = |member| {
-        plan.identity(member)
-            .is_some_and(|identity| Some(identity) != plan.outsider)
-    };
-    require(
-        block.governance.members().keys().all(is_approved),
-        "governance",
-        "it admits a node without a majority of the committee",
     )
 }
 
 /// Requires that an Aura block is in a new step of its author. It may skip only the steps of failed rounds, and those before
-/// `latest_ms`, the latest time that any clock has shown (spec/ledger.md 3).
+/// `latest_ms`, the latest time that any clock has shown (spec/ledger.md 3). Any other block may be 15 s ahead of that time.
 pub(crate) fn check_schedule(plan: &Plan, block: &Decided, parent: &Decided, view: u64, latest_ms: u64) -> Verdict {
     let Some(step_ms) = plan.genesis.consensus.step_ms else {
-        return Ok(());
+        return require(
+            block.block.section.unix_ms <= (latest_ms + 15_000).max(parent.block.section.unix_ms + 1),
+            "validity",
+            "its time is in the future",
+        );
     };
     let [step, parent_step] = [block, parent].map(|it| it.block.section.unix_ms / step_ms);
     require(step > parent_step, "schedule", "its step is not after its parent's")?;

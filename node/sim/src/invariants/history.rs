@@ -9,7 +9,7 @@ use althing_consensus::RecoveredHeight;
 use althing_execution::governance;
 use althing_governance::Governance;
 use althing_ledger::{Ledger, StoredReceipt};
-use althing_types::{B256, Block};
+use althing_types::{Address, B256, Block};
 
 use super::{Verdict, Violation, require, stored};
 
@@ -18,6 +18,7 @@ use super::{Verdict, Violation, require, stored};
 pub(crate) struct Decided {
     pub(crate) hash: B256,
     pub(crate) block: Arc<Block>,
+    pub(crate) senders: Vec<Address>,
     pub(crate) receipts: Arc<Vec<StoredReceipt>>,
     /// The governance state after the block.
     pub(crate) governance: Governance,
@@ -30,6 +31,7 @@ impl Decided {
         Ok(Self {
             hash: block.hash,
             block: Arc::clone(&block.block),
+            senders: block.senders.clone(),
             receipts: stored(ledger.receipts(height), "a receipt")?,
             governance: stored(governance(&state), "the governance state")?,
         })

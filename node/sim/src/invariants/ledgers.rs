@@ -71,7 +71,9 @@ pub(crate) fn check_contents(plan: &Plan, history: &History, ledger: &Ledger) ->
     let with_parents = history.branch(&head).zip(history.branch(&head).skip(1));
     for (block, parent) in with_parents.take_while(|(block, _)| block.height() >= ledger.oldest().receipt) {
         let height = block.height();
-        let is_equal = stored(ledger.block(height), "a block")?.block.encode() == block.block.encode()
+        let own = stored(ledger.block(height), "a block")?;
+        let is_equal = own.block.encode() == block.block.encode()
+            && own.senders == block.senders
             && stored(ledger.receipts(height), "a receipt")? == block.receipts;
         require(
             is_equal,

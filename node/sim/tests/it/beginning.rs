@@ -1,9 +1,11 @@
 //! Scripted runs of sealers that have no vote log yet.
 
-use althing_replication::sync::START_WAIT_MS;
 use althing_sim::byzantine::Deserter;
 use althing_sim::{Scenario, Setup};
 use althing_types::genesis::ConsensusKind::{self, Aura, Pbft, Raft};
+
+/// A time after which a group that is going to begin has long done so.
+const LONG_MS: u64 = 180_000;
 
 fn new_group(protocol: ConsensusKind, sealers: usize) -> Scenario {
     Setup {
@@ -23,29 +25,40 @@ fn deserter(last_height: u64) -> Deserter {
 }
 
 #[test]
-fn new_group_names_a_silent_sealer_and_begins_without_it() {
-    for (protocol, sealers) in [(Pbft, 4), (Pbft, 6), (Aura, 5)] {
+fn new_group_names_a_silent_sealer_and_waits_for_it() {
+    for (protocol, sealers) in [(Pbft, 4), (Pbft, 7), (Aura, 5), (Raft, 5)] {
         let mut scenario = new_group(protocol, sealers);
         scenario.stop(3);
         scenario.submit(0, &[100]);
-        scenario.run(START_WAIT_MS - 1_000);
+        scenario.run(LONG_MS);
         assert_eq!((scenario.heights()[0], scenario.silent_sealers(0)), (0, vec![3]));
-        scenario.run(10_000);
-        assert!(scenario.heights()[0] > 0 && scenario.silent_sealers(0).is_empty());
         scenario.start(3);
         scenario.run(10_000);
-        assert_eq!(scenario.live_peers(0).len(), sealers - 1);
+        assert!(scenario.heights()[3] > 0 && scenario.silent_sealers(0).is_empty());
         assert_eq!(scenario.violation(), None);
     }
 }
 
 #[test]
-fn new_raft_group_names_a_silent_sealer_and_waits_for_it() {
-    let mut scenario = new_group(Raft, 3);
-    scenario.stop(2);
-    scenario.submit(0, &[100]);
-    scenario.run(2 * START_WAIT_MS);
-    assert_eq!((scenario.heights()[0], scenario.silent_sealers(0)), (0, vec![2]));
+fn committee_starts_a_new_group_without_a_founder_but_not_a_second_time() {
+    for protocol in [Pbft, Aura, Raft] {
+        let mut scenario = new_group(protocol, 4);
+        scenario.stop(3);
+        scenario.run(5_000);
+        let recovery = scenario.sign_recovery().unwrap();
+        (0..4).for_each(|node| scenario.install(node, &recovery));
+        scenario.run(10_000);
+        scenario.start(3);
+        scenario.run(10_000);
+        assert!(scenario.heights().iter().all(|height| *height > 0), "{protocol:?}");
+
+        scenario.stop(3);
+        (0..3).for_each(|node| scenario.wipe(node));
+        (0..3).for_each(|node| scenario.start(node));
+        scenario.run(LONG_MS);
+        assert_eq!(scenario.heights()[..3], [0; 3], "{protocol:?}");
+        assert_eq!(scenario.violation(), None);
+    }
 }
 
 #[test]
@@ -61,21 +74,7 @@ fn liar_cannot_leave_a_connected_sealer_out_of_the_beginning() {
 }
 
 #[test]
-fn late_sealer_joins_those_that_a_liar_has_led_to_sign() {
-    let mut scenario = new_group(Pbft, 4);
-    scenario.stop(2);
-    scenario.set_liar(3, deserter(0));
-    scenario.submit(0, &[100]);
-    scenario.run(START_WAIT_MS + 10_000);
-    assert_eq!((scenario.status(0).view, scenario.silent_sealers(0)), (1, vec![2, 3]));
-    scenario.start(2);
-    scenario.run(START_WAIT_MS + 20_000);
-    assert!(scenario.heights()[2] > 0);
-    assert_eq!(scenario.violation(), None);
-}
-
-#[test]
-fn quorum_without_disks_begins_no_second_chain_if_it_has_checkpoint_files_or_gets_a_block() {
+fn quorum_without_disks_begins_no_second_chain() {
     for has_files in [true, false] {
         let mut scenario = new_group(Pbft, 4);
         scenario.submit(0, &[100]);
@@ -87,13 +86,9 @@ fn quorum_without_disks_begins_no_second_chain_if_it_has_checkpoint_files_or_get
         (0..3).for_each(|node| scenario.wipe(node));
         (0..3).for_each(|node| scenario.start(node));
         scenario.submit(0, &[200]);
-        scenario.run(if has_files {
-            2 * START_WAIT_MS
-        } else {
-            START_WAIT_MS / 2
-        });
+        scenario.run(LONG_MS);
         scenario.start(3);
-        scenario.run(START_WAIT_MS);
+        scenario.run(60_000);
         assert_eq!(scenario.violation(), None);
         assert_eq!(scenario.heights(), [1; 4]);
         assert_eq!(scenario.silent_sealers(3), [0, 1, 2]);
@@ -116,8 +111,7 @@ fn new_group_begins_after_a_blocked_link_and_a_restart() {
     scenario.mend_links();
     (0..4).for_each(|node| scenario.start(node));
     scenario.submit(0, &[100]);
-    // Less than the wait after which a quorum begins anyway.
-    scenario.run(START_WAIT_MS / 2);
+    scenario.run(30_000);
     assert_eq!(scenario.violation(), None);
     assert_eq!(scenario.heights(), [2; 4]);
 }

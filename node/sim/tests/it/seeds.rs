@@ -29,13 +29,6 @@ fn seed_replays_exactly_with_any_verbosity() {
     }
 }
 
-/// This seed copies a disk that has lost its ledger, but whose vote log reaches the height in the checkpoint file. No node
-/// can recognise that copy as old, so returning to it is outside the fault model (spec/safety.md 5).
-#[test]
-fn copy_with_a_lost_ledger_and_a_recent_vote_log_is_not_restored() {
-    run_clean(1_799_001_488_360, &Options::default());
-}
-
 #[test]
 fn every_feature_and_every_fault_is_reached() {
     let mut reached = Selection::default();

@@ -47,3 +47,19 @@ fn sealer_that_changes_rounds_and_prepares_no_block_is_named() {
     assert!(scenario.status(0).view > 1);
     assert_eq!(scenario.silent_sealers(0), [2, 3]);
 }
+
+#[test]
+fn sealer_with_a_long_block_interval_is_named_until_it_is_corrected() {
+    let mut scenario = Setup::new(Pbft, 4).start();
+    for (interval_ms, expected) in [(100, vec![]), (2_500, vec![scenario.id(2)]), (100, vec![])] {
+        scenario.set_block_interval(2, interval_ms);
+        for _ in 0..150 {
+            scenario.submit(0, &[100]);
+            scenario.run(200);
+        }
+        for node in [0, 2] {
+            let slow = scenario.replica(node).slow_sealers();
+            assert_eq!(Vec::from_iter(slow.iter().map(|it| it.sealer)), expected, "{slow:?}");
+        }
+    }
+}

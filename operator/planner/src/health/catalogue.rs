@@ -297,6 +297,12 @@ catalogue! {
             between you",
             "请恢复离线的共识节点，或联系其所属机构，并检查双方之间的地址和防火墙。";
     }
+    SlowSealer: Warning, Reports {
+        headline: "one of its sealers delays blocks", "有共识节点出块缓慢";
+        remedy: "ask the agency of that sealer to check its setting min_block_generation_time, its machine's load, its disk and \
+            its network links",
+            "请该共识节点所属的机构检查 `min_block_generation_time` 设置，以及机器的负载、磁盘和网络链路。";
+    }
     NoFaultTolerated: Warning, Reports {
         headline: "it stops if any one sealer fails", "无法容忍任何故障";
         remedy: "add sealers if the group must continue while one is down",

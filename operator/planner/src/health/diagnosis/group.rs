@@ -113,6 +113,7 @@ pub(super) fn examine(evidence: &Evidence<'_>, id: GroupId) -> Vec<Problem> {
     );
     let loading = loading.map(|progress| check.problem(Reason::SnapshotNotLoaded, progress));
     (stopped.into_iter().chain(loading).chain(risks))
+        .chain(check.slow_sealers())
         .chain(check.shared_stores())
         .collect()
 }
@@ -167,6 +168,16 @@ impl GroupCheck<'_> {
         let live = if is_short { *possible } else { live.len() };
         // A sealer that the group is said to wait for must not be counted as live too.
         let live = live.min(self.group.sealers.len().saturating_sub(self.silent.len()));
+        // A node that knows of earlier blocks counts itself among the silent sealers while it abstains.
+        let is_silent = |(node, _): &Member<'_>| node.id.is_some_and(|it| self.silent.contains(&it));
+        if cannot_start && !self.members.iter().any(is_silent) {
+            let cause = format!(
+                "it has no block yet, and a new group needs all of its {} sealers to begin{}",
+                self.group.sealers.len(),
+                self.silent_note()
+            );
+            return Some(self.problem(Reason::NoQuorum, &cause));
+        }
         (is_short || cannot_start).then(|| self.problem(Reason::NoQuorum, &(self.count(live) + &self.silent_note())))
     }
 
@@ -204,6 +215,26 @@ impl GroupCheck<'_> {
             problem.cause += ". One more failure stops the group";
         }
         vec![problem]
+    }
+
+    /// Returns a problem if live sealers take much longer for their blocks than the others.
+    fn slow_sealers(&self) -> Option<Problem> {
+        let mut slow = BTreeMap::new();
+        for found in self.members.iter().flat_map(|(_, it)| &it.slow_sealers) {
+            if self.liveness.live.contains(&found.sealer) {
+                slow.entry(found.sealer).or_insert(found);
+            }
+        }
+        let seconds = |ms: u64| ms as f64 / 1_000.0;
+        let causes = slow.values().map(|it| {
+            format!(
+                "transactions wait {:.1} s in the turns of {}, and {:.1} s in those of the other sealers",
+                seconds(it.turn_ms),
+                (self.evidence.name_of)(&it.sealer),
+                seconds(it.others_ms)
+            )
+        });
+        (!slow.is_empty()).then(|| self.problem(Reason::SlowSealer, &abridge_list(causes).join("; ")))
     }
 
     /// Returns a problem for each database server that has more sealers than may fail. A server with a single sealer is

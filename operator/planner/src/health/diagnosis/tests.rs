@@ -149,6 +149,27 @@ fn node_that_does_not_vote_cannot_tell_that_partners_are_down() {
     scene.group(0).height = 0;
     scene.group(0).silent = [id(3)].into();
     assert_eq!(scene.reasons(), [Reason::NoQuorum], "a new group waits for them");
+    let cause = scene.problem(Reason::NoQuorum).cause;
+    assert!(
+        cause.ends_with("all of its 4 sealers to begin; it waits for d"),
+        "{cause}"
+    );
+}
+
+#[test]
+fn slow_sealer_is_named_unless_it_is_down() {
+    let mut scene = Scene::new(1);
+    scene.group(0).slow_sealers = vec![althing_types::status::SlowSealer {
+        sealer: id(3),
+        turn_ms: 2_500,
+        others_ms: 100,
+    }];
+    assert_eq!(
+        scene.problem(Reason::SlowSealer).cause,
+        "transactions wait 2.5 s in the turns of d, and 0.1 s in those of the other sealers"
+    );
+    scene.group(0).live.remove(&id(3));
+    assert_eq!(scene.reasons(), [Reason::SealersDown]);
 }
 
 #[test]
