@@ -120,10 +120,10 @@ impl NodeMetrics {
     pub fn register(registry: &mut Registry) -> Self {
         let families = Families::new();
         families.faulty.register(registry);
+        families.slow_sealers.register(registry);
         let registry = registry.sub_registry_with_prefix("althing");
         families.register_blocks(registry);
         families.register_sampled(registry);
-        families.slow_sealers.register(registry);
         Self(Arc::new(families))
     }
 

@@ -27,6 +27,7 @@ pub(super) struct SlowSealers {
 
 impl SlowSealers {
     pub(super) fn register(&self, registry: &mut Registry) {
+        let registry = registry.sub_registry_with_prefix("althing");
         registry.register_with_unit(
             "slow_sealer_turn",
             "How long transactions typically wait while a slow sealer leads; the label is its nodeID. A sealer is slow if it takes twice as long as the others, and half a second more",

@@ -183,7 +183,7 @@ pub(crate) async fn a_group_without_a_fault_to_spare_waits_for_its_pause(case: C
     .await?;
     let before = scene.uids().await?;
     scene.change(&more_memory(1200)).await?;
-    blocked(&scene, "expired at").await?;
+    blocked(&scene, "that you allowed ended at").await?;
     ensure!(scene.uids().await? == before, "a pod was restarted after the pause");
     // Taking the change back is the other way out.
     scene.change(&more_memory(1100)).await?;

@@ -268,7 +268,7 @@ pub(crate) async fn a_stopped_group_goes_on_when_the_old_volume_is_bound_again(c
         let node = Object::node(&case, "node-0").get().await?;
         let said = condition_of(&node, "InSync")?["message"].to_string();
         ensure!(
-            said.contains("disaster-recovery.md") && said.contains("quorum-recovery.md"),
+            said.contains("recover the group") && said.contains("disaster-recovery.md"),
             "{said}"
         );
         Ok(())

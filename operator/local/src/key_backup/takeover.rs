@@ -73,7 +73,7 @@ impl Watch {
         let record = stored::record(layout, namespace)?;
         // The user has accepted that a restored backup may not be the newest.
         if stored::restore(layout, namespace)?.is_some_and(|it| record.restore != Some(it.id)) {
-            return Ok(durable::remove(&layout.takeover(namespace))?);
+            return durable::remove(&layout.takeover(namespace));
         }
         let superseded = durable::read_text(&layout.superseded_backup(namespace))?;
         let is_binding = |backup: &String| superseded.as_ref() != Some(backup);
