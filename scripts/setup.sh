@@ -11,7 +11,7 @@
 #   scripts/setup.sh bridge    Hyperlane's and Safe's contracts, which `althing bridge deploy` needs
 #   scripts/setup.sh browser   Chromium, Playwright, axe-core and fonts, for the web console
 #   scripts/setup.sh solc      FISCO's Solidity compilers
-#   scripts/setup.sh java      a JDK, and FISCO's current Java SDK with those compilers
+#   scripts/setup.sh java      FISCO's current Java SDK with those compilers; it also checks that a JDK is there
 #   scripts/setup.sh faketime  the library with which tests move a program's clock
 #   scripts/setup.sh softhsm   SoftHSM, a hardware security module in software
 #   scripts/setup.sh pkcs11-tool  OpenSC's program, which changes the PIN of a token
@@ -109,19 +109,34 @@ debian_packages() {
   as_root apt-get install -y -qq -o DPkg::Lock::Timeout=300 --no-install-recommends "${wanted[@]}" >/dev/null
 }
 
+# is_at_least VERSION MINIMUM
+is_at_least() {
+  printf '%s\n' "$2" "$1" | sort --version-sort --check=quiet
+}
+
+# toolchains PROGRAM… fails unless each program is installed and recent enough. rustup and Go fetch the release that the project names.
 toolchains() {
-  local missing=() tool
+  local missing=() tool found minimum
   for tool in "$@"; do
     if ! has "$tool"; then
       missing+=("$tool")
-    elif [ "$tool" = go ] && [ -z "$(go env GOTOOLCHAIN)" ]; then
-      # Since 1.21 Go has that setting, and fetches the release that a module asks for.
-      missing+=("a newer go than $(go env GOVERSION)")
+      continue
     fi
+    case $tool in
+      python3) found=$(python3 --version) minimum=$(cat "$root/.python-version") ;;
+      node) found=$(node --version) minimum=26 ;;
+      javac) found=$(javac --version) minimum=25 ;;
+      # The first release that fetches later ones.
+      go) found=$(go env GOVERSION) minimum=1.21 ;;
+      *) continue ;;
+    esac
+    found=$(grep -oE '[0-9]+(\.[0-9]+)*' <<<"$found" | head -n 1)
+    is_at_least "$found" "$minimum" || missing+=("$tool $minimum or later (found $found)")
   done
   [ ${#missing[@]} -gt 0 ] || return 0
-  say "missing: ${missing[*]}. Every target needs Rust (rustup) and Python 3.11." >&2
-  say 'make test-e2e and make test-full also need Go 1.26 (go.dev/dl), and Node.js 20 with npm.' >&2
+  printf '    missing: %s\n' "${missing[@]}" >&2
+  say 'Every target needs Rust (rustup) and Python 3.14 or later.' >&2
+  say 'make test-e2e and make test-full also need Go 1.27 (go.dev/dl), Node.js 26 with npm, and a JDK 25.' >&2
   return 1
 }
 
@@ -204,7 +219,10 @@ bridge_contracts() {
   rm -r "$folder"
 }
 
-# python_packages [REQUIREMENTS FOLDER] installs them in a virtual environment; without arguments, those of the Python clients.
+# The dependencies of ethereum-etl and of Ethereum's executable specification have no builds for a current Python.
+debian_python=/usr/bin/python3
+
+# python_packages [REQUIREMENTS FOLDER [PYTHON]] installs them in a virtual environment; without arguments, those of the Python clients.
 python_packages() {
   local wanted=${1:-$root/e2e/clients/python/requirements.txt} folder=${2:-$venv}
   local stamp=$folder/.installed
@@ -212,7 +230,7 @@ python_packages() {
     say 'unchanged'
     return
   fi
-  python3 -m venv --clear "$folder"
+  "${3:-python3}" -m venv --clear "$folder"
   "$folder/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$wanted"
   write_stamp "$stamp" "$wanted"
 }
@@ -289,7 +307,7 @@ geth() {
 
 # The release above cannot dump its state.
 current_geth() {
-  local version=1.17.10
+  local version=1.17.12
   local folder=$cache/bin/geth-$version
   [ -x "$folder/geth" ] || GOBIN=$folder go install "github.com/ethereum/go-ethereum/cmd/geth@v$version"
 }
@@ -344,7 +362,7 @@ browser() {
 }
 
 java() {
-  has javac || step 'a JDK' debian_packages default-jdk-headless
+  step 'the JDK' toolchains javac
   step "FISCO's java-sdk 2.10.1" java_sdk java-sdk-2.10.1
   fisco_compilers
 }
@@ -434,10 +452,13 @@ for part in "$@"; do
     slither) step 'Python packages (Slither)' python_packages "$root/scripts/setup/slither.txt" "$cache/slither" ;;
     specification)
       step "Python packages (Ethereum's executable specification)" \
-        python_packages "$root/scripts/setup/ethereum-execution.txt" "$cache/ethereum-execution"
+        python_packages "$root/scripts/setup/ethereum-execution.txt" "$cache/ethereum-execution" "$debian_python"
       ;;
     go-sdk) step "Go modules (FISCO's go-sdk)" fisco_go_client ;;
-    etl) step 'Python packages (ethereum-etl)' python_packages "$root/scripts/setup/ethereum-etl.txt" "$cache/ethereum-etl" ;;
+    etl)
+      step 'Python packages (ethereum-etl)' \
+        python_packages "$root/scripts/setup/ethereum-etl.txt" "$cache/ethereum-etl" "$debian_python"
+      ;;
     geth) step 'geth (the first time takes some minutes)' current_geth ;;
     deny) step 'cargo-deny' cargo_tool cargo-deny ;;
     audit) step 'cargo-audit' cargo_tool cargo-audit ;;

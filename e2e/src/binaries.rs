@@ -8,9 +8,10 @@ use anyhow::Context;
 pub fn binary(name: &str) -> anyhow::Result<PathBuf> {
     let own = std::env::current_exe().context("find this program")?;
     let named = std::env::var_os("ALTHING_BIN").map(PathBuf::from);
+    // A test program is `debug/build/PACKAGE/HASH/out/NAME`, and the other programs are in `debug`.
     let folders = named
         .into_iter()
-        .chain(own.ancestors().skip(1).take(3).map(Path::to_owned));
+        .chain(own.ancestors().skip(1).take(5).map(Path::to_owned));
     folders
         .map(|folder| folder.join(name))
         .find(|path| path.is_file())

@@ -117,6 +117,11 @@ impl JavaSdk {
             property("contracts", &sources.join("contracts")),
             property("compilers", &cache()?.join("bin")),
         ]);
+        // Without these, the JVM warns of the SDK's native libraries and of Netty's use of `Unsafe`.
+        java.args([
+            "--enable-native-access=ALL-UNNAMED",
+            "--sun-misc-unsafe-memory-access=allow",
+        ]);
         java.args(["-XX:TieredStopAtLevel=1", "-cp"]).arg(class_path);
         java.args(["Scenario", scenario]).current_dir(folder);
         Ok(java)

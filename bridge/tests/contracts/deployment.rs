@@ -74,7 +74,7 @@ impl Transport for Cut {
     fn post<'a>(&'a self, request: &'a Value) -> BoxFuture<'a, Result<Value, Error>> {
         let take = || {
             self.1
-                .fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1))
+                .try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1))
         };
         if request["method"] == "eth_sendRawTransaction" && take().is_err() {
             return Box::pin(async { Ok(json!({"error": {"message": "cut"}})) });

@@ -320,7 +320,7 @@ fn deletion_needs_annotation_when_object_is_irreplaceable() {
         assert!(!said.passed, "{plural}");
         let message = said.message.unwrap();
         assert!(message.contains(words), "{message}");
-        let mut allowed = object.clone();
+        let mut allowed = object;
         allowed["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "true"});
         assert!(passes(plural, &allowed), "{plural}");
         allowed["metadata"]["annotations"] = json!({ALLOW_DELETE_ANNOTATION: "false"});

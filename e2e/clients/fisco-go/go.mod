@@ -1,6 +1,6 @@
 module althing.dev/e2e/fisco-go
 
-go 1.25.0
+go 1.27.0
 
 require (
 	github.com/FISCO-BCOS/go-sdk v1.1.1

@@ -1,10 +1,7 @@
 module althing.dev/e2e/gmsm
 
-go 1.25.0
+go 1.27.0
 
-require github.com/emmansun/gmsm v0.15.5
+require github.com/emmansun/gmsm v0.45.7
 
-require (
-	golang.org/x/crypto v0.55.0 // indirect
-	golang.org/x/sys v0.47.0 // indirect
-)
+require golang.org/x/crypto v0.62.0 // indirect

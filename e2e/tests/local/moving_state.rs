@@ -73,7 +73,7 @@ struct Geth {
 
 impl Geth {
     fn command(folder: &Path) -> Command {
-        let mut command = Command::new(cache().unwrap().join("bin/geth-1.17.10/geth"));
+        let mut command = Command::new(cache().unwrap().join("bin/geth-1.17.12/geth"));
         command.current_dir(folder).args(["--datadir", "data"]);
         command
     }

@@ -1,7 +1,7 @@
 // The cluster's name service, volumes and network policies: one module, so that the client of Kubernetes is compiled once.
 module althing.dev/e2e/cluster/tools/addons
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/coredns/coredns v1.14.7

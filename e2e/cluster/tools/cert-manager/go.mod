@@ -1,7 +1,7 @@
 // cert-manager's definitions, against which the sample is checked, and its controllers, for a case of disaster recovery.
 module althing.dev/e2e/cluster/tools/cert-manager
 
-go 1.26.0
+go 1.27.0
 
 require github.com/cert-manager/cert-manager v1.21.3
 

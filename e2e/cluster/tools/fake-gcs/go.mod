@@ -1,7 +1,7 @@
 // fake-gcs-server emulates Google Cloud Storage, which tests back up to.
 module althing.dev/e2e/cluster/tools/fake-gcs
 
-go 1.26.0
+go 1.27.0
 
 require github.com/fsouza/fake-gcs-server v1.56.1
 

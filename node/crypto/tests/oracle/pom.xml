@@ -5,7 +5,7 @@
   <artifactId>crypto-oracle</artifactId>
   <version>0</version>
   <properties>
-    <maven.compiler.release>17</maven.compiler.release>
+    <maven.compiler.release>25</maven.compiler.release>
     <exec.mainClass>dev.althing.oracle.Oracle</exec.mainClass>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
   </properties>
@@ -21,8 +21,6 @@
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
         <version>3.13.0</version>
-        <!-- The SDK brings an annotation processor that Java 17 does not run. -->
-        <configuration><proc>none</proc></configuration>
       </plugin>
       <plugin>
         <groupId>org.codehaus.mojo</groupId>

@@ -318,7 +318,7 @@ mod tests {
                 let mut trie = Trie::at(root, &nodes, keccak);
                 for key in entries.keys().copied().chain([B256::repeat_byte(9), B256::ZERO]) {
                     let value = entries.get(&key).cloned();
-                    prop_assert_eq!(trie.get(&key).unwrap(), value.clone());
+                    prop_assert_eq!(&trie.get(&key).unwrap(), &value);
                     let proof = prove(root, &nodes, &key).unwrap();
                     alloy_trie::proof::verify_proof(root, Nibbles::unpack(key), value, &proof).unwrap();
                 }

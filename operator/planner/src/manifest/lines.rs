@@ -36,16 +36,16 @@ impl DocumentLines {
         for (event, span) in Parser::new_from_str(text).map_while(Result::ok) {
             let line = span.start.line();
             let scalar = match &event {
-                Event::Scalar(text, ..) => text.as_ref(),
-                Event::MappingStart(..) | Event::SequenceStart(..) | Event::Alias(..) => "",
-                Event::MappingEnd | Event::SequenceEnd => {
+                Event::Scalar { value, .. } => value.as_ref(),
+                Event::MappingStart { .. } | Event::SequenceStart { .. } | Event::Alias { .. } => "",
+                Event::MappingEnd { .. } | Event::SequenceEnd { .. } => {
                     open.pop();
                     continue;
                 }
                 _ => continue,
             };
             let (path, is_key) = match open.last_mut() {
-                None if matches!(event, Event::Scalar(..)) => continue,
+                None if matches!(event, Event::Scalar { .. }) => continue,
                 None => {
                     documents.push(Self::default());
                     (String::new(), false)
@@ -61,8 +61,8 @@ impl DocumentLines {
                 }
             }
             match event {
-                Event::MappingStart(..) => open.push(Open::Mapping { path, key: None }),
-                Event::SequenceStart(..) => open.push(Open::List { path, length: 0 }),
+                Event::MappingStart { .. } => open.push(Open::Mapping { path, key: None }),
+                Event::SequenceStart { .. } => open.push(Open::List { path, length: 0 }),
                 _ => {}
             }
         }

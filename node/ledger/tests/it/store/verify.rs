@@ -125,7 +125,7 @@ fn scan_of_the_state_shows_no_block_that_is_committed_between_its_pages() {
     for column in [Column::Accounts, Column::Slots] {
         let machine = Machine::stored(100);
         let process = machine.start().unwrap();
-        let reader = StoreReader::new(machine.store.clone());
+        let reader = StoreReader::new(machine.store);
         let before: Vec<_> = reader.iterate(column, &[]).collect();
         let rows = reader.iterate(column, &[]).take(before.len() + 1);
         let during: Vec<_> = rows.inspect(|_| process.advance(200).unwrap()).collect();

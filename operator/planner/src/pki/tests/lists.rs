@@ -84,7 +84,7 @@ fn crl_carries_its_fields_and_verifies_only_under_issuer() {
             .collect();
         let at = |hours: i64| now().as_second() - hours * 3600;
         assert_eq!(found.len(), 2, "a serial that is named twice stands once");
-        assert!(found.contains(&(serial.clone(), at(5))));
+        assert!(found.contains(&(serial, at(5))));
         assert!(
             found.contains(&("a".to_owned(), at(4))),
             "with its earlier moment: {found:?}"

@@ -119,7 +119,7 @@ impl World {
             let words: Vec<_> = mine.map(|entry| (entry.request.clone(), entry.force)).collect();
             for open in open(&view, &agency.manifest) {
                 if words.contains(&(open.ballot.request.clone(), open.ballot.force)) {
-                    taken += usize::from(self.by_hand(who, open.ballot.clone())?);
+                    taken += usize::from(self.by_hand(who, open.ballot)?);
                 }
             }
         }

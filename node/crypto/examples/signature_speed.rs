@@ -1,6 +1,6 @@
 //! Measures each edition's hashing, signing, verification and transaction root. Reports medians on one thread.
 //!
-//! `cargo run -p althing-crypto --example measure`
+//! `cargo run -p althing-crypto --example signature_speed`
 
 #![allow(clippy::print_stdout, clippy::unwrap_used)]
 
