@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn new_group_names_unreached_sealers_and_no_recovery() {
+    fn new_group_names_unreached_sealers_and_the_start_without_them() {
         let advice = |height| {
             let mut status = status_of(vec![node("a", Some(height), &["a", "b"]), node("b", None, &[])]);
             status.nodes[0].groups[0].abstains = true;
@@ -236,7 +236,7 @@ mod tests {
         };
         let new = advice(0);
         assert!(new.starts_with("not connected: b."), "{new}");
-        assert!(!new.contains("recover") && !new.contains("lost"), "{new}");
+        assert!(new.contains(" --new-group ") && !new.contains("lost"), "{new}");
         assert!(advice(7).contains(" --restored --sealers a[,OTHERS] --as AGENCY"));
     }
 

@@ -19,7 +19,7 @@ pub(crate) struct SignedManifests {
 pub(crate) fn certified() -> SignedManifests {
     let mut params = rcgen::CertificateParams::new(vec![]).unwrap();
     params.is_ca = rcgen::IsCa::Ca(rcgen::BasicConstraints::Unconstrained);
-    let key = rcgen::KeyPair::generate().unwrap();
+    let key = rcgen::KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     let certificate = params.self_signed(&key).unwrap().pem().replace("\r\n", "\n");
     let governance = PrivateKey::generate(KeyKind::Secp256k1, &mut |bytes| bytes.fill(7)).unwrap();
     let ca_key = inspect::first(&certificate).unwrap().key().unwrap();

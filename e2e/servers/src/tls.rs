@@ -11,11 +11,11 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, 
 pub(crate) fn issue(folder: &Path) -> anyhow::Result<()> {
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
-    let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate()?)?;
+    let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?)?;
     std::fs::write(folder.join("ca.crt"), authority.pem())?;
     for name in ["server", "client"] {
         let mut subject = CertificateParams::new(["127.0.0.1".to_owned()])?;
-        let key = KeyPair::generate()?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)?;
         subject.distinguished_name.push(DnType::CommonName, name);
         // MongoDB takes a client of its own organisation for a member of the cluster.
         subject.distinguished_name.push(DnType::OrganizationName, name);

@@ -37,7 +37,7 @@ pub(super) struct TokenKey {
 
 impl Authority {
     pub(super) fn new(cluster: &str) -> anyhow::Result<Self> {
-        let key = KeyPair::generate().context("make the authority's key")?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).context("make the authority's key")?;
         let mut params = params(&format!("{cluster} cluster authority"), &[], &[])?;
         params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
@@ -72,7 +72,8 @@ impl Authority {
         alternatives: &[String],
         usage: ExtendedKeyUsagePurpose,
     ) -> anyhow::Result<Credential> {
-        let key = KeyPair::generate().with_context(|| format!("make the key of {name}"))?;
+        let key =
+            KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).with_context(|| format!("make the key of {name}"))?;
         let mut params = params(name, groups, alternatives)?;
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![usage];
@@ -86,7 +87,7 @@ impl Authority {
 
 impl TokenKey {
     pub(super) fn new() -> anyhow::Result<Self> {
-        let key = KeyPair::generate().context("make the key for tokens")?;
+        let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).context("make the key for tokens")?;
         Ok(Self {
             private: key.serialize_pem(),
             public: key.public_key_pem(),

@@ -13,7 +13,7 @@ struct Identity {
 }
 
 fn identity(agency: &str) -> Identity {
-    issued_by(agency, &KeyPair::generate().unwrap())
+    issued_by(agency, &KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap())
 }
 
 /// A node's certificate, followed by its agency's.
@@ -25,7 +25,7 @@ fn issued_by(agency: &str, agency_key: &KeyPair) -> Identity {
     };
     let above = named(agency).self_signed(agency_key).unwrap().pem();
     let issuer = Issuer::new(named(agency), agency_key);
-    let key = KeyPair::generate().unwrap();
+    let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap();
     Identity {
         certificate: named("node").signed_by(&key, &issuer).unwrap().pem() + &above,
         node_id: alloy_primitives::hex::encode(&key.public_key_raw()[1..]),
@@ -66,7 +66,7 @@ pub(crate) fn build_chain(folder: &Path, second_consensus: &str) {
 
 /// The same, with these common names for the two agencies.
 pub(crate) fn build_chain_of(folder: &Path, second_consensus: &str, agencies: [&str; 2]) {
-    let [a, b] = agencies.map(|name| (name, KeyPair::generate().unwrap()));
+    let [a, b] = agencies.map(|name| (name, KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap()));
     let nodes = [&a, &a, &b, &b].map(|(name, key)| issued_by(name, key));
     let first = genesis(
         "id=1\ntimestamp=1600000000123",

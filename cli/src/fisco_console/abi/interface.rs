@@ -381,10 +381,12 @@ mod tests {
 
     #[test]
     fn a_type_that_nests_too_deep_is_left_out() {
-        let inputs = json!([{"name": "x", "type": format!("uint8{}", "[]".repeat(50_000))}]);
-        let deep =
-            json!([{"type": "function", "name": "f", "inputs": inputs, "outputs": [], "stateMutability": "view"}]);
-        assert_eq!(interface(&deep).read_functions().count(), 0);
+        let nested = |depth| {
+            let inputs = json!([{"name": "x", "type": format!("uint8{}", "[]".repeat(depth))}]);
+            json!([{"type": "function", "name": "f", "inputs": inputs, "outputs": [], "stateMutability": "view"}])
+        };
+        assert_eq!(interface(&nested(BRACKETS_MAX)).read_functions().count(), 0);
+        assert!(Interface::parse("Deep", &nested(50_000).to_string()).is_err());
         assert!(Interface::parse("Broken", "{\"abi\": 3}").is_err());
     }
 }

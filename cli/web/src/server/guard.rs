@@ -141,7 +141,7 @@ mod tests {
     ) -> Result<Admission, Refusal> {
         let mut headers = HeaderMap::new();
         for (name, value) in [("host", "127.0.0.1:80")].iter().chain(lines) {
-            headers.insert(*name, value.parse().unwrap());
+            headers.insert(*name, value.as_bytes().try_into().unwrap());
         }
         keys.admit(method, &headers, key)
     }
