@@ -18,10 +18,15 @@ machine_programs=(althing althing-node althing-bridge)
 
 # Copies the libraries that a program names to the places where it looks for them; a static one names none.
 add_libraries() {
-  local program=$1 folder=$2 library
+  local program=$1 folder=$2 library name
   # Lines such as `libz.so.1 => /lib/libz.so.1 (0x…)` and `/lib64/ld-linux-x86-64.so.2 (0x…)`.
-  { ldd "$program" 2>/dev/null || true; } | sed -nE 's|^[^/]*(/.*) \(0x[0-9a-f]+\)$|\1|p' | sort -u | while read -r library; do
-    install -D --mode=0555 "$library" "$folder$library"
+  { ldd "$program" 2>/dev/null || true; } | sed -nE 's|^\s*(([^/ ]+) => )?(/.*) \(0x[0-9a-f]+\)$|\2:\3|p' | sort -u | while IFS=: read -r name library; do
+    # An image has no ld.so.cache, so its loader would not find the libraries of a compiler that is installed elsewhere.
+    if [[ -n $name && $library != /lib* && $library != /usr/lib* ]]; then
+      install -D --mode=0555 "$library" "$folder/usr/lib/$name"
+    else
+      install -D --mode=0555 "$library" "$folder$library"
+    fi
   done
 }
 
