@@ -301,6 +301,7 @@ const fn chance_of(feature: Feature) -> u64 {
         | Feature::Encryption
         | Feature::SoleFounder
         | Feature::Programs
+        | Feature::Leases
         | Feature::ProtocolUpgrade
         | Feature::Replacements => 300,
         Feature::Snapshots | Feature::MembershipChanges | Feature::CommitteeChanges | Feature::Checkpoints => 500,

@@ -39,6 +39,8 @@ pub enum Feature {
     MembershipChanges,
     /// The seats vote at random, also on their weights and the threshold. They withdraw votes, and their calls are repeated.
     CommitteeChanges,
+    /// The seats request and return leases at random, and a client submits false liveness attestations.
+    Leases,
     /// Nodes get a newer program, and the committee raises the protocol version.
     ProtocolUpgrade,
     /// The committee signs a recovery. Only faults cause this.
@@ -68,6 +70,8 @@ pub enum Fault {
     PowerFailure,
     /// A machine loses power just before or after one of its next writes.
     CrashInWrite,
+    /// A machine loses power just after it has sent a vote.
+    PowerFailureAfterVote,
     /// A disk refuses new data for a while.
     FullDisk,
     /// A bit of a vote log changes.
@@ -120,12 +124,14 @@ pub enum Fault {
     FalseBlocks,
     /// A member forwards altered transactions, or false hints for their signatures.
     FalseHints,
-    /// A node is given a recovery with too few signatures.
+    /// A node is given a recovery that has too few signatures, was altered after signing, or does not fit the chain.
     ForgedRecovery,
     /// A minority of the committee, and a stranger, vote for a new member.
     UnauthorisedVote,
     /// A client sends a committed transaction again.
     Replay,
+    /// A client sends a transaction that breaks one rule, such as an expired one or one for another chain.
+    InvalidTransaction,
     /// Clients send transactions that trigger a planted bug in execution: a panic, an error or a leader's wrong result.
     ExecutionBug,
 }

@@ -16,6 +16,7 @@ impl Cluster {
     /// Does the periodic work, and schedules its repetition.
     pub(super) fn administer(&mut self) {
         self.clock.after(INTERVAL_MS, Event::Administer);
+        self.check_believed_heights();
         self.refresh_checkpoints();
         self.maintain_sources();
         self.reopen_groups();

@@ -12,11 +12,11 @@ use althing_replica::{ForkMessage, HaltReason};
 use althing_replication::MESSAGE_LIMIT_BYTES;
 use althing_replication::sync::SyncMessage;
 use althing_types::genesis::ConsensusKind;
-use althing_types::{B256, HaltCause, NodeId};
+use althing_types::{B256, HaltCause, NodeId, SealerSet};
 
 use super::transport::ConsensusMessage;
 use super::{Cluster, Phase};
-use crate::env::disk::{DAMAGE, FOLDER};
+use crate::env::disk::{DAMAGE, FOLDER, SyncedBytes};
 use crate::env::frame::Frame;
 use crate::env::host::BEGINNING_UNIX_MS;
 use crate::invariants::history::Decided;
@@ -126,7 +126,7 @@ impl Cluster {
                 require(
                     self.signed_recoveries.contains_key(&digest),
                     "governance",
-                    "no majority has signed its recovery",
+                    "its recovery is not a valid one that a majority has signed",
                 )?;
                 require(
                     record.vouched.contains(&digest),
@@ -217,6 +217,9 @@ impl Cluster {
             self.counts.membership_changes += 1;
             self.reached.features.insert(Feature::MembershipChanges);
         }
+        if block.governance.lease().is_some_and(|it| it.granted) {
+            self.reached.features.insert(Feature::Leases);
+        }
         if block.block.section.protocol_version > parent.block.section.protocol_version {
             self.reached.features.insert(Feature::ProtocolUpgrade);
         }
@@ -253,7 +256,7 @@ impl Cluster {
     }
 
     /// Checks a message of an honest node.
-    pub(super) fn check_sent(&mut self, n: usize, to: &[usize], frame: &Frame) {
+    pub(super) fn check_sent(&mut self, n: usize, to: &[usize], frame: &Frame, vote_log: Option<&SyncedBytes>) {
         // A node that is not yet listed may ask any peer for the ledger.
         let is_public = frame.module == Module::SnapshotRequests
             || (frame.module == Module::Forks
@@ -272,21 +275,21 @@ impl Cluster {
                 "it sends a message that no connection carries",
             )
         })
-        .and_then(|()| self.check_vote(n, frame));
+        .and_then(|()| self.check_vote(n, frame, vote_log));
         self.judge(format_args!("node {n}"), verdict);
     }
 
-    fn check_vote(&mut self, n: usize, frame: &Frame) -> Verdict {
+    fn check_vote(&mut self, n: usize, frame: &Frame, vote_log: Option<&SyncedBytes>) -> Verdict {
         let Some(message) = self.decode(frame) else {
             return Ok(());
         };
+        self.check_recorded(n, &message, vote_log);
         let (recovery, _) = open_envelope(&frame.bytes);
         let next_height = self.nodes[n].height() + 1;
         let signed = recovery.and_then(|digest| self.signed_recoveries.get(&digest));
         if signed.is_some_and(|it| it.recovered_height() == next_height) {
             self.nodes[n].record.adopted.insert(next_height);
         }
-        let (pbft_votes, raft_votes) = self.votes.entry(recovery).or_default();
         match message {
             ConsensusMessage::Raft(message) => {
                 let node = &mut self.nodes[n];
@@ -295,13 +298,28 @@ impl Cluster {
                 {
                     node.record.future_block = Some(message.height);
                 }
-                raft_votes.sent(n, &message)
+                let sealers = self.sealers_at(n, recovery, message.height).map(|it| it.len());
+                let (_, votes) = self.votes.entry(recovery).or_default();
+                votes.sent(n, &message, sealers)
             }
             ConsensusMessage::Pbft(message) => {
-                pbft_votes.sent(n, &message)?;
+                let (votes, _) = self.votes.entry(recovery).or_default();
+                votes.sent(n, &message)?;
                 self.check_justification(n, recovery, &message)
             }
         }
+    }
+
+    /// Returns the sealers that decide a height under a recovery, if that height follows the node's last acknowledged block.
+    fn sealers_at(&self, n: usize, recovery: Option<B256>, height: u64) -> Option<SealerSet> {
+        let parent = self.nodes[n]
+            .record
+            .head
+            .as_ref()
+            .filter(|it| it.height() + 1 == height)?;
+        let signed = recovery.and_then(|digest| self.signed_recoveries.get(&digest));
+        let recovered = signed.filter(|it| it.recovered_height() == height);
+        Some(recovered.map_or_else(|| parent.governance.sealers(), |it| it.sealers.clone()))
     }
 
     fn check_justification(&mut self, n: usize, recovery: Option<B256>, message: &pbft::Message) -> Verdict {
@@ -316,14 +334,10 @@ impl Cluster {
             pbft::Message::RoundChange(it) => self.counts.locks += u64::from(it.certificate.is_some()),
             _ => {}
         }
-        let signed = recovery.and_then(|digest| self.signed_recoveries.get(&digest));
-        let sealers = match signed.filter(|it| it.recovered_height() == height) {
-            Some(recovery) => recovery.sealers.clone(),
-            None => parent.governance.sealers(),
-        };
-        if parent.height() + 1 != height || !self.tolerates_liars(sealers.as_slice(), 0) {
+        let sealers = self.sealers_at(n, recovery, height);
+        let Some(sealers) = sealers.filter(|it| self.tolerates_liars(it.as_slice(), 0)) else {
             return Ok(());
-        }
+        };
         let height = Height {
             plan: &self.plan,
             parent,
@@ -351,7 +365,9 @@ impl Cluster {
 
     /// Records a liar's message to a peer, if it is a proposal in its own name.
     pub(super) fn note_lie(&mut self, n: usize, peer: usize, frame: &Frame) {
-        match self.decode(frame) {
+        // The hash that a compact message states is only a hint, which a liar may have changed.
+        let whole = self.expand(n, frame);
+        match self.decode(whole.as_ref().unwrap_or(frame)) {
             Some(ConsensusMessage::Pbft(pbft::Message::Proposal(proposal))) if proposal.by.sealer == self.id(n) => {
                 self.justifications.add_lie(self.id(peer), *proposal);
             }
@@ -361,6 +377,29 @@ impl Cluster {
                     self.justifications.add_compact(self.id(peer), block);
                 }
             }
+        }
+    }
+
+    /// Checks that no honest sealer takes the group for higher than it is, which would keep it from ever being in sync.
+    pub(super) fn check_believed_heights(&mut self) {
+        // A node announces a block that it has decided, which may not be written yet.
+        let highest = self.nodes.iter().map(|it| it.record.highest + 2).max();
+        for n in 0..self.nodes.len() {
+            let node = &self.nodes[n];
+            let Some(replica) = node.replica() else { continue };
+            let status = replica.consensus();
+            let is_protected = node.is_honest()
+                && !node.record.has_false_chain
+                && node.height() > self.setup_height
+                && status.sealing
+                && self.tolerates_liars(status.sealers.as_slice(), 0);
+            let believed = replica.sync().highest.map(|it| it.height);
+            let verdict = require(
+                !is_protected || believed <= highest,
+                "progress",
+                "it believes a height that only liars announce",
+            );
+            self.judge(format_args!("node {n}"), verdict);
         }
     }
 

@@ -11,7 +11,7 @@ use crate::invariants::committee::{Action, Call};
 use crate::invariants::history::Decided;
 use crate::plan::SEAT_ACCOUNTS;
 
-/// A node that does not exist, and that random votes may make an observer.
+/// A node that does not exist, and that random votes may make a member.
 pub(super) const ABSENT_NODE: NodeId = NodeId::new([0xee; 64]);
 
 impl Cluster {
@@ -48,15 +48,17 @@ impl Cluster {
         accounts
     }
 
-    /// Signs calls, and submits them to a member that has the newest block. Returns whether it has accepted any.
-    pub(super) fn submit_calls(&mut self, head: &Decided, calls: Vec<Call>) -> bool {
-        let is_current = |n: &usize| {
+    /// Returns a running member that has this block as its newest.
+    pub(super) fn member_with(&self, head: &Decided) -> Option<usize> {
+        (0..self.nodes.len()).find(|n| {
             let replica = self.nodes[*n].replica();
             replica.is_some_and(|it| it.is_member() && it.ledger().head().hash == head.hash)
-        };
-        let Some(n) = (0..self.nodes.len()).find(is_current) else {
-            return false;
-        };
+        })
+    }
+
+    /// Signs calls, and submits them to a member that has the newest block. Returns whether it has accepted any.
+    pub(super) fn submit_calls(&mut self, head: &Decided, calls: Vec<Call>) -> bool {
+        let Some(n) = self.member_with(head) else { return false };
         let mut transactions = Vec::new();
         for call in calls {
             transactions.push(self.sign(n, call.account, TxKind::Call(GOVERNANCE), call.input()));
@@ -108,7 +110,8 @@ impl Cluster {
                     .unwrap_or_else(|| self.draw_request());
                 Action::Vote(Ballot {
                     number: state.next_number(&request.subject()),
-                    force: matches!(request, ChangeRequest::Role(..)) && self.random.per_mille(400),
+                    force: matches!(request, ChangeRequest::Role(_, Role::Free | Role::Observer))
+                        && self.random.per_mille(400),
                     request,
                 })
             }
@@ -153,6 +156,8 @@ impl Cluster {
                 let (key, value) = settings[self.random.index(settings.len())];
                 ChangeRequest::Config(key.to_owned(), value.to_owned())
             }
+            // Without `force` it never becomes a sealer, and its change waits in the queue until another replaces it.
+            _ if self.random.per_mille(200) => ChangeRequest::Role(ABSENT_NODE, Role::Sealer),
             _ => ChangeRequest::Role(ABSENT_NODE, if is_set { Role::Observer } else { Role::Free }),
         }
     }

@@ -34,6 +34,8 @@ pub(crate) enum Event {
     Start(usize),
     /// A node restarts with the newer program.
     Upgrade(usize),
+    /// A node that has just sent a vote loses power.
+    CutPowerAfterVote(usize),
     /// A fault strikes. Its victim is drawn now.
     Strike(Fault),
     /// The process that has claimed a node's database takes the place of the old one.
@@ -56,6 +58,8 @@ pub(crate) enum Event {
     },
     /// A seat of the committee, or a stranger, makes a random call.
     CommitteeCall,
+    /// A seat or a stranger makes a random call about the lease, or a client submits a false attestation.
+    LeaseCall,
     /// The periodic work of the administrators and the committee.
     Administer,
     /// The committee signs a recovery for the nodes that run.

@@ -42,6 +42,7 @@ impl Cluster {
                 {
                     continue;
                 }
+                Fault::PowerFailureAfterVote => continue,
                 Fault::Liar | Fault::SlowLines | Fault::FalseSnapshot | Fault::FalseBlocks | Fault::FalseHints => {
                     (3, 0)
                 }
@@ -109,6 +110,8 @@ impl Cluster {
                 self.impair_disk(fault, n, duration_ms);
                 return false;
             }
+            // It strikes at votes, and not at a time.
+            Fault::PowerFailureAfterVote => return false,
             Fault::LostDisk => {
                 let files = [LostFiles::VoteLog, LostFiles::Ledger]
                     .get(self.random.index(5))
@@ -226,6 +229,7 @@ impl Cluster {
             Fault::ForgedRecovery => return self.forge_recovery(n),
             Fault::UnauthorisedVote => return self.vote_without_majority(),
             Fault::Replay => return self.replay_transaction(n),
+            Fault::InvalidTransaction => return self.submit_invalid(n),
             Fault::ExecutionBug => {
                 self.trigger_bugs(n);
                 return false;
@@ -349,6 +353,7 @@ impl Cluster {
         let highest_vote = self.nodes.iter().map(|node| node.record.highest + 2).max().unwrap_or(0);
         self.nodes[n].record.lost_votes_through = highest_vote;
         self.nodes[n].record.adopted.clear();
+        self.nodes[n].record.last_vote = None;
     }
 
     /// Takes a random half of the nodes away. The committee gives them up, though they return before or after its recovery is installed.

@@ -8,12 +8,15 @@ mod committee_calls;
 pub(crate) mod event;
 pub(crate) mod faults;
 mod held_messages;
+mod hostile_clients;
+mod lease_calls;
 mod liars;
 mod lone_commit;
 pub(crate) mod node;
 mod phases;
 mod planted_bugs;
 mod process;
+mod recorded_votes;
 mod recovery;
 mod sources;
 mod transport;
@@ -171,6 +174,8 @@ impl Cluster {
             Event::Arrive { from, to, start, frame } => self.arrive(from, to, start, frame),
             Event::Release { from, to, frame } => self.transmit(from, to, &frame),
             Event::CommitteeCall => self.call_at_random(),
+            Event::LeaseCall => self.call_about_lease(),
+            Event::CutPowerAfterVote(node) => self.cut_power_after_vote(node),
             Event::UpdateLinks => self.update_links(),
             Event::Start(node) => self.start(node),
             Event::Upgrade(node) => self.upgrade(node),

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use althing_consensus::Slot;
 use althing_ledger::Engines;
 use althing_ledger::store::Maintenance;
 use althing_replica::task::{Task, TaskKind};
@@ -65,6 +66,8 @@ pub(crate) struct NodeRecord {
     pub(crate) future_block: Option<u64>,
     /// An upper bound on the heights of the votes that it has lost; 0 if it has lost none.
     pub(crate) lost_votes_through: u64,
+    /// The latest round in which it has sent a vote with its present vote log.
+    pub(crate) last_vote: Option<Slot>,
     /// When it last lost its ledger.
     pub(crate) lost_ledger_ms: Option<u64>,
     /// The height of the longest ledger that the node has lost.

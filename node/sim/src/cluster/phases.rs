@@ -46,6 +46,7 @@ impl Cluster {
                     | Feature::Retention
                     | Feature::MembershipChanges
                     | Feature::CommitteeChanges
+                    | Feature::Leases
                     | Feature::ProtocolUpgrade
                     | Feature::Recovery
                     | Feature::Documents
@@ -122,6 +123,11 @@ impl Cluster {
                 self.clock.after(self.random.below(duration_ms), Event::CommitteeCall);
             }
         }
+        if self.plan.has(Feature::Leases) {
+            for _ in 0..self.random.between(5, 30) {
+                self.clock.after(self.random.below(duration_ms), Event::LeaseCall);
+            }
+        }
         if is_first && self.plan.has(Feature::ProtocolUpgrade) {
             for node in 0..self.nodes.len() {
                 self.clock.after(self.random.below(duration_ms), Event::Upgrade(node));
@@ -168,6 +174,32 @@ impl Cluster {
             self.nodes[n].record.is_recovering = false;
             self.nodes[n].record.was_ready = true;
         }
+        let members = Vec::from_iter(self.honest_members(&head));
+        if let Some(n) = self.random.choose(members) {
+            self.await_inclusion(n);
+        }
+    }
+
+    /// Submits a transaction to one member, which must get it into a block unless it restarts or is voted out.
+    fn await_inclusion(&mut self, n: usize) {
+        let transaction = self.document(n, 1);
+        let starts = self.nodes[n].starts;
+        if !self.submit(n, vec![transaction.clone()]) {
+            return;
+        }
+        self.run_until(
+            "a transaction that an honest member has accepted is in no block",
+            500,
+            |cluster| {
+                let Some(head) = cluster.best_head() else { return true };
+                let recent = cluster.history.branch(&head.hash).take(20);
+                let mut included = recent.flat_map(|it| &it.block.transactions);
+                included.any(|it| *it.raw() == transaction)
+                    || cluster.nodes[n].starts != starts
+                    || head.governance.role(&cluster.id(n)) == Role::Free
+                    || cluster.has_lost_quorum(&head)
+            },
+        );
     }
 
     fn end_faults(&mut self) {

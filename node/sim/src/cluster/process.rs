@@ -287,6 +287,9 @@ impl Cluster {
             self.check_oldest(n);
         }
         self.apply_effects(n);
+        if kind == TaskKind::Consensus {
+            self.check_view(n);
+        }
     }
 
     /// Carries out what a replica has done since the last call. It must follow every call into the replica.
@@ -308,7 +311,8 @@ impl Cluster {
                     to,
                     is_broadcast,
                     frame,
-                } => self.send(n, &to, is_broadcast, &frame),
+                    vote_log,
+                } => self.send(n, &to, is_broadcast, &frame, vote_log.as_ref()),
                 Effect::Punish(peer) => punished.push(peer),
                 Effect::Committed(height) => self.check_committed(n, height),
                 Effect::Overlapped => {

@@ -7,7 +7,7 @@ use althing_consensus::RecoveredHeight;
 use althing_governance::Role;
 use althing_replica::RecoveryFile;
 use althing_types::recovery::AccountSignatureBytes;
-use althing_types::{Recovery, SealerSet};
+use althing_types::{B256, NodeId, Recovery, SealerSet};
 
 use super::Cluster;
 use super::event::Event;
@@ -66,7 +66,9 @@ impl Cluster {
         }
         let head = Rc::clone(head);
         let signers = self.majority(&head, |_| false);
-        let recovery = self.recovery_document(&head, &sealers, &signers);
+        let mut recovery = self.recovery_document(&head, &sealers);
+        self.sign_document(&mut recovery, &signers);
+        let recovery = Arc::new(recovery);
         let digest = recovery.digest(self.plan.crypto.suite.hash_fn());
         self.say(format_args!(
             "the committee signs recovery {digest:#} from block {}, with the sealers {sealers:?}",
@@ -77,13 +79,13 @@ impl Cluster {
         Some(recovery)
     }
 
-    fn recovery_document(&self, head: &Decided, sealers: &[usize], signers: &[u64]) -> Arc<Recovery> {
+    fn recovery_document(&self, head: &Decided, sealers: &[usize]) -> Recovery {
         let hash = self.plan.crypto.suite.hash_fn();
         let abstaining = sealers
             .iter()
             .map(|n| &self.nodes[*n])
             .filter(|node| node.abstains_at(head.height() + 1));
-        let mut recovery = Recovery {
+        Recovery {
             genesis: head.governance.genesis(),
             group: self.plan.genesis.group_id,
             height: head.height(),
@@ -99,13 +101,15 @@ impl Cluster {
                 .filter_map(|node| Some(node.replica()?.incarnation()))
                 .collect(),
             signatures: Vec::new(),
-        };
-        let digest = recovery.digest(hash);
+        }
+    }
+
+    fn sign_document(&self, recovery: &mut Recovery, signers: &[u64]) {
+        let digest = recovery.digest(self.plan.crypto.suite.hash_fn());
         let signatures = signers
             .iter()
             .map(|account| self.plan.crypto.account(*account).sign(&digest).to_bytes());
         recovery.add_signatures(signatures.flat_map(|bytes| AccountSignatureBytes::try_from(&bytes[..])));
-        Arc::new(recovery)
     }
 
     /// Signs a recovery that each administrator installs at a time of their own.
@@ -120,7 +124,7 @@ impl Cluster {
         }
     }
 
-    /// Gives a node a recovery that makes it the only sealer, and that only a minority and strangers have signed.
+    /// Gives a node a recovery that makes it a sealer, and that is invalid in one respect.
     pub(super) fn forge_recovery(&mut self, n: usize) -> bool {
         let Some(head) = self
             .trusted_head(n)
@@ -129,8 +133,26 @@ impl Cluster {
         else {
             return false;
         };
-        let signers = self.minority(&head);
-        self.install(n, Some(self.recovery_document(&head, &[n], &signers)));
+        let mut recovery = self.recovery_document(&head, &[n]);
+        let [minority, majority] = [self.minority(&head), self.majority(&head, |_| false)];
+        let flaw = self.random.below(8);
+        match flaw {
+            0 => recovery.genesis = B256::ZERO,
+            1 => recovery.block = head.block.header.parent_hash,
+            2 => recovery.earlier.push(RecoveredHeight {
+                height: 0,
+                digest: head.hash,
+            }),
+            3 => recovery.sealers = SealerSet::new(vec![self.id(n), NodeId::new([0xdd; 64])]),
+            _ => {}
+        }
+        self.sign_document(&mut recovery, if flaw <= 4 { &majority } else { &minority });
+        match flaw {
+            4 => recovery.incarnations.push(B256::repeat_byte(0xff)),
+            5 => recovery.signatures = vec![recovery.signatures; 3].concat(),
+            _ => {}
+        }
+        self.install(n, Some(Arc::new(recovery)));
         true
     }
 

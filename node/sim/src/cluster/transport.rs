@@ -9,6 +9,7 @@ use althing_types::{Bytes, FaultModel, Lane, NodeId};
 
 use super::event::Event;
 use super::{Cluster, Phase};
+use crate::env::disk::SyncedBytes;
 use crate::env::frame::Frame;
 use crate::trace::Verbosity;
 
@@ -70,13 +71,20 @@ impl Cluster {
     }
 
     /// Sends a replica's message, or what a liar makes of it.
-    pub(super) fn send(&mut self, n: usize, to: &[usize], is_broadcast: bool, frame: &Frame) {
+    pub(super) fn send(
+        &mut self,
+        n: usize,
+        to: &[usize],
+        is_broadcast: bool,
+        frame: &Frame,
+        vote_log: Option<&SyncedBytes>,
+    ) {
         self.trace.record((n, to, &frame.bytes));
         let expanded = self.expand(n, frame);
         let whole = expanded.as_ref().unwrap_or(frame);
         self.note_proposal(n, whole);
         if self.nodes[n].is_honest() {
-            self.check_sent(n, to, whole);
+            self.check_sent(n, to, whole, vote_log);
         }
         if frame.module == Module::Transactions
             && let Ok(gossip) = gossip::decode(&frame.bytes)

@@ -19,7 +19,7 @@ use crate::swarm::Feature;
 /// The interval between replacements, which is shorter than the shortest round.
 const REPLACE_MS: u64 = 100;
 /// An address without code.
-const NOBODY: TxKind = TxKind::Call(Address::repeat_byte(0xee));
+pub(super) const NOBODY: TxKind = TxKind::Call(Address::repeat_byte(0xee));
 /// EVM code that deploys the bytes that follow it.
 const CONSTRUCTOR: [u8; 13] = hex!("600d380380600d6000396000f3");
 /// EVM code that stores the second word of its input under the first, and logs the first.
@@ -94,7 +94,11 @@ impl Cluster {
         let scope = Scope::of_client(sender, &self.contracts);
         let bytes = bytes_of_seed(self.random.any());
         let action = Action::draw(&mut Choices::new(&bytes), &scope, sender);
-        self.sign_with_value(n, CLIENT, action.to, action.value, action.input())
+        let request = FiscoRequest {
+            value: action.value,
+            ..self.request(n, action.to, action.input())
+        };
+        self.sign_request(CLIENT, request)
     }
 
     /// If node `n` lacks a part of the genesis snapshot, submits some random chunks to it and returns true. They may be pending
@@ -121,27 +125,42 @@ impl Cluster {
         self.sign(n, CLIENT, NOBODY, vec![0; bytes].into())
     }
 
-    /// Signs a new transaction in FISCO's format, with a block limit that suits the height of node `n`.
+    /// Signs a new transaction in FISCO's format, for node `n`.
     pub(super) fn sign(&mut self, n: usize, account: u64, to: TxKind, input: Bytes) -> Bytes {
-        self.sign_with_value(n, account, to, U256::ZERO, input)
+        let request = self.request(n, to, input);
+        self.sign_request(account, request)
     }
 
-    fn sign_with_value(&mut self, n: usize, account: u64, to: TxKind, value: U256, input: Bytes) -> Bytes {
-        let request = FiscoRequest {
+    /// Returns a new request with a block limit that suits the height of node `n`.
+    pub(super) fn request(&mut self, n: usize, to: TxKind, input: Bytes) -> FiscoRequest {
+        FiscoRequest {
             random_id: U256::from(self.random.any()),
             block_limit: self.nodes[n].height() + 500,
             to,
-            value,
             input,
             chain_id: self.plan.genesis.chain_id,
             group_id: self.plan.genesis.group_id.get().into(),
             ..FiscoRequest::default()
-        };
+        }
+    }
+
+    pub(super) fn sign_request(&self, account: u64, request: FiscoRequest) -> Bytes {
         let crypto = &self.plan.crypto;
         let signature = crypto
             .account(account)
             .sign(&request.signing_hash(crypto.suite.hash_fn()));
         request.signed(fisco_signature(&signature)).encode()
+    }
+
+    pub(super) fn sign_ethereum(&self, account: u64, request: TxEip1559) -> Bytes {
+        let signed = self.plan.crypto.account(account).sign(&request.signature_hash());
+        let signature = Signature::new(signed.r, signed.s, signed.signer == Signer::OddY(true));
+        TxEnvelope::from(request.into_signed(signature)).encoded_2718().into()
+    }
+
+    /// Returns the number of an account that has no coins and has sent nothing.
+    pub(super) fn new_account(&mut self) -> u64 {
+        CLIENT + 1 + self.random.below(1 << 40)
     }
 
     /// Submits transactions to a node, and returns whether it has accepted any.
@@ -156,13 +175,12 @@ impl Cluster {
 
     /// Submits transactions from a new account, and replaces them for up to `duration_ms` while they wait.
     pub(crate) fn keep_replacing(&mut self, n: usize, duration_ms: u64) {
-        let account = CLIENT + 1 + self.random.below(1 << 40);
+        let account = self.new_account();
         self.replace(n, account, 0, duration_ms / REPLACE_MS);
     }
 
     /// Submits as many transactions as the pool reports to the consensus, so that none of those stays the same.
     pub(super) fn replace(&mut self, node: usize, account: u64, tip: u64, last_tip: u64) {
-        let key = self.plan.crypto.account(account);
         let sign = |nonce| {
             let request = TxEip1559 {
                 chain_id: self.plan.genesis.evm_chain_id,
@@ -173,9 +191,7 @@ impl Cluster {
                 to: NOBODY,
                 ..TxEip1559::default()
             };
-            let signed = key.sign(&request.signature_hash());
-            let signature = Signature::new(signed.r, signed.s, signed.signer == Signer::OddY(true));
-            TxEnvelope::from(request.into_signed(signature)).encoded_2718().into()
+            self.sign_ethereum(account, request)
         };
         if !self.submit(node, (0..WAITING_REPORTED as u64).map(sign).collect()) {
             return;

@@ -54,6 +54,20 @@ struct FileData {
     synced_len: usize,
 }
 
+/// The part of a file that was synced at some moment.
+pub(crate) struct SyncedBytes {
+    file: Arc<Mutex<FileData>>,
+    length: usize,
+}
+
+impl SyncedBytes {
+    pub(crate) fn contains(&self, part: &[u8]) -> bool {
+        let file = self.file.lock();
+        let synced = file.bytes.get(..self.length).unwrap_or_default();
+        part.is_empty() || synced.windows(part.len()).rev().any(|it| it == part)
+    }
+}
+
 impl Disk {
     pub(crate) fn new(random: Random) -> Self {
         Self(Arc::new(Mutex::new(DiskState {
@@ -70,6 +84,15 @@ impl Disk {
 
     pub(crate) fn state(&self) -> MutexGuard<'_, DiskState> {
         self.0.lock()
+    }
+
+    /// Returns the part of a file that is synced now.
+    pub(crate) fn synced(&self, name: &str) -> Option<SyncedBytes> {
+        let Entry::File(file) = self.state().names.get(&Path::new(FOLDER).join(name))?.clone() else {
+            return None;
+        };
+        let length = file.lock().synced_len;
+        Some(SyncedBytes { file, length })
     }
 
     /// Returns another disk with the same contents.

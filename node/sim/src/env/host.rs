@@ -8,6 +8,7 @@ use std::{fmt, io};
 
 use althing_consensus::{Evidence, Refusal};
 use althing_replica::env::{Clock, CpuTimer, Host, Inbox, Listener, Metrics, Module, Network};
+use althing_replica::folder::VOTES_FILE;
 use althing_replica::task::{TaskFactory, TaskKind};
 use althing_replication::retention::PeerAgency;
 use althing_types::events::GroupEvent;
@@ -15,7 +16,7 @@ use althing_types::{Address, B256, Bytes, Lane, NodeId, SealerSet};
 use parking_lot::Mutex;
 
 use super::clock::Time;
-use super::disk::Disk;
+use super::disk::{Disk, SyncedBytes};
 use super::frame::Frame;
 use super::lines::Lines;
 use crate::random::Random;
@@ -32,6 +33,8 @@ pub(crate) enum Effect {
         to: Vec<usize>,
         is_broadcast: bool,
         frame: Frame,
+        /// The vote log at that moment, if the message is one of the consensus.
+        vote_log: Option<SyncedBytes>,
     },
     Punish(NodeId),
     /// The replica has told its clients that the block of this height is durable.
@@ -107,6 +110,10 @@ impl SimulatedHost {
         if !self.disk.state().has_no_power {
             self.state.lock().effects.push(effect);
         }
+    }
+
+    fn vote_log_for(&self, module: Module) -> Option<SyncedBytes> {
+        (module == Module::Consensus).then(|| self.disk.synced(VOTES_FILE))?
     }
 
     /// The numbers of the connected nodes that `is_meant` selects. Twins have one ID and two numbers.
@@ -204,6 +211,7 @@ impl Network for SimulatedHost {
             to: self.connected(|id| id == peer),
             is_broadcast: false,
             frame: Frame { lane, module, bytes },
+            vote_log: self.vote_log_for(module),
         });
     }
 
@@ -212,6 +220,7 @@ impl Network for SimulatedHost {
             to: self.connected(is_recipient),
             is_broadcast: true,
             frame: Frame { lane, module, bytes },
+            vote_log: self.vote_log_for(module),
         });
     }
 

@@ -1,17 +1,20 @@
 //! The committee's rules, as a second implementation that counts the votes of each block (spec/governance.md 1).
 //!
 //! It takes from the receipts which calls were accepted, and requires that each of them was allowed. The node's seats, votes, change
-//! numbers and values must then equal its own.
+//! numbers, values and approved changes must then equal its own.
 
 use std::collections::{BTreeMap, HashMap};
 
 use althing_execution::GOVERNANCE;
 use althing_governance::{
-    Ballot, BlockTime, ChangeRequest, Governance, PROTOCOL_VERSION, Role, SeenBlock, Subject, Value, abi,
+    Ballot, BlockTime, ChangeId, ChangeRequest, Governance, LeaseRequest, PROTOCOL_VERSION, Role, SeenBlock, Subject,
+    Value, abi,
 };
-use althing_types::{Address, B256, Bytes};
+use althing_types::{Address, B256, Bytes, NodeId};
 
+use super::attestations::Attestations;
 use super::history::{Decided, History};
+use super::leases;
 use super::{Verdict, Violation, require};
 use crate::plan::Plan;
 
@@ -29,6 +32,10 @@ pub(crate) enum Action {
     /// Withdraws the vote on a subject that was cast at this height.
     Withdraw(Subject, u64),
     WithdrawAll,
+    Advance(ChangeId),
+    AskLease(LeaseRequest),
+    /// Returns the lease on a node that was requested at this height.
+    ReturnLease(NodeId, u64),
 }
 
 /// A call of the governance contract.
@@ -46,6 +53,9 @@ impl Call {
             Action::Vote(ballot) => abi::vote(ballot, self.seen),
             Action::Withdraw(subject, height) => abi::withdraw(subject, *height, self.seen),
             Action::WithdrawAll => abi::withdraw_all(self.seen),
+            Action::Advance(id) => abi::advance(*id, self.seen),
+            Action::AskLease(request) => abi::ask_lease(request, self.seen),
+            Action::ReturnLease(node, height) => abi::return_lease(node, *height, self.seen),
         }
     }
 }
@@ -53,6 +63,14 @@ impl Call {
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct OpenVote {
     to: Value,
+    force: bool,
+    at: BlockTime,
+}
+
+/// A change of a role that has passed.
+#[derive(Clone, Copy, Debug)]
+struct Approval {
+    to: Role,
     force: bool,
     at: BlockTime,
 }
@@ -71,6 +89,37 @@ pub(crate) struct Tally {
     voided: BTreeMap<Address, u64>,
     /// The height of the last change of the committee, or of the last recovery.
     epoch_since: u64,
+    /// The last approval for each node that has not reached its role.
+    approved: BTreeMap<NodeId, Approval>,
+    /// The time since which a protocol version has a majority.
+    version_agreed_ms: Option<u64>,
+    attestations: Attestations,
+}
+
+/// What one block has done to the governance state.
+pub(super) struct Transition<'a> {
+    pub(super) now: BlockTime,
+    /// The parent's state, without what has expired since.
+    pub(super) before: &'a Governance,
+    pub(super) after: &'a Governance,
+    /// The accepted calls of the block, with their signers.
+    pub(super) calls: &'a [(Address, &'a Action)],
+}
+
+impl Transition<'_> {
+    /// Returns the node that is under the same granted lease throughout the block.
+    fn down(&self) -> Option<NodeId> {
+        let lease = self
+            .before
+            .lease()
+            .filter(|it| it.granted && self.after.lease() == Some(it));
+        lease.map(|it| it.node)
+    }
+
+    pub(super) fn calls_of(&self, account: Address) -> impl Iterator<Item = &Action> {
+        let own = self.calls.iter().filter(move |(signer, _)| *signer == account);
+        own.map(|(_, action)| *action)
+    }
 }
 
 /// The tally after each block.
@@ -104,44 +153,9 @@ impl Tallies {
         };
         let Some(before) = self.after(parent) else { return Ok(0) };
         let mut tally = before.clone();
-        let now = time_of(block);
-        tally
-            .votes
-            .retain(|_, vote| now.unix_ms.saturating_sub(vote.at.unix_ms) < VOTE_MS);
-        if block.carried_recovery().is_some() {
-            tally.begin_epoch(now);
-        }
-        let mut refused = 0;
-        let mut may_upgrade = tally.has_majority_for_version();
-        for ((transaction, sender), stored) in block
-            .block
-            .transactions
-            .iter()
-            .zip(&block.senders)
-            .zip(&*block.receipts)
-        {
-            let call = self.calls.get(transaction.input());
-            let Some(call) = call.filter(|_| transaction.to() == Some(GOVERNANCE)) else {
-                continue;
-            };
-            let receipt = &stored.receipt;
-            if receipt.succeeded() && abi::decode_result(&receipt.output).is_some_and(|(code, _)| code >= 0) {
-                check_seen(history, block, call.seen)?;
-                tally.apply(now, *sender, call)?;
-                may_upgrade |= tally.has_majority_for_version();
-            } else {
-                refused += 1;
-            }
-        }
-        // A protocol version passes later than its votes, when all sealers have attested it.
-        if block.governance.protocol_version() != parent.governance.protocol_version() {
-            require(may_upgrade, NAME, "it changes the protocol version without a majority")?;
-            tally.pass(now, version(), block.governance.value(&version()));
-        }
-        let verdict = tally.compare(&block.governance.clone().as_of(now));
-        let verdict = verdict.and_then(|()| check_roles([before, &tally], block, parent));
+        let verdict = tally.follow(plan, history, &self.calls, parent, block);
         self.by_block.insert(block.hash, tally);
-        verdict.map(|()| refused)
+        verdict
     }
 }
 
@@ -169,25 +183,137 @@ fn check_seen(history: &History, block: &Decided, seen: SeenBlock) -> Verdict {
     )
 }
 
-/// Requires that each node whose role has changed has moved towards a role that has passed, before or in this block.
-fn check_roles(tallies: [&Tally; 2], block: &Decided, parent: &Decided) -> Verdict {
-    for node in [block, parent].iter().flat_map(|it| it.governance.members().keys()) {
-        let [from, to] = [parent, block].map(|it| it.governance.role(node) as u8);
-        let is_towards = |tally: &&Tally| match tally.passed.get(&Subject::Node(*node)) {
-            Some((_, Value::Role(target))) => (from.min(*target as u8)..=from.max(*target as u8)).contains(&to),
-            _ => false,
-        };
-        let is_recovered = block.carried_recovery().is_some() && from != Role::Free as u8;
-        require(
-            from == to || is_recovered || tallies.iter().any(is_towards),
-            NAME,
-            "it changes a role without a majority of the committee",
-        )?;
-    }
-    Ok(())
-}
-
 impl Tally {
+    /// Applies a block. Returns the number of refused calls.
+    fn follow(
+        &mut self,
+        plan: &Plan,
+        history: &History,
+        calls: &HashMap<Bytes, Call>,
+        parent: &Decided,
+        block: &Decided,
+    ) -> Result<u64, Violation> {
+        let now = time_of(block);
+        self.begin_block(parent, block);
+        // A later call of the block may replace an approval that has just had an effect, or withdraw a vote for the version.
+        let mut approvals = Vec::from_iter(self.approved.clone());
+        let mut version_agreed_ms = self.version_agreed_ms;
+        let mut accepted = Vec::new();
+        let mut refused = 0;
+        let signed = block
+            .block
+            .transactions
+            .iter()
+            .zip(&block.senders)
+            .zip(&*block.receipts);
+        for ((transaction, sender), stored) in signed.filter(|((it, _), _)| it.to() == Some(GOVERNANCE)) {
+            let receipt = &stored.receipt;
+            let is_accepted =
+                receipt.succeeded() && abi::decode_result(&receipt.output).is_some_and(|(code, _)| code >= 0);
+            match calls.get(transaction.input()) {
+                Some(call) if is_accepted => {
+                    check_seen(history, block, call.seen)?;
+                    self.apply(now, *sender, call)?;
+                    self.note_version_majority(now);
+                    version_agreed_ms = version_agreed_ms.or(self.version_agreed_ms);
+                    approvals.extend(self.approved.clone());
+                    accepted.push((*sender, &call.action));
+                }
+                Some(_) => refused += 1,
+                None if is_accepted => self.attestations.add(plan, history, block, transaction.input())?,
+                None => {}
+            }
+        }
+        let [before, after] = [parent, block].map(|it| it.governance.clone().as_of(now));
+        let transition = Transition {
+            now,
+            before: &before,
+            after: &after,
+            calls: &accepted,
+        };
+        leases::check(plan, &transition, &self.attestations)?;
+        if block.carried_recovery().is_none() {
+            self.check_roles(plan, &transition, &approvals)?;
+        }
+        // A protocol version passes later than its votes, when all sealers have attested it.
+        if after.protocol_version() != before.protocol_version() {
+            self.check_version(&transition, version_agreed_ms)?;
+            self.pass(now, version(), after.value(&version()), false);
+            self.note_version_majority(now);
+        }
+        self.approved.retain(|node, it| after.role(node) != it.to);
+        self.attestations.discard(|node| after.role(node) == Role::Free);
+        self.compare(&after, now).map(|()| refused)
+    }
+
+    /// Discards what has expired, or what a recovery in the block voids.
+    fn begin_block(&mut self, parent: &Decided, block: &Decided) {
+        let now = time_of(block);
+        let is_fresh = |at: BlockTime| now.unix_ms.saturating_sub(at.unix_ms) < VOTE_MS;
+        self.votes.retain(|_, vote| is_fresh(vote.at));
+        self.approved.retain(|_, approval| is_fresh(approval.at));
+        let ended = parent
+            .governance
+            .lease()
+            .filter(|it| it.granted && it.until_ms <= now.unix_ms);
+        // An attestation that was accepted during the lease says as little as an earlier one.
+        self.attestations
+            .discard(|node| ended.is_some_and(|it| it.node == *node));
+        if block.carried_recovery().is_some() {
+            self.begin_epoch(now);
+            self.approved.clear();
+            self.attestations.discard(|_| true);
+        }
+        self.note_version_majority(now);
+    }
+
+    fn note_version_majority(&mut self, now: BlockTime) {
+        let since_ms = self.version_agreed_ms.unwrap_or(now.unix_ms);
+        self.version_agreed_ms = self.has_majority_for_version().then_some(since_ms);
+    }
+
+    /// Requires that each node whose role has changed has moved towards an approved one, and that enough sealers were live.
+    fn check_roles(&self, plan: &Plan, block: &Transition<'_>, approvals: &[(NodeId, Approval)]) -> Verdict {
+        let states = [block.before, block.after];
+        for node in states.iter().flat_map(|it| it.members().keys()) {
+            let [from, to] = states.map(|it| it.role(node) as u8);
+            let is_towards = |it: &&Approval| (from.min(it.to as u8)..=from.max(it.to as u8)).contains(&to);
+            let own = approvals.iter().filter(|(of, _)| of == node).map(|(_, it)| it);
+            let fitting = Vec::from_iter(own.filter(is_towards));
+            require(
+                from == to || !fitting.is_empty(),
+                NAME,
+                "it changes a role without a majority of the committee",
+            )?;
+            let sealers = block.after.sealers();
+            let is_live = self.attestations.is_live(node, block.now) && block.down() != Some(*node);
+            require(
+                block.before.sealers().contains(node) == sealers.contains(node)
+                    || fitting.iter().any(|it| it.force)
+                    || (self.attestations.has_quorum(plan, &sealers, block.now, block.down())
+                        && (is_live || !sealers.contains(node))),
+                NAME,
+                "it changes the sealers although the new one, or a quorum, is not live",
+            )?;
+        }
+        Ok(())
+    }
+
+    /// Requires that a new protocol version has had a majority, and that every sealer has attested it since.
+    fn check_version(&self, block: &Transition<'_>, agreed_ms: Option<u64>) -> Verdict {
+        let version = block.after.protocol_version();
+        let (before, after) = (block.before.sealers(), block.after.sealers());
+        let mut lasting = before.as_slice().iter().filter(|it| after.contains(it));
+        require(
+            agreed_ms.is_some_and(|since_ms| {
+                lasting
+                    .all(|it| self.attestations.supports(it, block.now, version, since_ms) && block.down() != Some(*it))
+            }),
+            NAME,
+            "it changes the protocol version without a majority, or without a later attestation of each sealer",
+        )
+    }
+
     /// Returns whether these accounts have more than the threshold of the committee's weight.
     pub(crate) fn is_majority(&self, accounts: impl IntoIterator<Item = Address>) -> bool {
         let weights = accounts.into_iter().filter_map(|account| self.seats.get(&account));
@@ -214,7 +340,12 @@ impl Tally {
     fn apply(&mut self, now: BlockTime, account: Address, call: &Call) -> Verdict {
         let accepts = |holds, what| require(holds, NAME, format_args!("it accepts {what}: {call:?}"));
         let is_seen = |height: Option<&u64>| height.is_none_or(|height| *height <= call.seen.height);
-        accepts(self.seats.contains_key(&account), "a call of an account without a seat")?;
+        // The holder of a lease may return it after losing its seat.
+        let needs_seat = !matches!(call.action, Action::ReturnLease(..));
+        accepts(
+            !needs_seat || self.seats.contains_key(&account),
+            "a call of an account without a seat",
+        )?;
         accepts(is_seen(self.voided.get(&account)), "a voided call")?;
         match &call.action {
             Action::Vote(Ballot { request, number, force }) => {
@@ -231,7 +362,7 @@ impl Tally {
                 self.acted.insert(key.clone(), now.height);
                 self.votes.insert(key, vote);
                 if subject != version() && self.has_majority(&subject, &request.to(), *force) {
-                    self.pass(now, subject, request.to());
+                    self.pass(now, subject, request.to(), *force);
                 }
             }
             Action::Withdraw(subject, height) => {
@@ -247,11 +378,12 @@ impl Tally {
                 self.votes.retain(|(_, voter), _| *voter != account);
                 self.voided.insert(account, now.height);
             }
+            Action::Advance(_) | Action::AskLease(_) | Action::ReturnLease(..) => {}
         }
         Ok(())
     }
 
-    fn pass(&mut self, now: BlockTime, subject: Subject, to: Value) {
+    fn pass(&mut self, now: BlockTime, subject: Subject, to: Value, force: bool) {
         self.votes.retain(|(of, _), _| *of != subject);
         self.acted.retain(|(of, _), _| *of != subject);
         match ChangeRequest::of(&subject, &to) {
@@ -260,6 +392,7 @@ impl Tally {
                 self.seats.retain(|_, weight| *weight > 0);
                 self.begin_epoch(now);
             }
+            Some(ChangeRequest::Role(node, to)) => drop(self.approved.insert(node, Approval { to, force, at: now })),
             Some(ChangeRequest::Threshold(percent)) => {
                 self.threshold = percent;
                 self.begin_epoch(now);
@@ -275,7 +408,7 @@ impl Tally {
         self.epoch_since = now.height;
     }
 
-    fn compare(&self, state: &Governance) -> Verdict {
+    fn compare(&self, state: &Governance, now: BlockTime) -> Verdict {
         require(
             (state.seats(), state.threshold()) == (&self.seats, self.threshold),
             NAME,
@@ -302,6 +435,16 @@ impl Tally {
             votes == self.votes,
             NAME,
             format_args!("its open votes are {votes:?}, and should be {:?}", self.votes),
+        )?;
+        let pending = state.pending(now).into_iter().map(|it| (it.node, it.to));
+        let mut pending = Vec::from_iter(pending.filter(|(node, to)| state.role(node) != *to));
+        pending.sort();
+        require(
+            pending
+                .into_iter()
+                .eq(self.approved.iter().map(|(node, it)| (*node, it.to))),
+            NAME,
+            "its approved changes are not the committee's last decisions",
         )?;
         self.passed.iter().try_for_each(|(subject, (number, value))| {
             // A change of a role may wait, expire, or be overridden by a recovery.
