@@ -231,7 +231,8 @@ python_packages() {
     return
   fi
   "${3:-python3}" -m venv --clear "$folder"
-  "$folder/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$wanted"
+  # Debian's pip would otherwise write launchers that refuse the newer dependencies which a list pins on purpose.
+  PIP_USE_PEP517=1 "$folder/bin/pip" install --quiet --disable-pip-version-check --no-deps -r "$wanted"
   write_stamp "$stamp" "$wanted"
 }
 
