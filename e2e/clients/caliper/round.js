@@ -40,7 +40,7 @@ const files = ['--caliper-workspace', '.', '--caliper-networkconfig', 'network.j
 const launch = [require.resolve('@hyperledger/caliper-cli/caliper.js'), 'launch', 'manager', ...files];
 
 async function runRound() {
-  const env = { ...process.env, NODE_OPTIONS: '--tls-max-v1.2' };
+  const env = { ...process.env, NODE_OPTIONS: `--tls-max-v1.2 --require "${__dirname}/frames.js"` };
   const manager = spawn(process.execPath, launch, { env, stdio: ['ignore', 'pipe', 'inherit'], detached: true });
   // The adapter polls the height for ever, so neither the manager nor its worker ends by itself.
   const stop = () => process.kill(-manager.pid);
