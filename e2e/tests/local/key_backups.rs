@@ -85,6 +85,10 @@ restore='althing machine restore -f ours --identity backup.key'
 refused 'could have forged' $restore --original-stopped
 refused 'forged or of another' $restore --original-stopped --origin 00000000000000000000000000000000
 refused 'add --original-stopped' $restore --origin $origin
+refused 'Add --last-revocation' $restore --origin $origin --original-stopped
+refused 'before your last revocation' $restore --origin $origin --original-stopped --last-revocation $(date -u -d '1 minute' +%FT%TZ)
+[ ! -e $key ]
+restore="$restore --last-revocation never"
 refused "old nodes still run.*process $old" $restore --origin $origin --original-stopped
 kill -KILL $old; trap - EXIT; eventually '! runs $old'
 $restore --origin $origin --original-stopped --recover | tee restored.txt
@@ -176,9 +180,10 @@ async fn bucket_keeps_a_replaced_machine_from_starting() {
     let script = r#"
 bucket $ENDPOINT
 origin=$(althing up -f ours 2>&1 | grep -oP 'of origin \K[0-9a-f]{32}')
+althing backup now
 old=$(node mill-0) dead=$(supervisor); kill -KILL $dead $old; eventually '! runs $dead && ! runs $old'
 trap 'althing down --state new --yes' EXIT
-althing machine restore --state new -f ours --identity backup.key --origin $origin --original-stopped --recover
+althing machine restore --state new -f ours --identity backup.key --origin $origin --last-revocation never --original-stopped --recover
 althing up --state new; althing down --state new --yes
 
 (exec althing up --foreground >service.log 2>&1) & service=$!
@@ -199,9 +204,10 @@ async fn replaced_machine_that_boots_during_an_outage_stops_when_the_bucket_is_b
     let script = r#"
 bucket $ENDPOINT
 origin=$(althing up -f ours 2>&1 | grep -oP 'of origin \K[0-9a-f]{32}')
+althing backup now
 old=$(node mill-0) dead=$(supervisor); kill -KILL $dead $old; eventually '! runs $dead && ! runs $old'
 trap 'althing down --state new --yes' EXIT
-althing machine restore --state new -f ours --identity backup.key --origin $origin --original-stopped --recover --start-empty group-1
+althing machine restore --state new -f ours --identity backup.key --origin $origin --last-revocation never --original-stopped --recover
 althing up --state new
 "#;
     run(&shell, script).await;

@@ -5,10 +5,11 @@
 //! - `record` is the durable state, from which `decide` derives the next action.
 //! - `contents` says which changes need a new backup.
 //! - `encryption` encrypts and decrypts an archive with age. It is the only module that performs I/O.
-//! - `provenance` decides whether a backup may be restored.
+//! - `provenance` and `revocations` decide whether a backup may be restored.
 
 pub mod contents;
 pub mod decide;
 pub mod encryption;
 pub mod provenance;
 pub mod record;
+pub mod revocations;

@@ -25,15 +25,6 @@ const WATCHED_INTERVAL_MAX: SignedDuration = SignedDuration::from_mins(1);
 /// The warning that every restore of a lost namespace or machine prints.
 pub const OLD_NODES_MUST_BE_OFF: &str = "the old nodes must be off, wherever they ran, and their disks must never start again. Two copies of a sealer can fork the ledger";
 
-/// Returns the warning for a restore of a backup that may not be the newest.
-pub fn stale_revocations(platform: Platform) -> String {
-    format!(
-        "your nodes will accept the client keys and tokens that were valid at the time of this backup, unless the manifests revoke \
-         them. If a key has been replaced or stolen since, run `{} lock-out AGENCY` after the restore",
-        platform.program()
-    )
-}
-
 /// Parses the name of a key backup on a command line.
 pub fn parse_backup_name(name: &str) -> Result<KeyBackupId, &'static str> {
     KeyBackupId::parse(name).ok_or("expected ORIGIN-NUMBER.age, the name of an object in the target's folder keys/")

@@ -367,13 +367,20 @@ impl Archive {
     /// Returns the origin and the number that are recorded inside this backup, or `None` if it is of a namespace without
     /// `spec.backup`.
     pub fn id(&self) -> Option<KeyBackupId> {
-        let secret = self.items.iter().find(|it| it.is_backup_secret())?;
         Some(KeyBackupId {
-            origin: secret.origin()?,
-            number: Record::parse(secret.metadata.annotations.get(annotation::KEY_BACKUP))
-                .last?
-                .number,
+            origin: self.origin()?,
+            number: self.record()?.last?.number,
         })
+    }
+
+    /// Returns when this backup was written, or `None` if it is of a namespace without `spec.backup`.
+    pub fn time(&self) -> Option<jiff::Timestamp> {
+        Some(self.record()?.last?.time)
+    }
+
+    fn record(&self) -> Option<Record> {
+        let secret = self.items.iter().find(|it| it.is_backup_secret())?;
+        Some(Record::parse(secret.metadata.annotations.get(annotation::KEY_BACKUP)))
     }
 
     /// Returns the [`KeyBackupId::origin`], or `None` if the backup is of a namespace without `spec.backup`.

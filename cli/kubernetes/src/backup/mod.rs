@@ -46,7 +46,8 @@ use crate::target::{Scope, Target};
 use althing_cli::restore_groups::{Outcome, RecoverArgs};
 use althing_cli::wait::Wait;
 use althing_key_backup::encryption;
-use althing_key_backup::provenance::{OLD_NODES_MUST_BE_OFF, Provenance, parse_backup_name, stale_revocations};
+use althing_key_backup::provenance::{OLD_NODES_MUST_BE_OFF, Provenance, parse_backup_name};
+use althing_key_backup::revocations::{LastRevocation, check_revocations, stale_revocations};
 
 /// How long a restore waits for cert-manager to issue a pair.
 const ISSUER_TIMEOUT: Duration = Duration::from_mins(1);
@@ -127,6 +128,10 @@ pub(crate) struct RestoreArgs {
     /// every cluster. Needed unless the restore repairs that very namespace
     #[arg(long, value_name = "NAMESPACE")]
     original_stopped: Option<String>,
+    /// When you last revoked or replaced a client key or a token: never, or a time such as 2027-01-08T14:30:00Z. An older backup is
+    /// refused. Needed to restore a lost namespace from its target
+    #[arg(long, value_name = "TIME")]
+    last_revocation: Option<LastRevocation>,
     /// Start the nodes of a copied namespace on its copied volumes. That is safe only if the original had stopped before they were copied
     #[arg(long)]
     keep_volumes: bool,
@@ -357,6 +362,9 @@ async fn check_provenance(
         return Ok(());
     }
     provenance.check_single_copy(Timestamp::now())?;
+    if !provenance.is_file && !provenance.is_original {
+        check_revocations(archive.time(), options.last_revocation, manifests)?;
+    }
     if !is_idle || provenance.is_original {
         return Ok(());
     }
@@ -437,8 +445,9 @@ async fn restore_objects(
     let is_interrupted = is_awaited && record.restore().is_some();
     if (record.is_copy() || is_interrupted || is_rebuilding(&missing, &existing)) && !options.dry_run {
         output::warning(OLD_NODES_MUST_BE_OFF);
-        let is_newest = options.identity.is_some() && options.file.is_none() && options.backup.is_none();
-        if !is_newest {
+        let is_from_target = options.identity.is_some() && options.file.is_none();
+        let is_newest = is_from_target && options.backup.is_none();
+        if !is_from_target {
             output::warning(stale_revocations(Platform::Cluster));
         }
         let lacks_no_key = is_awaited || (record.is_copy() && missing.is_empty());

@@ -13,6 +13,7 @@ use althing_cli::status::{Platform, StatusClient};
 use althing_cli::terminal::output::{self, Format, printable_lines};
 use althing_key_backup::encryption;
 use althing_key_backup::provenance::{self, Provenance, parse_backup_name};
+use althing_key_backup::revocations::{LastRevocation, check_revocations, stale_revocations};
 use althing_local_edge::{Archive, Comparison, LocalEdge, LocalSettings, LocalView, download_key_backup};
 use althing_planner::backup::restore::how_to_complete;
 use althing_planner::backup::target::declared;
@@ -54,6 +55,10 @@ pub(crate) struct Options {
     /// repairs the state directory that wrote it
     #[arg(long)]
     original_stopped: bool,
+    /// When you last revoked or replaced a client key or a token: never, or a time such as 2027-01-08T14:30:00Z. An older backup is
+    /// refused. Needed to restore a lost state directory from its target
+    #[arg(long, value_name = "TIME")]
+    last_revocation: Option<LastRevocation>,
     /// Only decrypt the backup and compare it with the state directory
     #[arg(long)]
     dry_run: bool,
@@ -98,11 +103,12 @@ pub(super) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     } else {
         if comparison.is_rebuilding() {
             output::warning(provenance::OLD_NODES_MUST_BE_OFF);
-            // Even the target's newest backup is old if somebody has deleted the later ones.
             if let Some((number, time)) = archive.number_and_time() {
                 output::note(format!("this is key backup {number}, written at {time:.0}"));
             }
-            output::warning(provenance::stale_revocations(Platform::Machine));
+            if options.file.is_some() {
+                output::warning(stale_revocations(Platform::Machine));
+            }
         }
         restore_secrets(&archive, &declaration, &path)?;
         LocalEdge::open(settings.clone())?.restore(&archive, options.is_newest())?;
@@ -208,6 +214,10 @@ async fn check(
         return Ok(());
     }
     provenance.check_single_copy(Timestamp::now())?;
+    if !provenance.is_file && !provenance.is_original {
+        let written = archive.number_and_time().map(|(_, time)| time);
+        check_revocations(written, options.last_revocation, Some(declaration.manifests()))?;
+    }
     // A state directory that is in use answers and writes backups itself.
     if !comparison.is_empty {
         return Ok(());
