@@ -22,12 +22,14 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 TABLE = ROOT / "node/sim/refusals.toml"
 CRATES = ["consensus", "replication", "replica"]
-# The place of `ok_or` is the question mark after it, because its argument is evaluated in any case.
+# The place of `ok_or` is the question mark after it, because its argument is evaluated in any case. `map_err` usually passes on
+# another refusal, so it counts only where it reports a signature or names a refusal of its own.
 REFUSAL = re.compile(
     r"""\bErr\((?!\s*(?:[a-z_]+|\.\.)\))
     | \.(?:refuse|message_refused|punish)\(
     | \b(?:Some|then_some)\(Refusal::
-    | \.ok_or(?:_else)?\(""",
+    | \.ok_or(?:_else)?\(
+    | \.map_err\(\|\w+\|\s*(?=[\w:]*(?:Signature|Refusal::))""",
     re.VERBOSE,
 )
 # A program writes its counters only if its own crate is compiled with the option too.
@@ -82,6 +84,8 @@ def refusals_in(file, text):
             if not text.startswith("?", end):
                 continue
             offset, line_start = end, text.rfind("\n", 0, end) + 1
+        elif match[0].startswith(".map_err"):
+            offset, line_start = match.end(), text.rfind("\n", 0, match.end()) + 1
         function = re.findall(r"\bfn (\w+)", text[:offset])[-1]
         yield Refusal(file, (text.count("\n", 0, offset) + 1, offset - line_start + 1), function, quoted)
 
@@ -149,7 +153,7 @@ def run_seeds(simulator, options, profiles):
 
 
 def explains(entry, refusal):
-    return any(place in (refusal.file, f"{refusal.file} {refusal.function}") for place in entry["places"])
+    return f"{refusal.file} {refusal.function}" in entry["places"]
 
 
 def main():

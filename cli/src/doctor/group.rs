@@ -100,6 +100,12 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     let mut steps: String = steps.collect();
     let sealers = || status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer);
     let is_new = group.height == Some(0) && status.known_height(group.id, &[]) <= Some(0);
+    if is_new && has_recovery(status, group) {
+        return format!(
+            "{steps}your agency has installed a recovery document for this group. Ask the agencies of the other sealers that it names \
+             to install it too (docs/guides/quorum-recovery.md)"
+        );
+    }
     if !awaited.is_empty() {
         return format!(
             "not connected: {}. Ask their agencies whether they run, and check the addresses (spec.p2p.advertise) and firewalls between you\n\
@@ -157,15 +163,29 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     steps
 }
 
+/// Returns whether the manifest of a group has `spec.recovery`.
+fn has_recovery(status: &NamespaceStatus, group: &GroupState) -> bool {
+    let manifest = || status.manifests.as_ref()?.groups.get(group.name.as_ref()?);
+    manifest().is_some_and(|it| it.spec.recovery.is_some())
+}
+
 /// Returns a line, to append to other advice, on how a new group starts without a founder that will not come.
 fn start_without_founder(status: &NamespaceStatus, group: &GroupState) -> String {
+    if group.genesis.as_ref().is_some_and(|it| it.committee.seats.is_empty()) {
+        return "\nIf a founder will not come, declare the group again with another groupId and without it".to_owned();
+    }
     let own = status.hosts(group.id).filter_map(|(_, member)| member.incarnation);
     let options: String = own.map(|it| format!(" --incarnation {it}")).collect();
+    let sealers = status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer);
+    let present = sealers.filter(|(node, _)| node.state != NodeHealth::Unreached);
+    let names: Vec<_> = present.map(|(node, _)| node.name.as_str()).collect();
     let mut text = format!(
         "\nIf a founder will not come, and its agency confirms that it has no block, the committee can start the group without it: \
-         {} recover {} --new-group (docs/guides/quorum-recovery.md)",
+         {} recover {} --new-group --sealers {} --as AGENCY (docs/guides/quorum-recovery.md). If the remaining agencies cannot pass a \
+         vote without it, declare the group again with another groupId instead",
         status.platform.program(),
-        group.label()
+        group.label(),
+        names.join(",")
     );
     if !options.is_empty() {
         text += &format!(". If another agency runs that command, it needs these options from you:{options}");
@@ -236,7 +256,10 @@ mod tests {
         };
         let new = advice(0);
         assert!(new.starts_with("not connected: b."), "{new}");
-        assert!(new.contains(" --new-group ") && !new.contains("lost"), "{new}");
+        assert!(
+            new.contains(" --new-group --sealers a --as AGENCY") && !new.contains("lost"),
+            "{new}"
+        );
         assert!(advice(7).contains(" --restored --sealers a[,OTHERS] --as AGENCY"));
     }
 

@@ -104,8 +104,13 @@ fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool,
         objections.push(format!(
             "this recovery would restart group {id} empty at block 0, which discards every transaction that it has ever had{}. Start \
              or connect a member that has the blocks, or restore them from a backup (docs/guides/disaster-recovery.md); if no copy is \
-             left anywhere, add --force. If the group has never had a block, add --new-group",
-            evidence.unwrap_or_default()
+             left anywhere, add --force{}",
+            evidence.unwrap_or_default(),
+            if known.is_none() && !is_restored {
+                ". If the group has never had a block, add --new-group"
+            } else {
+                ""
+            }
         ));
     } else if !has_new_disks && let Some(known) = known {
         // After a restore this is only a warning, because a backup is usually older than the checkpoint.
@@ -150,6 +155,19 @@ fn lack_of_voters(status: &NamespaceStatus, document: &Recovery, fault_model: Fa
         .collect();
     if named.len().saturating_sub(non_voters.len()) >= quorum {
         return None;
+    }
+    let is_new = document.height == 0 && later_height(status, document).is_none();
+    let own = status
+        .hosts(document.group)
+        .filter(|(node, _)| non_voters.contains(&node.name.as_str()));
+    let missing: String = own
+        .filter_map(|(_, it)| Some(format!(" --incarnation {}", it.incarnation?)))
+        .collect();
+    if is_new && !document.incarnations.is_empty() && !missing.is_empty() {
+        return Some(format!(
+            "the document does not let {} vote, because it lacks their incarnations or has wrong ones. Have it created again with{missing}",
+            non_voters.join(", ")
+        ));
     }
     Some(format!(
         "these sealers cannot make a block: {} of the {} must vote, and {} cannot ({} doctor says why). A node that has lost its votes \

@@ -404,7 +404,8 @@ impl Observation {
             .is_some_and(|status| status.is(ConditionType::Suspended));
         group.verdict = match group.live.len() {
             0 if is_suspended => Verdict::Suspended,
-            _ if group.forked || group.stalled || group.lacks_quorum() => Verdict::Stalled,
+            _ if group.forked => Verdict::Forked,
+            _ if group.stalled || group.lacks_quorum() => Verdict::Stalled,
             live if live > group.quorum => Verdict::Healthy,
             live if live == group.quorum => Verdict::AtRisk,
             _ if self.platform == Platform::Cluster && group.height.is_none() => {

@@ -336,9 +336,10 @@ pub enum Verdict {
     Healthy,
     /// Exactly a quorum of sealers is live, so one more failure stops the group.
     AtRisk,
-    /// The group is stalled: fewer than a quorum of sealers are live, transactions are waiting without a new block, or
-    /// the chain has forked.
+    /// The group is stalled: fewer than a quorum of sealers are live, or transactions are waiting without a new block.
     Stalled,
+    /// The chain has forked. The group may make blocks, but gives no receipts for them.
+    Forked,
     /// All of the group's nodes in this namespace are suspended.
     Suspended,
     Unknown,
@@ -531,6 +532,7 @@ impl Verdict {
             Self::Healthy => "healthy",
             Self::AtRisk => "one more failure stops it",
             Self::Stalled => "stalled",
+            Self::Forked => "forked: no receipts",
             Self::Suspended => "suspended",
             Self::Unknown => "unknown",
         }

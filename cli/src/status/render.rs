@@ -542,7 +542,7 @@ const fn verdict_style(verdict: Verdict) -> Style {
     match verdict {
         Verdict::Healthy => Style::Good,
         Verdict::AtRisk | Verdict::Unknown => Style::Waiting,
-        Verdict::Stalled => Style::Bad,
+        Verdict::Stalled | Verdict::Forked => Style::Bad,
         Verdict::Suspended => Style::Dim,
     }
 }

@@ -183,7 +183,7 @@ pub async fn cast(
         let receipt = client
             .read(newer.as_ref().unwrap_or(status), approval.group_id, &receipt_request)
             .await;
-        let receipt = receipt.ok().as_ref().and_then(rpc::parse_receipt);
+        let receipt = receipt.map_or(Ok(None), |it| rpc::parse_receipt(&it))?;
         let answer = client
             .read(newer.as_ref().unwrap_or(status), approval.group_id, &request)
             .await;

@@ -99,9 +99,7 @@ impl Seat<'_> {
     async fn void_in(&self, group: &GroupState) -> Voided {
         let mut attempts = Attempts::default();
         let is_recorded = group.source.is_some()
-            && tokio::time::timeout(TIMEOUT, self.until_recorded(group, &mut attempts))
-                .await
-                .is_ok();
+            && tokio::time::timeout(TIMEOUT, self.until_recorded(group, &mut attempts)).await == Ok(true);
         let error = (!is_recorded).then(|| {
             let why = match attempts.error {
                 Some(error) => describe_error(&error),
@@ -124,11 +122,16 @@ impl Seat<'_> {
         }
     }
 
-    async fn until_recorded(&self, group: &GroupState, attempts: &mut Attempts) {
+    /// Returns true when the group has accepted a transaction, and false if a fork hides the result.
+    async fn until_recorded(&self, group: &GroupState, attempts: &mut Attempts) -> bool {
         loop {
             match self.step(group, attempts).await {
-                Ok(true) => return,
+                Ok(true) => return true,
                 Ok(false) => {}
+                Err(error) if error.is::<rpc::DisputedReceipt>() => {
+                    attempts.error = Some(error);
+                    return false;
+                }
                 Err(error) => attempts.error = Some(error),
             }
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -142,7 +145,7 @@ impl Seat<'_> {
         let view = rpc::parse_state(&self.client.read(self.status, group.id, &rpc::state_request()).await?)?;
         for hash in attempts.pending.clone() {
             let request = rpc::receipt_request(group.id, hash);
-            match rpc::parse_receipt(&self.client.read(self.status, group.id, &request).await?) {
+            match rpc::parse_receipt(&self.client.read(self.status, group.id, &request).await?)? {
                 Some((0.., _)) => return Ok(true),
                 Some((code, reason)) => {
                     attempts.error = Some(anyhow!("the group refused the call with code {code} ({reason})"));

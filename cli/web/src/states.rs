@@ -29,6 +29,7 @@ pub fn verdict(cx: &Context, verdict: Verdict) -> State {
         Verdict::Healthy => (Tone::Good, t!(cx, "Healthy", "运行正常")),
         Verdict::AtRisk => (Tone::Warning, t!(cx, "One more failure stops it", "再有一个故障即停止")),
         Verdict::Stalled => (Tone::Bad, t!(cx, "Stalled", "已停止出块")),
+        Verdict::Forked => (Tone::Bad, t!(cx, "Forked", "已分叉")),
         Verdict::Suspended => (Tone::Neutral, t!(cx, "Suspended", "已暂停")),
         Verdict::Unknown => (Tone::Unknown, t!(cx, "Unknown", "状态未知")),
     };

@@ -226,6 +226,11 @@ impl Replica {
         self.context.silent_sealers()
     }
 
+    /// Returns the connected members whose newest block is not in this node's ledger although its height is, in ascending order.
+    pub fn members_on_other_branches(&self) -> Vec<NodeId> {
+        crate::fork::members_on_other_branches(&self.context)
+    }
+
     /// Returns the sealers whose recent turns as the leader have taken much longer than the others', in ascending order.
     pub fn slow_sealers(&self) -> Vec<SlowSealer> {
         let consensus = self.consensus();

@@ -69,11 +69,6 @@ impl TurnTimes {
         }
     }
 
-    /// Forgets the turns of a sealer that has connected. It may have been down in them, or been restarted with other settings.
-    pub fn forget(&mut self, sealer: &NodeId) {
-        self.turns.remove(sealer);
-    }
-
     /// Returns those of `sealers` whose turns are much slower than the others', in their order.
     pub fn slow(&self, now_ms: u64, sealers: &[NodeId]) -> Vec<SlowSealer> {
         let typical_ms = |sealer: &NodeId| {
@@ -134,8 +129,8 @@ mod tests {
     }
 
     #[test]
-    fn slow_sealer_is_named_until_it_reconnects_or_an_hour_has_passed() {
-        let (mut times, now_ms) = observed(|height| (0, if height % 4 == 2 { 2_500 } else { 100 }));
+    fn slow_sealer_is_named_until_an_hour_has_passed() {
+        let (times, now_ms) = observed(|height| (0, if height % 4 == 2 { 2_500 } else { 100 }));
         let expected = SlowSealer {
             sealer: SEALERS[2],
             turn_ms: 2_500,
@@ -143,8 +138,6 @@ mod tests {
         };
         assert_eq!(times.slow(now_ms, &SEALERS), [expected]);
         assert_eq!(times.slow(now_ms + AGE_MS_MAX, &SEALERS), []);
-        times.forget(&SEALERS[2]);
-        assert_eq!(times.slow(now_ms, &SEALERS), []);
     }
 
     #[test]

@@ -2,8 +2,8 @@
 
 use althing_types::Part;
 use althing_types::rpc_code::{
-    DUPLICATE, INTERNAL, INVALID_PARAMS, LIMIT_EXCEEDED, METHOD_NOT_FOUND, NO_STATE, NOT_FOUND, NOT_ON_ALLOWLIST,
-    PRUNED, RESPONSE_TOO_LARGE, REVERTED, SERVER, SYNCING, UNAUTHORIZED, UNAVAILABLE, UNSUPPORTED,
+    DUPLICATE, FORKED, INTERNAL, INVALID_PARAMS, LIMIT_EXCEEDED, METHOD_NOT_FOUND, NO_STATE, NOT_FOUND,
+    NOT_ON_ALLOWLIST, PRUNED, RESPONSE_TOO_LARGE, REVERTED, SERVER, SYNCING, UNAUTHORIZED, UNAVAILABLE, UNSUPPORTED,
 };
 use althing_types::text::{shortened, with_ellipsis};
 use jsonrpsee::types::ErrorObjectOwned;
@@ -73,6 +73,11 @@ impl RpcError {
         Self::new(UNAVAILABLE, message)
     }
 
+    /// Returns whether the answer is withheld because of an unsettled fork.
+    pub(crate) fn is_forked(&self) -> bool {
+        self.data.as_deref() == Some(FORKED)
+    }
+
     /// Creates the error for an unknown method.
     pub(crate) fn no_method(name: &str) -> Self {
         let name = shortened(name, 64);
@@ -107,6 +112,7 @@ impl From<BackendError> for RpcError {
                 (PRUNED, Some(format!("{oldest:#x}")))
             }
             BackendError::Syncing { .. } => (UNAVAILABLE, Some(SYNCING.to_owned())),
+            BackendError::Forked { .. } => (UNAVAILABLE, Some(FORKED.to_owned())),
             BackendError::UnknownBlock(_) => (SERVER, None),
             BackendError::Unsupported(_) => (UNSUPPORTED, None),
             BackendError::Cancelled | BackendError::NotReady(_) => (UNAVAILABLE, None),

@@ -241,7 +241,7 @@ impl Scenario {
 
     /// Makes a node Byzantine.
     pub fn set_liar(&mut self, node: usize, liar: impl Liar + 'static) {
-        self.0.nodes[node].liar = Some(Box::new(liar));
+        self.0.nodes[node].misconduct = Some(crate::byzantine::Misconduct::Scripted(Box::new(liar)));
     }
 
     /// Starts a second node with a copy of this one's key and disk, and returns its number.

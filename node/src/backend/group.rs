@@ -164,11 +164,10 @@ impl GroupRpc {
     fn require_undisputed(&self, height: u64) -> Result<(), BackendError> {
         match self.group.forked_at().filter(|fork| *fork <= height) {
             None => Ok(()),
-            Some(fork) => Err(BackendError::NotReady(format!(
-                "group {} has forked at block {fork}. This node gives no receipts or logs from that block on until its \
-                 administrators have settled the fork. Do not send the transaction again meanwhile, because it may have been executed",
-                self.info.group
-            ))),
+            Some(height) => Err(BackendError::Forked {
+                group: self.info.group,
+                height,
+            }),
         }
     }
 
@@ -304,6 +303,8 @@ impl GroupBackend for GroupRpc {
         if search.before.0 > self.head().height {
             self.require_caught_up()?;
         }
+        // The entries have the status of their receipts.
+        self.require_undisputed(search.before.0.min(self.head().height))?;
         self.with_holders(reads::transactions(self.group.ledger(), search, cancel))
     }
 
@@ -379,6 +380,7 @@ impl GroupBackend for GroupRpc {
         options: &TraceOptions,
         cancel: &Cancel,
     ) -> Result<Vec<TransactionTrace>, TraceError> {
+        self.require_undisputed(height)?;
         traces::block(&self.group, height, only, options, cancel).map_err(|error| self.trace_with_holders(error))
     }
 

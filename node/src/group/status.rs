@@ -160,6 +160,7 @@ impl Group {
             live: live.into_iter().collect(),
             silent: self.silent_sealers().into_iter().collect(),
             slow_sealers: self.slow_sealers(),
+            on_other_branches: self.members_on_other_branches(),
             peers: consensus.connected.len() as u64,
             blocks_behind: sync.highest.map_or(0, |it| it.height.saturating_sub(head.height)),
             block_time_ms: head.unix_ms(),

@@ -48,6 +48,8 @@ pub const NOT_ON_ALLOWLIST: i32 = -40012;
 pub const NO_STATE: &str = "NoState";
 /// The cause, in an error's `data`, for a block that the node does not have yet.
 pub const SYNCING: &str = "Syncing";
+/// The cause, in an error's `data`, for the results of a block that is at or above an unsettled fork.
+pub const FORKED: &str = "Forked";
 /// The cause, in an error's `data`, for a transaction whose hash or randomid is already in the pool or in a block.
 pub const DUPLICATE: &str = "Duplicate";
 

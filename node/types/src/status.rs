@@ -163,6 +163,9 @@ pub struct GroupStatus {
     /// The sealers whose turns as the leader have lately taken much longer than those of the others.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub slow_sealers: Vec<SlowSealer>,
+    /// The connected members that announce another block than this node has at that height.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub on_other_branches: Vec<NodeId>,
     /// The number of other members of the group that the node is connected to.
     pub peers: u64,
     /// The number of blocks by which the node is behind the highest one that a peer has announced.

@@ -450,7 +450,7 @@ fn problem(side: Side, halt: &Halt) -> Problem {
         Halt::Failed(error) => (
             Cause::Unreachable,
             format!("on {side}, {error}"),
-            "check the endpoints, and the network between them and the agent",
+            "check the endpoints, and the network between them and the agent. If the group has forked, settle that first",
         ),
     };
     let remedy = remedy.to_owned();

@@ -104,7 +104,7 @@ impl<'a> Open<'a> {
         {
             return Some(VoteBlocker::NoRight);
         }
-        if self.group.verdict == Verdict::Stalled {
+        if matches!(self.group.verdict, Verdict::Stalled | Verdict::Forked) {
             return Some(VoteBlocker::NoQuorum);
         }
         if offer.is_withdrawal {

@@ -55,6 +55,7 @@ fn figures(cx: &Context) -> Markup {
     let stopped = with(Verdict::Stalled);
     let unknown = with(Verdict::Unknown);
     let (tone, headline) = match (stopped, unknown) {
+        _ if with(Verdict::Forked) > 0 => (Tone::Bad, t!(cx, "A group has forked", "有群组已分叉")),
         (1, _) => (Tone::Bad, t!(cx, "1 group is stalled", "1 个群组已停止出块")),
         (2.., _) => (
             Tone::Bad,

@@ -91,15 +91,14 @@ impl Verifier<'_> {
 
     fn signed(&self, what: &'static str, slot: Slot, digest: &B256, by: &SignedBy) -> Result<(), VerifyError> {
         let Slot { height, view } = slot;
-        let bad = |_| VerifyError::Signature {
-            what,
-            height,
-            view,
-            sealer: Box::new(by.sealer),
-        };
         self.suite
             .verify_node(by.sealer.as_bytes(), digest, &by.signature)
-            .map_err(bad)
+            .map_err(|_| VerifyError::Signature {
+                what,
+                height,
+                view,
+                sealer: Box::new(by.sealer),
+            })
     }
 
     fn signature(

@@ -95,6 +95,20 @@ fn the_last_sealer_stays() {
 }
 
 #[test]
+fn queued_removals_leave_one_sealer() {
+    let mut fixture = Fixture::new(3, 4);
+    for (number, seat) in (1..=3).flat_map(|number| (1..=3).map(move |seat| (number, seat))) {
+        fixture.ballot(seat, role(number, Role::Observer), 1, true).unwrap();
+    }
+    for _ in 0..3 {
+        fixture.next_block(SECOND);
+        fixture.prove([3]);
+    }
+    assert_eq!(fixture.sealers(), [3]);
+    assert_eq!(blocked(&fixture), Some(BlockedReason::LastSealer));
+}
+
+#[test]
 fn a_proof_counts_for_a_minute_of_block_time() {
     let mut fixture = Fixture::new(4, 4);
     fixture.prove(1..=4);

@@ -75,8 +75,8 @@ pub(crate) struct Driver {
     start_log: StartLog,
     peers: BTreeSet<NodeId>,
     pool_report: PoolReport,
-    /// Whether the pool had an executable transaction when it was last examined.
-    has_work: bool,
+    /// Whether the pool had an executable transaction of this node or its clients when it was last examined.
+    has_own_work: bool,
     /// The last height that was decided; the executor may still be writing it.
     decided: u64,
     abstention: Abstention,
@@ -177,7 +177,7 @@ impl Driver {
             start_log: StartLog::new(records),
             peers: BTreeSet::new(),
             pool_report: PoolReport::default(),
-            has_work: false,
+            has_own_work: false,
             decided: 0,
             abstention,
             has_voted: false,
@@ -218,16 +218,21 @@ impl Driver {
     }
 
     fn measure_turn(&self, status: &ConsensusStatus) {
+        // Only its own transactions count, because another member could withhold one from the leader to make it look slow.
         // Until a decided block is written, the pool still holds its transactions. Aura's blocks are due without any.
         let is_block_due =
-            (self.has_work && !self.is_writing()) || self.context.ledger.genesis().consensus.steps().is_some();
+            (self.has_own_work && !self.is_writing()) || self.context.ledger.genesis().consensus.steps().is_some();
         let slot = Slot {
             height: status.height,
             view: status.view,
         };
         let now_ms = self.context.clock.monotonic_ms();
         let mut turn_times = self.context.turn_times.lock();
-        turn_times.observe(now_ms, slot, status.leader, is_block_due);
+        // A leader that is down is reported as such.
+        let leader = status
+            .leader
+            .filter(|it| *it == self.context.own || self.peers.contains(it));
+        turn_times.observe(now_ms, slot, leader, is_block_due);
     }
 
     fn now(&self) -> Now {
@@ -330,7 +335,6 @@ impl Driver {
             DriverEvent::Peer { id, up } => {
                 if up {
                     self.peers.insert(id);
-                    self.context.turn_times.lock().forget(&id);
                     self.apply(self.rollback_check.connected(id))?;
                 } else {
                     self.peers.remove(&id);
@@ -441,9 +445,9 @@ impl Driver {
         let (size, first) = self.context.pool.with(|pool| {
             let waiting = pool.executable().map(|recovered| recovered.transaction.hash());
             let first = to_record.into_iter().chain(waiting).take(WAITING_REPORTED).collect();
+            self.has_own_work = pool.has_own_executable();
             (pool.size(), first)
         });
-        self.has_work = size.executable > 0;
         self.context.metrics.pool(size.executable, size.queued);
         let pool = PoolState {
             first,

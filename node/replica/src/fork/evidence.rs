@@ -3,6 +3,7 @@
 //! `fork-H.json` holds the evidence of a fork at height H, and keeps the alarm raised across restarts. An administrator
 //! ends the alarm by creating `fork-H.settled`.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -54,17 +55,11 @@ impl EvidenceFolder {
         }))
     }
 
-    /// Writes two conflicting certified blocks to an evidence file, unless there already is one for their height, or too many
-    /// forks are unresolved.
+    /// Writes two conflicting certified blocks to an evidence file, unless there already is one for their height.
     pub(super) fn keep(&self, own: &Decided, other: &Certified, peer: &NodeId) -> io::Result<()> {
         let file = self.file(own.height());
         if self.files.exists(&file) {
             return Ok(());
-        }
-        if self.heights(".json")?.filter(|it| !self.is_settled(*it)).count() >= UNSETTLED_MAX {
-            return Err(io::Error::other(format!(
-                "{UNSETTLED_MAX} other forks are not settled yet"
-            )));
         }
         let evidence = json!({
             "height": own.height(),
@@ -76,9 +71,15 @@ impl EvidenceFolder {
             "own": describe(&own.block),
             "other": describe(other),
         });
-        self.files
-            .replace(&file, format!("{evidence:#}\n").as_bytes())
-            .map(drop)
+        self.files.replace(&file, format!("{evidence:#}\n").as_bytes())?;
+        self.remove_excess()
+    }
+
+    /// Deletes the evidence of the highest unresolved forks beyond the limit. The lowest decides where the alarm begins.
+    fn remove_excess(&self) -> io::Result<()> {
+        let unsettled = BTreeSet::from_iter(self.heights(".json")?.filter(|it| !self.is_settled(*it)));
+        let mut excess = unsettled.into_iter().skip(UNSETTLED_MAX);
+        excess.try_for_each(|height| self.files.remove_file(&self.file(height)))
     }
 }
 
@@ -99,4 +100,31 @@ fn describe(Certified { header, certificate }: &Certified) -> Value {
         "view": certificate.view,
         "signatures": signatures.collect::<Vec<_>>(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use althing_ledger::files::OsFileSystem;
+
+    use super::*;
+
+    #[test]
+    fn lowest_forks_keep_their_evidence() {
+        let directory = tempfile::tempdir().unwrap();
+        let folder = EvidenceFolder {
+            files: Arc::new(OsFileSystem),
+            path: directory.path().to_owned(),
+        };
+        for height in 1..=UNSETTLED_MAX as u64 + 2 {
+            folder.files.replace(&folder.file(height), b"").unwrap();
+        }
+        folder
+            .files
+            .replace(&folder.file(1).with_extension("settled"), b"")
+            .unwrap();
+        folder.remove_excess().unwrap();
+        let kept = BTreeSet::from_iter(folder.heights(".json").unwrap());
+        assert_eq!(kept, BTreeSet::from_iter(1..=UNSETTLED_MAX as u64 + 1));
+        assert_eq!(folder.unsettled().unwrap(), Some(2));
+    }
 }

@@ -71,6 +71,20 @@ pub(crate) fn tick(context: &Context) {
     }
 }
 
+/// Returns the connected members that announce another block than this node has at that height, in ascending order. That is no
+/// proof of a fork: a recovery leaves such members behind, and a member can announce anything.
+pub(crate) fn members_on_other_branches(context: &Context) -> Vec<NodeId> {
+    let head = context.ledger.head();
+    let view = context.view.load();
+    let differing = view.peers.iter().filter(|(peer, status)| {
+        status.hash != head.hash
+            && status.height <= head.height
+            && context.group_sender.members().receives(peer)
+            && hash_at(context, status.height).is_some_and(|own| own != status.hash)
+    });
+    differing.map(|(peer, _)| *peer).collect()
+}
+
 fn receive(context: &Context, peer: &NodeId, payload: &[u8]) {
     match ForkMessage::decode(payload) {
         Ok(ForkMessage::BlockRefs(block_refs)) => {

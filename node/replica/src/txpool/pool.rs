@@ -387,6 +387,15 @@ impl Pool {
         self.in_schedule_order(usize::MAX)
     }
 
+    /// Returns whether a transaction of this node or its clients is eligible for the next block.
+    pub fn has_own_executable(&self) -> bool {
+        let mut senders = self
+            .scheduler
+            .in_order(1)
+            .filter_map(|(sender, _)| self.senders.get(&sender));
+        senders.any(|queue| queue.origin.is_ours())
+    }
+
     fn in_schedule_order(&self, of_node: usize) -> impl Iterator<Item = &RecoveredTransaction> {
         let places = self.scheduler.in_order(of_node);
         places.filter_map(|place| self.waiting(&place).map(|waiting| &waiting.recovered))

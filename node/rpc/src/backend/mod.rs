@@ -85,6 +85,16 @@ pub enum BackendError {
         /// The names of nodes that have later blocks.
         holders: Vec<String>,
     },
+    /// The block is at or above an unsettled fork, so its branch may be abandoned.
+    #[error(
+        "group {group} has forked at block {height}. This node gives no receipts or logs from that block on until its \
+         administrators have settled the fork. Do not send the transaction again meanwhile, because it may have been executed"
+    )]
+    Forked {
+        group: althing_types::GroupId,
+        /// The first height at which the branches differ.
+        height: u64,
+    },
     /// The chain has no block at this height.
     #[error("block {0} not found")]
     UnknownBlock(u64),

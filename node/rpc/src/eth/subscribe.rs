@@ -195,9 +195,13 @@ impl Subscription {
             let from = *next;
             let writer = ResponseWriter::for_notifications(&self.session.account);
             let read = self.read(&writer, move |session, writer, cancel| {
-                read_blocks(session, writer, &*group, &topic, from, &cancel)
+                match read_blocks(session, writer, &*group, &topic, from, &cancel) {
+                    Err(error) if error.is_forked() => Ok(None),
+                    read => read.map(Some),
+                }
             });
-            let (messages, after) = read.await?;
+            // The logs follow with the first block after the fork is settled.
+            let Some((messages, after)) = read.await? else { break };
             self.send(messages, &writer).await?;
             *next = after;
         }

@@ -60,9 +60,9 @@ pub(super) fn no_group(found: u64) -> RpcError {
 pub(super) fn backend(error: BackendError) -> RpcError {
     match error {
         BackendError::NotReady(why) => RpcError::new(NOT_READY, why),
-        syncing @ BackendError::Syncing { .. } => RpcError {
+        temporary @ (BackendError::Syncing { .. } | BackendError::Forked { .. }) => RpcError {
             code: NOT_READY,
-            ..syncing.into()
+            ..temporary.into()
         },
         BackendError::UnknownBlock(height) => no_block_number(height),
         other => other.into(),

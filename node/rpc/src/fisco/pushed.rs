@@ -61,7 +61,8 @@ impl Submitted {
     }
 
     /// Returns the receipt to push, as JSON. A failure to read it becomes a synthetic receipt with an error status,
-    /// because the SDK waits for nothing else. This fails only if the node has no memory for the receipt now.
+    /// because the SDK waits for nothing else. This fails only if the receipt can be sent later: the node has no
+    /// memory for it now, or its block is disputed. An error status would make the client send the transaction again.
     pub(crate) fn receipt(
         &self,
         session: &Session,
@@ -73,7 +74,7 @@ impl Submitted {
             None => match self.committed(session, writer, group) {
                 Ok(Some(receipt)) => return Ok(receipt),
                 Ok(None) => self.dropped(group),
-                Err(error) if error == RpcError::no_memory() => return Err(error),
+                Err(error) if error == RpcError::no_memory() || error.is_forked() => return Err(error),
                 Err(error) => (
                     UNKNOWN,
                     format!("the transaction may be committed, but its receipt cannot be sent: {error}"),

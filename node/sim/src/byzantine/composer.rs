@@ -18,6 +18,10 @@ use super::context::LiarContext;
 use super::material::Material;
 use super::tree::Tree;
 
+/// How often a message is followed by a flood of similar ones, per mille.
+const FLOOD_RATE: u64 = 25;
+const FLOOD_MESSAGES: u64 = 12;
+
 pub(super) struct Composer<'a, 'b> {
     pub(super) context: &'a mut LiarContext<'b>,
     pub(super) material: &'a Material,
@@ -51,7 +55,33 @@ impl Composer<'_, '_> {
             _ => (self.certificate(slot.height, Phase::Commit))
                 .map(|certificate| vec![Message::Committed(Committed { certificate })]),
         };
-        messages.unwrap_or_default()
+        let mut messages = messages.unwrap_or_default();
+        if self.context.random.per_mille(FLOOD_RATE) {
+            let flood = messages.last().map(|last| self.flood(last));
+            messages.extend(flood.into_iter().flatten());
+        }
+        messages
+    }
+
+    /// Repeats a message for many following views or heights, which fills whatever its receiver keeps for each sender.
+    fn flood(&mut self, message: &Message) -> Vec<Message> {
+        let is_of_views = self.context.random.per_mille(700);
+        let advance = |slot: &mut Slot, by: u64| {
+            let number = if is_of_views { &mut slot.view } else { &mut slot.height };
+            *number = number.saturating_add(by);
+        };
+        let copies = (1..=FLOOD_MESSAGES).map(|by| {
+            let mut copy = message.clone();
+            match &mut copy {
+                Message::Vote(vote) => advance(&mut vote.slot, by),
+                Message::RoundChange(it) => advance(&mut it.change.slot, by),
+                Message::Proposal(it) => it.view = it.view.saturating_add(by),
+                Message::Committed(it) => advance(&mut Arc::make_mut(&mut it.certificate).slot, by),
+            }
+            self.sign_again(&mut copy);
+            copy
+        });
+        copies.collect()
     }
 
     /// Renews each signature in a message whose key the liar has.

@@ -26,16 +26,19 @@ pub use out_of_turn::OutOfTurn;
 pub use silent::Silent;
 pub use withholder::Withholder;
 
+use self::fuzzer::Fuzzer;
 use crate::plan::Plan;
 use crate::random::Random;
 use crate::swarm::Feature;
 
-/// A faulty node that leaves its replica's messages as they are: one of two twins with the same key, which equivocate together, or a node
-/// whose fuzzer does the lying.
+/// The way in which a node is Byzantine.
 #[derive(Debug)]
-pub(crate) struct Unscripted;
-
-impl Liar for Unscripted {}
+pub(crate) enum Misconduct {
+    /// Its replica's messages are sent as they are, but another replica has the same key, or it follows a false chain.
+    Duplicate,
+    Scripted(Box<dyn Liar>),
+    Random(Fuzzer),
+}
 
 /// Draws a scripted behaviour.
 pub(crate) fn draw(random: &mut Random, plan: &Plan) -> Box<dyn Liar> {

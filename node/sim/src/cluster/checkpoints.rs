@@ -10,7 +10,7 @@ use althing_types::{Checkpoint, CheckpointFile};
 use super::Cluster;
 use super::event::Event;
 use super::faults::LostFiles;
-use crate::byzantine::Unscripted;
+use crate::byzantine::Misconduct;
 use crate::env::frame::Frame;
 use crate::invariants::history::Decided;
 use crate::swarm::{Fault, Feature};
@@ -162,7 +162,7 @@ impl Cluster {
         self.plan.configs[n].archive = true;
         self.plan.configs[n].retention = althing_types::config::Retention::default();
         self.nodes[n].checkpoint_file = None;
-        self.nodes[n].liar = Some(Box::new(Unscripted));
+        self.nodes[n].misconduct = Some(Misconduct::Duplicate);
         self.nodes[n].record.has_false_chain = true;
     }
 

@@ -351,7 +351,7 @@ impl Cluster {
 
     /// Records the block of a proposal that a node's replica has made, unless a fuzzer decides what becomes of it.
     pub(super) fn note_proposal(&mut self, n: usize, frame: &Frame) {
-        if self.nodes[n].fuzzer.is_some() {
+        if self.nodes[n].is_fuzzer() {
             return;
         }
         let block = match self.decode(frame) {

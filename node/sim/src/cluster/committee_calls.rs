@@ -10,6 +10,7 @@ use super::{Cluster, Phase};
 use crate::invariants::committee::{Action, Call};
 use crate::invariants::history::Decided;
 use crate::plan::SEAT_ACCOUNTS;
+use crate::swarm::Feature;
 
 /// A node that does not exist, and that random votes may make a member.
 pub(super) const ABSENT_NODE: NodeId = NodeId::new([0xee; 64]);
@@ -72,6 +73,9 @@ impl Cluster {
         let Some(head) = self.best_head().filter(|_| self.phase == Phase::Faults) else {
             return;
         };
+        if self.random.per_mille(30) {
+            return self.demote_several_sealers(&head);
+        }
         let state = &head.governance;
         let any = self.random.between(*SEAT_ACCOUNTS.start(), *SEAT_ACCOUNTS.end());
         let mut accounts = match self.random.below(4) {
@@ -135,6 +139,20 @@ impl Cluster {
             seen,
         });
         self.submit_calls(&head, calls.collect());
+    }
+
+    /// Votes at once to make several sealers observers, or even all. Only a group without liars tolerates any result.
+    fn demote_several_sealers(&mut self, head: &Decided) {
+        if !self.plan.has(Feature::MembershipChanges) || self.nodes.iter().any(|it| !it.is_honest()) {
+            return;
+        }
+        let force = self.random.per_mille(500);
+        let share = [500, 1_000][self.random.index(2)];
+        for sealer in head.governance.sealers().as_slice() {
+            if self.random.per_mille(share) {
+                self.vote(ChangeRequest::Role(*sealer, Role::Observer), force);
+            }
+        }
     }
 
     /// Draws a change that leaves the sealers alone. Its value may be out of range.

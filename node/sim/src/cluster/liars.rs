@@ -11,7 +11,7 @@ use super::Cluster;
 use super::node::Node;
 use super::transport::ConsensusMessage;
 use crate::byzantine::fuzzer::Fuzzer;
-use crate::byzantine::{self, Liar, LiarContext, Outbox, Recipient, Unscripted};
+use crate::byzantine::{self, Liar, LiarContext, Misconduct, Outbox, Recipient};
 use crate::env::frame::Frame;
 use crate::swarm::{Fault, Feature};
 
@@ -51,7 +51,7 @@ impl Cluster {
         } else {
             let liar = byzantine::draw(&mut self.random, &self.plan);
             self.say(format_args!("node {n} lies from now on: {liar:?}"));
-            self.nodes[n].liar = Some(liar);
+            self.nodes[n].misconduct = Some(Misconduct::Scripted(liar));
         }
         true
     }
@@ -59,21 +59,22 @@ impl Cluster {
     fn make_fuzzer(&mut self, n: usize) {
         let mut fuzzer = Fuzzer::new(&mut self.random, &self.plan.crypto, n);
         self.say(format_args!("node {n} lies at random from now on: {:?}", fuzzer.rates));
-        for accomplice in self.nodes.iter_mut().filter_map(|node| node.fuzzer.as_mut()) {
-            accomplice.own_keys.push(Arc::clone(&fuzzer.own_keys[0]));
-            fuzzer.own_keys.push(Arc::clone(&accomplice.own_keys[0]));
+        for node in &mut self.nodes {
+            if let Some(Misconduct::Random(accomplice)) = &mut node.misconduct {
+                accomplice.own_keys.push(Arc::clone(&fuzzer.own_keys[0]));
+                fuzzer.own_keys.push(Arc::clone(&accomplice.own_keys[0]));
+            }
         }
-        self.nodes[n].liar = Some(Box::new(Unscripted));
-        self.nodes[n].fuzzer = Some(fuzzer);
+        self.nodes[n].misconduct = Some(Misconduct::Random(fuzzer));
     }
 
     /// Starts a second machine with a copy of a node's key and disk, and returns its number.
     pub(crate) fn make_twin(&mut self, n: usize) -> usize {
         let twin = self.nodes.len();
         self.say(format_args!("node {twin} is a copy of node {n}"));
-        self.nodes[n].liar = Some(Box::new(Unscripted));
+        self.nodes[n].misconduct = Some(Misconduct::Duplicate);
         self.nodes.push(Node {
-            liar: Some(Box::new(Unscripted)),
+            misconduct: Some(Misconduct::Duplicate),
             database: Arc::new(self.nodes[n].database.copy()),
             checkpoint_file: self.nodes[n].checkpoint_file.clone(),
             ..Node::new(n, self.nodes[n].disk.copy(), Arc::clone(&self.nodes[n].hsm))
@@ -106,7 +107,9 @@ impl Cluster {
             to[1..].iter().for_each(|other| self.transmit(n, *other, frame));
             return true;
         }
-        if self.nodes[n].is_honest() || self.nodes[n].record.has_false_chain {
+        if matches!(self.nodes[n].misconduct, None | Some(Misconduct::Duplicate))
+            || self.nodes[n].record.has_false_chain
+        {
             return false;
         }
         if self.let_fuzzer_send(n, |fuzzer, context| fuzzer.outgoing(context, to, sent, frame)) {
@@ -154,7 +157,7 @@ impl Cluster {
         if self.nodes[n].is_honest() || !self.nodes[from].is_honest() {
             return;
         }
-        if self.nodes[n].fuzzer.is_some() {
+        if self.nodes[n].is_fuzzer() {
             let peers = self.peers_of(n);
             let whole = self.expand(from, frame);
             let frame = whole.as_ref().unwrap_or(frame);
@@ -179,12 +182,11 @@ impl Cluster {
         n: usize,
         ask: impl FnOnce(&mut Fuzzer, &mut LiarContext<'_>) -> Vec<(usize, Frame)>,
     ) -> bool {
-        let Some(mut fuzzer) = self.nodes[n].fuzzer.take() else {
-            return false;
+        let frames = match self.misconduct_of(n) {
+            Some((Misconduct::Random(fuzzer), mut context)) => ask(fuzzer, &mut context),
+            _ => return self.nodes[n].is_fuzzer(),
         };
-        let frames = self.ask_liar(n, |_, context| ask(&mut fuzzer, context));
-        self.nodes[n].fuzzer = Some(fuzzer);
-        for (peer, frame) in frames.unwrap_or_default() {
+        for (peer, frame) in frames {
             self.note_lie(n, peer, &frame);
             self.transmit(n, peer, &frame);
         }
@@ -211,12 +213,20 @@ impl Cluster {
         }
     }
 
-    /// Calls the behaviour of a liar that runs.
+    /// Calls the script of a liar that runs.
     fn ask_liar<T>(&mut self, n: usize, ask: impl FnOnce(&mut dyn Liar, &mut LiarContext<'_>) -> T) -> Option<T> {
+        match self.misconduct_of(n)? {
+            (Misconduct::Scripted(liar), mut context) => Some(ask(&mut **liar, &mut context)),
+            _ => None,
+        }
+    }
+
+    /// Returns the behaviour of a Byzantine node that runs, and what it knows.
+    fn misconduct_of(&mut self, n: usize) -> Option<(&mut Misconduct, LiarContext<'_>)> {
         let node = &mut self.nodes[n];
         let process = node.process.as_ref()?;
         let status = process.replica.consensus();
-        let mut context = LiarContext {
+        let context = LiarContext {
             random: &mut self.random,
             counts: &mut self.counts,
             plan: &self.plan,
@@ -235,6 +245,6 @@ impl Cluster {
             },
             unix_ms: process.host.unix_ms(),
         };
-        Some(ask(node.liar.as_deref_mut()?, &mut context))
+        Some((node.misconduct.as_mut()?, context))
     }
 }

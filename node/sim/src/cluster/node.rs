@@ -12,9 +12,8 @@ use althing_replica::{RecoveryFile, Replica};
 use althing_types::B256;
 use althing_types::CheckpointFile;
 
-use crate::byzantine::Liar;
+use crate::byzantine::Misconduct;
 use crate::byzantine::falsifier::Falsifier;
-use crate::byzantine::fuzzer::Fuzzer;
 use crate::env::database::Database;
 use crate::env::disk::Disk;
 use crate::env::host::SimulatedHost;
@@ -45,9 +44,7 @@ pub(crate) struct Node {
     /// The backup that its settings name, if any: the node that wrote it, and a copy of that node's disk.
     pub(crate) backup: Option<(usize, Disk)>,
     /// The behaviour of a Byzantine node.
-    pub(crate) liar: Option<Box<dyn Liar>>,
-    /// The source of its lies, if `liar` has no script.
-    pub(crate) fuzzer: Option<Fuzzer>,
+    pub(crate) misconduct: Option<Misconduct>,
     /// Its way of sending false data. It may be honest otherwise.
     pub(crate) falsifier: Option<Falsifier>,
     pub(crate) record: NodeRecord,
@@ -131,8 +128,7 @@ impl Node {
             successor: None,
             old_copy: None,
             backup: None,
-            liar: None,
-            fuzzer: None,
+            misconduct: None,
             falsifier: None,
             record: NodeRecord::default(),
         }
@@ -152,7 +148,11 @@ impl Node {
     }
 
     pub(crate) const fn is_honest(&self) -> bool {
-        self.liar.is_none()
+        self.misconduct.is_none()
+    }
+
+    pub(crate) const fn is_fuzzer(&self) -> bool {
+        matches!(self.misconduct, Some(Misconduct::Random(_)))
     }
 
     pub(crate) fn height(&self) -> u64 {

@@ -12,8 +12,9 @@ use crate::env::disk::SyncedBytes;
 use crate::invariants::require;
 use crate::swarm::{Fault, Feature};
 
-/// Returns the round of a message that binds its sender, and bytes that its record in the vote log contains.
-fn binding(message: &ConsensusMessage) -> Option<(Slot, &[u8])> {
+/// Returns the round of a message that binds its sender, and bytes that its record in the vote log contains. The record of
+/// a vote in an election has none that are distinctive.
+fn binding(message: &ConsensusMessage) -> Option<(Slot, Option<&[u8]>)> {
     match message {
         ConsensusMessage::Pbft(message) => {
             let by = match message {
@@ -22,13 +23,13 @@ fn binding(message: &ConsensusMessage) -> Option<(Slot, &[u8])> {
                 pbft::Message::RoundChange(it) => &it.change.by,
                 pbft::Message::Committed(_) => return None,
             };
-            Some((message.slot(), &by.signature))
+            Some((message.slot(), Some(&by.signature)))
         }
         ConsensusMessage::Raft(message) => {
             let (height, view) = (message.height, message.term);
             match &message.body {
-                raft::Body::Ack { block, .. } => Some((Slot { height, view }, block.as_slice())),
-                raft::Body::RequestVote { .. } | raft::Body::Vote { .. } => Some((Slot { height, view }, &[])),
+                raft::Body::Ack { block, .. } => Some((Slot { height, view }, Some(block.as_slice()))),
+                raft::Body::RequestVote { .. } | raft::Body::Vote { .. } => Some((Slot { height, view }, None)),
                 _ => None,
             }
         }
@@ -41,11 +42,14 @@ impl Cluster {
         let Some((slot, recorded)) = binding(message) else {
             return;
         };
-        let is_readable = !self.plan.has(Feature::Encryption) && !self.has_connection(n);
+        let is_on_disk = |log: &SyncedBytes| match recorded {
+            Some(bytes) => self.plan.has(Feature::Encryption) || log.contains(bytes),
+            None => log.is_whole,
+        };
         // The votes of a written block are pruned.
         let is_needed = (self.nodes[n].replica()).is_some_and(|it| it.ledger().head().height < slot.height);
         let verdict = require(
-            !is_readable || !is_needed || vote_log.is_some_and(|it| it.contains(recorded)),
+            self.has_connection(n) || !is_needed || vote_log.is_some_and(is_on_disk),
             "durability",
             format_args!("it sends a vote of {slot:?} that is not on its disk"),
         );
@@ -53,7 +57,7 @@ impl Cluster {
         let is_new_round = self.nodes[n].record.last_vote < Some(slot);
         self.nodes[n].record.last_vote = self.nodes[n].record.last_vote.max(Some(slot));
         // A vote in a later view, or in an election, has more to contradict.
-        let is_rare = recorded.is_empty() || (!is_new_round && slot.view > 0);
+        let is_rare = recorded.is_none() || (!is_new_round && slot.view > 0);
         if self.phase == Phase::Faults
             && self.plan.selected.faults.contains(&Fault::PowerFailureAfterVote)
             && self.random.per_mille(if is_rare { 100 } else { 15 })

@@ -58,13 +58,15 @@ struct FileData {
 pub(crate) struct SyncedBytes {
     file: Arc<Mutex<FileData>>,
     length: usize,
+    /// Whether that was the whole file.
+    pub(crate) is_whole: bool,
 }
 
 impl SyncedBytes {
     pub(crate) fn contains(&self, part: &[u8]) -> bool {
         let file = self.file.lock();
         let synced = file.bytes.get(..self.length).unwrap_or_default();
-        part.is_empty() || synced.windows(part.len()).rev().any(|it| it == part)
+        synced.windows(part.len()).rev().any(|it| it == part)
     }
 }
 
@@ -91,8 +93,12 @@ impl Disk {
         let Entry::File(file) = self.state().names.get(&Path::new(FOLDER).join(name))?.clone() else {
             return None;
         };
-        let length = file.lock().synced_len;
-        Some(SyncedBytes { file, length })
+        let data = file.lock();
+        Some(SyncedBytes {
+            file: Arc::clone(&file),
+            length: data.synced_len,
+            is_whole: data.synced_len == data.bytes.len(),
+        })
     }
 
     /// Returns another disk with the same contents.

@@ -25,6 +25,18 @@ const VOTE_MS: u64 = 7 * 86_400_000;
 const CALL_MS: u64 = 600_000;
 /// How many blocks old the block that a call names may be.
 const CALL_BLOCKS: u64 = 256;
+/// The reasons for a refusal that concern the call itself, and not the value that it asks for.
+const AUTHORISATION_REASONS: [&str; 9] = [
+    "NoSeat",
+    "WrongNumber",
+    "NotFound",
+    "VersionMismatch",
+    "StaleVote",
+    "WrongBlock",
+    "VoteTooOld",
+    "CallExpired",
+    "Voided",
+];
 
 #[derive(Clone, Debug)]
 pub(crate) enum Action {
@@ -219,7 +231,11 @@ impl Tally {
                     approvals.extend(self.approved.clone());
                     accepted.push((*sender, &call.action));
                 }
-                Some(_) => refused += 1,
+                Some(call) => {
+                    let reason = abi::decode_result(&receipt.output).map(|(_, reason)| reason);
+                    self.check_refusal(history, block, (*sender, call), &reason.unwrap_or_default())?;
+                    refused += 1;
+                }
                 None if is_accepted => self.attestations.add(plan, history, block, transaction.input())?,
                 None => {}
             }
@@ -244,6 +260,32 @@ impl Tally {
         self.approved.retain(|node, it| after.role(node) != it.to);
         self.attestations.discard(|node| after.role(node) == Role::Free);
         self.compare(&after, now).map(|()| refused)
+    }
+
+    /// Requires that a vote or a withdrawal is not refused as unauthorised, outdated or replayed unless it is.
+    fn check_refusal(
+        &self,
+        history: &History,
+        block: &Decided,
+        (sender, call): (Address, &Call),
+        reason: &str,
+    ) -> Verdict {
+        let subject = match &call.action {
+            Action::Vote(ballot) => Some(ballot.request.subject()),
+            Action::Withdraw(subject, _) => Some(subject.clone()),
+            Action::WithdrawAll => None,
+            Action::Advance(_) | Action::AskLease(_) | Action::ReturnLease(..) => return Ok(()),
+        };
+        let is_judged = AUTHORISATION_REASONS.contains(&reason.split(' ').next().unwrap_or_default());
+        // A version may have passed earlier in this block, which the tally learns only at its end.
+        require(
+            !is_judged
+                || subject == Some(version())
+                || check_seen(history, block, call.seen).is_err()
+                || self.clone().apply(time_of(block), sender, call).is_err(),
+            NAME,
+            format_args!("it refuses a valid call as {reason}: {call:?}"),
+        )
     }
 
     /// Discards what has expired, or what a recovery in the block voids.

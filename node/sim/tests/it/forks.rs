@@ -70,3 +70,29 @@ fn expelled_founder_cannot_raise_the_alarm_a_second_time() {
     });
     assert_eq!(alarms, [Some(2), None]);
 }
+
+#[test]
+fn member_whose_blocks_a_recovery_has_abandoned_is_reported() {
+    let [survivor, lost] = [0, 1];
+    let mut group = Setup::new(Pbft, 2).start();
+    let commit = |group: &mut althing_sim::Scenario, blocks| {
+        for _ in 0..blocks {
+            group.submit(survivor, &[100]);
+            group.run(1_000);
+        }
+    };
+    commit(&mut group, 1);
+    let backup = group.back_up(survivor);
+    commit(&mut group, 2);
+    assert_eq!(group.replica(survivor).members_on_other_branches(), []);
+    group.stop(lost);
+    group.restore(survivor, &backup);
+    group.start(survivor);
+    let recovery = group.sign_recovery().unwrap();
+    group.install(survivor, &recovery);
+    commit(&mut group, 4);
+    group.start(lost);
+    group.run(5_000);
+    assert_eq!(group.replica(survivor).members_on_other_branches(), [group.id(lost)]);
+    assert_eq!(group.replica(survivor).forked_at(), None);
+}

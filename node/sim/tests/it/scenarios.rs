@@ -104,6 +104,23 @@ fn sealer_on_an_old_disk_finds_its_signature_in_a_relayed_message() {
     assert_eq!(scenario.status(WIPED).abstaining_through, Some(u64::MAX));
 }
 
+#[test]
+fn sealer_on_an_old_disk_finds_its_signature_in_any_block_of_a_batch() {
+    let mut scenario = four_sealers();
+    commit(&mut scenario, TRUTHFUL, &[SMALL]);
+    let backup = scenario.back_up(WIPED);
+    // Without this sealer, the next block needs the signature that will be forgotten.
+    scenario.stop(LATE);
+    commit(&mut scenario, TRUTHFUL, &[SMALL]);
+    scenario.stop(WIPED);
+    scenario.start(LATE);
+    (0..3).for_each(|_| commit(&mut scenario, TRUTHFUL, &[SMALL]));
+    scenario.restore(WIPED, &backup);
+    scenario.start(WIPED);
+    scenario.run(5_000);
+    assert_eq!((scenario.violation(), scenario.counts().lost_votes), (None, 1));
+}
+
 /// Node 3 starts after two blocks with so many documents.
 fn behind_documents(counts: [usize; 2], line: Line) -> Scenario {
     let mut scenario = four_sealers();

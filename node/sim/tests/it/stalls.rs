@@ -57,9 +57,28 @@ fn sealer_with_a_long_block_interval_is_named_until_it_is_corrected() {
             scenario.submit(0, &[100]);
             scenario.run(200);
         }
-        for node in [0, 2] {
-            let slow = scenario.replica(node).slow_sealers();
-            assert_eq!(Vec::from_iter(slow.iter().map(|it| it.sealer)), expected, "{slow:?}");
-        }
+        let slow = scenario.replica(0).slow_sealers();
+        assert_eq!(Vec::from_iter(slow.iter().map(|it| it.sealer)), expected, "{slow:?}");
+        scenario.restart(2);
+        scenario.run(1_000);
+        assert_eq!(scenario.replica(0).slow_sealers(), slow, "a restart clears no record");
     }
+}
+
+#[test]
+fn member_that_withholds_transactions_from_a_leader_gets_nobody_named() {
+    let mut scenario = Setup::new(Pbft, 4).start();
+    for _ in 0..40 {
+        let transactions = scenario.invent(3, &[100]);
+        scenario.gossip(3, 0, &transactions);
+        scenario.gossip(3, 2, &transactions);
+        if scenario.leader(0) == Some(1) {
+            scenario.run(900);
+        }
+        scenario.gossip(3, 1, &transactions);
+        scenario.submit_signed(3, &transactions);
+        scenario.run(300);
+    }
+    assert!(scenario.heights()[0] >= 40);
+    assert_eq!(scenario.replica(0).slow_sealers(), []);
 }

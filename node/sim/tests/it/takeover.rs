@@ -141,6 +141,26 @@ fn store_that_lost_votes_within_a_height_votes_only_once() {
 }
 
 #[test]
+fn store_that_lost_only_the_later_votes_of_a_height_is_noticed() {
+    let mut scenario = running(Pbft, 4);
+    let leader = scenario.leader(0).unwrap();
+    let away = [1, 2].map(|step| (leader + step) % 4);
+    away.into_iter().for_each(|node| scenario.stop(node));
+    scenario.submit(leader, &[100]);
+    scenario.run(500);
+    let with_proposal = scenario.back_up(leader);
+    let before = scenario.heights()[leader];
+    scenario.start(away[0]);
+    while scenario.heights()[leader] == before {
+        scenario.run(1);
+    }
+    scenario.restore(leader, &with_proposal);
+    scenario.start(leader);
+    scenario.run(5_000);
+    assert_eq!((scenario.violation(), scenario.counts().lost_votes), (None, 1));
+}
+
+#[test]
 fn vote_sequence_from_an_abandoned_branch_causes_no_abstention() {
     let mut scenario = running(Pbft, 2);
     let backup = scenario.back_up(0);

@@ -134,6 +134,7 @@ fn fork_alarm_outlasts_a_restart_and_ends_when_settled() {
             node.ask("getTransactionReceipt", json!([1, transaction])),
             node.ask("eth_getBlockReceipts", json!([height])),
             node.ask("eth_getLogs", json!([{"fromBlock": "0x0", "toBlock": height}])),
+            node.ask("debug_traceTransaction", json!([transaction, {"tracer": "callTracer"}])),
         ]
     };
     let is_answered = |node: &Running, height| questions(node, height).iter().all(|it| !it["result"].is_null());
@@ -143,7 +144,10 @@ fn fork_alarm_outlasts_a_restart_and_ends_when_settled() {
             answer["error"].to_string().contains("has forked at block 2"),
             "{answer}"
         );
+        assert_eq!(answer["error"]["data"], "Forked");
     }
+    let listing = sealer.ask("althing_getTransactions", json!([{}]));
+    assert_eq!(listing["error"]["data"], "Forked", "{listing}");
 
     folders[0].write("data/group1/fork-2.settled", "");
     sealer.until("ready", |node| node.page("/readyz") == "ready\n");

@@ -6,7 +6,7 @@ use althing_governance::logs::{Removals, removal_topics, removals};
 use althing_governance::{BlockTime, abi};
 use althing_jsonrpc::{self as jsonrpc, batch};
 use althing_types::genesis::Cryptography;
-use althing_types::rpc_code::DUPLICATE;
+use althing_types::rpc_code::{DUPLICATE, FORKED};
 use althing_types::text::shortened;
 use althing_types::{B256, HashFn, Recovery};
 use serde::de::DeserializeOwned;
@@ -141,13 +141,31 @@ pub fn receipt_request(group: althing_types::GroupId, hash: B256) -> Value {
     batch([("getTransactionReceipt", json!([group, hash]))])
 }
 
+/// The error that a block has a transaction, but that the node withholds its receipt because the group has forked.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "a block has recorded the transaction, but the group has forked, so that block may be abandoned and its result is not shown. \
+     Settle the fork (docs/guides/quorum-recovery.md), and then check whether the transaction has counted"
+)]
+pub struct DisputedReceipt;
+
 /// Extracts the code and the reason that the governance contract returned from a response to [`receipt_request`].
 /// Returns `None` if there is no such receipt yet.
-pub fn parse_receipt(response: &Value) -> Option<(i64, String)> {
-    let receipt: Value = parse_result(response, 0).ok()?;
-    let output: Bytes = receipt.get("output")?.as_str()?.parse().ok()?;
-    let (code, reason) = abi::decode_result(&output)?;
-    Some((code, shortened(&reason, 100)))
+///
+/// # Errors
+///
+/// Fails if the transaction is in a block at or above an unsettled fork.
+pub fn parse_receipt(response: &Value) -> Result<Option<(i64, String)>, DisputedReceipt> {
+    let error = jsonrpc::find(response, 0).ok().and_then(jsonrpc::error);
+    if error.is_some_and(|error| error.data == FORKED) {
+        return Err(DisputedReceipt);
+    }
+    let output = |receipt: Value| receipt.get("output")?.as_str()?.parse::<Bytes>().ok();
+    let result = parse_result(response, 0)
+        .ok()
+        .and_then(output)
+        .and_then(|it| abi::decode_result(&it));
+    Ok(result.map(|(code, reason)| (code, shortened(&reason, 100))))
 }
 
 /// Decodes the result of the request `id` of a batch.
@@ -167,6 +185,13 @@ fn parse_result<T: DeserializeOwned>(response: &Value, id: usize) -> Result<T, R
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn receipt_that_a_fork_withholds_is_not_taken_for_a_missing_one() {
+        let refused = |data: Value| json!([{"id": 0, "error": {"code": -40010, "message": "not now", "data": data}}]);
+        assert_eq!(parse_receipt(&refused(json!(FORKED))), Err(DisputedReceipt));
+        assert_eq!(parse_receipt(&refused(Value::Null)), Ok(None));
+    }
 
     #[test]
     fn parse_error_quotes_response_when_it_is_malformed() {

@@ -303,6 +303,12 @@ catalogue! {
             its network links",
             "请该共识节点所属的机构检查 `min_block_generation_time` 设置，以及机器的负载、磁盘和网络链路。";
     }
+    OtherBranch: Warning, Reports {
+        headline: "its members have different blocks", "成员之间的区块不一致";
+        remedy: "a recovery has abandoned one of the two branches. Stop the clients of both, and ask that agency which \
+            transactions its blocks hold before anybody deletes a ledger (docs/guides/quorum-recovery.md)",
+            "一次恢复放弃了其中一个分支。请停止双方的客户端，并在删除任何账本之前，向该机构确认其区块中有哪些交易。";
+    }
     NoFaultTolerated: Warning, Reports {
         headline: "it stops if any one sealer fails", "无法容忍任何故障";
         remedy: "add sealers if the group must continue while one is down",

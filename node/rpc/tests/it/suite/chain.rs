@@ -73,9 +73,33 @@ pub(crate) struct MemoryGroup {
     /// Whether it has an allowlist, which lacks every client.
     pub(crate) has_allowlist: AtomicBool,
     pub(crate) requests_per_second: RwLock<Option<u32>>,
+    /// Whether it withholds all receipts and logs, as after a fork at block 0.
+    pub(crate) is_forked: AtomicBool,
+    /// How often it has done so.
+    pub(crate) withheld: AtomicUsize,
 }
 
 impl MemoryGroup {
+    fn require_undisputed(&self) -> Result<(), BackendError> {
+        if !self.is_forked.load(Ordering::SeqCst) {
+            return Ok(());
+        }
+        self.withheld.fetch_add(1, Ordering::SeqCst);
+        let group = self.info.group;
+        Err(BackendError::Forked { group, height: 0 })
+    }
+
+    /// Commits transactions during a fork, and settles it once their results have been withheld.
+    pub(crate) async fn commit_during_fork(&self, transactions: Vec<RecoveredTransaction>) {
+        self.is_forked.store(true, Ordering::SeqCst);
+        self.commit(transactions);
+        while self.withheld.load(Ordering::SeqCst) == 0 {
+            tokio::task::yield_now().await;
+        }
+        self.is_forked.store(false, Ordering::SeqCst);
+        self.commit(vec![]);
+    }
+
     pub(crate) fn new(id: u32, state: StateKind) -> Self {
         let mut chain = Chain {
             blocks: vec![],
@@ -103,6 +127,8 @@ impl MemoryGroup {
         Self {
             endless: AtomicUsize::new(0),
             long_reverts: AtomicUsize::new(0),
+            is_forked: AtomicBool::new(false),
+            withheld: AtomicUsize::new(0),
             info,
             chain: RwLock::new(chain),
             events: broadcast::channel(16).0,
@@ -329,6 +355,7 @@ impl GroupBackend for MemoryGroup {
     }
 
     fn logs(&self, search: &LogQuery, _: &Cancel) -> Result<LogPage, BackendError> {
+        self.require_undisputed()?;
         Ok(super::scan::scan(self, search))
     }
 
@@ -338,10 +365,12 @@ impl GroupBackend for MemoryGroup {
         filter: &LogFilter,
         bytes_max: usize,
     ) -> Result<(Vec<LogEntry>, LogCursor), BackendError> {
+        self.require_undisputed()?;
         Ok(super::scan::part(self, from, filter, bytes_max))
     }
 
     fn receipt(&self, hash: &B256) -> Result<Option<MinedReceipt>, BackendError> {
+        self.require_undisputed()?;
         Ok(self.read(|chain| {
             let (height, index) = place(chain, hash)?;
             let receipts = &chain.receipts[height];

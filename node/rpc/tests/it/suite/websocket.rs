@@ -116,6 +116,15 @@ async fn events_are_filtered_and_pending_transactions_pushed() {
 }
 
 #[tokio::test]
+async fn events_of_a_disputed_block_follow_when_the_fork_is_settled() {
+    let server = start(Limits::default()).await;
+    let mut socket = Socket::open(&server).await;
+    let logs = socket.ask("eth_subscribe", json!(["logs", {"address": TOKEN}])).await["result"].take();
+    server.group.commit_during_fork(vec![access_list(61)]).await;
+    assert_eq!(socket.notification(&logs).await["blockNumber"], "0x3");
+}
+
+#[tokio::test]
 async fn an_ended_subscription_sends_nothing_more() {
     let server = start(Limits::default()).await;
     let mut socket = Socket::open(&server).await;

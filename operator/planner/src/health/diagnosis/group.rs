@@ -114,6 +114,7 @@ pub(super) fn examine(evidence: &Evidence<'_>, id: GroupId) -> Vec<Problem> {
     let loading = loading.map(|progress| check.problem(Reason::SnapshotNotLoaded, progress));
     (stopped.into_iter().chain(loading).chain(risks))
         .chain(check.slow_sealers())
+        .chain(check.other_branches())
         .chain(check.shared_stores())
         .collect()
 }
@@ -170,7 +171,9 @@ impl GroupCheck<'_> {
         let live = live.min(self.group.sealers.len().saturating_sub(self.silent.len()));
         // A node that knows of earlier blocks counts itself among the silent sealers while it abstains.
         let is_silent = |(node, _): &Member<'_>| node.id.is_some_and(|it| self.silent.contains(&it));
-        if cannot_start && !self.members.iter().any(is_silent) {
+        // A sealer that a recovery has started waits only for a quorum.
+        let is_waiting = self.members.iter().any(|(_, it)| it.abstains());
+        if cannot_start && is_waiting && !self.members.iter().any(is_silent) {
             let cause = format!(
                 "it has no block yet, and a new group needs all of its {} sealers to begin{}",
                 self.group.sealers.len(),
@@ -235,6 +238,17 @@ impl GroupCheck<'_> {
             )
         });
         (!slow.is_empty()).then(|| self.problem(Reason::SlowSealer, &abridge_list(causes).join("; ")))
+    }
+
+    /// Returns a problem if members have other blocks than the local nodes, unless that is reported as a fork.
+    fn other_branches(&self) -> Option<Problem> {
+        let unforked = self.members.iter().filter(|(_, it)| it.forked_at.is_none());
+        let others = std::collections::BTreeSet::from_iter(unforked.flat_map(|(_, it)| &it.on_other_branches));
+        let cause = format!(
+            "the newest block of {} differs from yours at the same height",
+            self.names(others.iter().copied())
+        );
+        (!others.is_empty()).then(|| self.problem(Reason::OtherBranch, &cause))
     }
 
     /// Returns a problem for each database server that has more sealers than may fail. A server with a single sealer is

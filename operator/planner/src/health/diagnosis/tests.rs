@@ -148,11 +148,22 @@ fn node_that_does_not_vote_cannot_tell_that_partners_are_down() {
     assert_eq!(scene.reasons(), []);
     scene.group(0).height = 0;
     scene.group(0).silent = [id(3)].into();
+    scene.group(0).incarnation = Some(Default::default());
     assert_eq!(scene.reasons(), [Reason::NoQuorum], "a new group waits for them");
     let cause = scene.problem(Reason::NoQuorum).cause;
     assert!(
         cause.ends_with("all of its 4 sealers to begin; it waits for d"),
         "{cause}"
+    );
+}
+
+#[test]
+fn member_with_other_blocks_is_named() {
+    let mut scene = Scene::new(1);
+    scene.group(0).on_other_branches = vec![id(3)];
+    assert_eq!(
+        scene.problem(Reason::OtherBranch).cause,
+        "the newest block of d differs from yours at the same height"
     );
 }
 

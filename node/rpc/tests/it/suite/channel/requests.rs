@@ -81,6 +81,16 @@ async fn receipt_is_pushed_with_the_seq_of_its_request() {
 }
 
 #[tokio::test]
+async fn receipt_of_a_disputed_block_is_pushed_when_the_fork_is_settled() {
+    let channel = Channel::start(Limits::default()).await;
+    let mut application = channel.connect(1).await;
+    let sent = fisco(fisco_request(2));
+    submit(&mut application, &sent).await;
+    channel.server.group.commit_during_fork(vec![sent]).await;
+    assert_eq!(application.next().await.json()["status"], "0x0");
+}
+
+#[tokio::test]
 async fn pushed_receipt_has_the_proofs_that_were_asked_for() {
     let channel = Channel::start(Limits::default()).await;
     let hash = suite().hash_fn();
