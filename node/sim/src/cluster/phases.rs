@@ -182,11 +182,11 @@ impl Cluster {
 
     /// Submits a transaction to one member, which must get it into a block unless it restarts or is voted out.
     fn await_inclusion(&mut self, n: usize) {
-        let transaction = self.document(n, 1);
         let starts = self.nodes[n].starts;
-        if !self.submit(n, vec![transaction.clone()]) {
+        // A client's transactions are scheduled in order, so one of the usual client would wait for its whole backlog.
+        let Some(transaction) = self.submit_as_new_client(n) else {
             return;
-        }
+        };
         self.run_until(
             "a transaction that an honest member has accepted is in no block",
             500,

@@ -165,10 +165,23 @@ impl Cluster {
 
     /// Submits transactions to a node, and returns whether it has accepted any.
     pub(crate) fn submit(&mut self, n: usize, transactions: Vec<Bytes>) -> bool {
+        self.submit_as(n, Origin::client(1), transactions)
+    }
+
+    /// Submits a transaction of a new account through a client that has sent nothing else. Returns it if the node has
+    /// accepted it.
+    pub(super) fn submit_as_new_client(&mut self, n: usize) -> Option<Bytes> {
+        let account = self.new_account();
+        let transaction = self.sign(n, account, NOBODY, vec![0].into());
+        self.submit_as(n, Origin::client(3), vec![transaction.clone()])
+            .then_some(transaction)
+    }
+
+    fn submit_as(&mut self, n: usize, origin: Origin, transactions: Vec<Bytes>) -> bool {
         let Some(replica) = self.nodes[n].replica() else {
             return false;
         };
-        let answers = replica.pool().submit(transactions, Origin::client(1), replica.ledger());
+        let answers = replica.pool().submit(transactions, origin, replica.ledger());
         self.apply_effects(n);
         answers.iter().any(Result::is_ok)
     }
