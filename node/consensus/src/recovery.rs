@@ -205,4 +205,12 @@ mod tests {
             Adoption::Due
         );
     }
+
+    #[test]
+    fn recovery_is_adopted_once_the_vote_log_records_it() {
+        let second = second();
+        let adoption = |adopted| recovery_inputs(20, Some(&second), adopted).adoption();
+        assert_eq!(adoption(None), Adoption::Due);
+        assert_eq!(adoption(Some(second.digest(hash))), Adoption::Adopted);
+    }
 }

@@ -173,3 +173,48 @@ fn a_proof_belongs_to_the_message_around_it() {
         assert!(matches!(check(message(foreign)), Err(VerifyError::Foreign { .. })));
     }
 }
+
+/// Returns the metric label of the reason why `message` fails verification, or `None` if it passes.
+fn refusal(message: Message) -> Option<&'static str> {
+    verify_message(message, suite(), GENESIS)
+        .err()
+        .map(|error| error.name())
+}
+
+#[test]
+fn a_proposals_certificate_is_for_its_block_in_an_earlier_view_of_its_height() {
+    let harness = Harness::new(4, 0);
+    let candidate = harness.child(1);
+    for (height, view, block, expected) in [
+        (1, 1, candidate.hash, None),
+        (2, 1, candidate.hash, Some("foreign")),
+        (1, 2, candidate.hash, Some("foreign")),
+        (1, 1, BLOCK, Some("foreign")),
+    ] {
+        let proof = harness.certificate(&[0, 1, 2], Slot { height, view }, Phase::Prepare, block);
+        let proposal = harness.proposal(2, &candidate, vec![], Some(proof));
+        assert_eq!(
+            refusal(proposal),
+            expected,
+            "height {height}, view {view}, block {block}"
+        );
+    }
+}
+
+#[test]
+fn a_round_change_carries_only_a_block_of_its_height() {
+    let harness = Harness::new(4, 0);
+    for (height, expected) in [(1, None), (2, Some("foreign"))] {
+        let candidate = block(height, GENESIS, UNIX_MS, 1);
+        let claim = PreparedClaim {
+            view: 0,
+            block: candidate.hash,
+        };
+        let message = RoundChangeMessage {
+            change: harness.change(1, Slot { height: 1, view: 1 }, Some(claim)),
+            certificate: None,
+            candidate: Some(candidate),
+        };
+        assert_eq!(refusal(Message::RoundChange(Box::new(message))), expected);
+    }
+}

@@ -357,3 +357,106 @@ fn old_sealer_votes_again_under_the_recovery_domain() {
     );
     assert!(verify_message(message, suite(), domains).is_ok());
 }
+
+fn log_of(outputs: &[Output]) -> Vec<Record> {
+    records(outputs).into_iter().map(|(_, record)| record).collect()
+}
+
+fn executes(outputs: &[Output]) -> bool {
+    outputs.iter().any(|output| matches!(output, Output::Execute { .. }))
+}
+
+#[test]
+fn a_restarted_node_does_not_take_up_another_block_in_the_view_of_its_lock() {
+    let mut harness = Harness::follower(4, 0);
+    let log = log_of(&harness.up_to_commit(&harness.child(1)));
+    assert!(executes(&harness.start(log, None)));
+    let other = harness.proposal(0, &harness.child(2), vec![], None);
+    assert!(!executes(&harness.message(other)));
+}
+
+#[test]
+fn a_restarted_leader_commits_the_block_that_it_had_proposed() {
+    let mut harness = Harness::led_in(4, 0);
+    let slot = Slot { height: 1, view: 0 };
+    let block = harness.child(1).hash;
+    let reason = WorkReason::Pool;
+    harness.step(Input::Work { reason, on: true });
+    let built = Some(BuiltBlock {
+        candidate: harness.child(1),
+        next_sealers: harness.sealers(),
+    });
+    let log = log_of(&harness.step(Input::Built { slot, built }));
+
+    assert!(executes(&harness.start(log, None)));
+    let mut out = harness.executed(block);
+    for other in harness.others() {
+        out.extend(harness.message(harness.vote(other, slot, Phase::Prepare, block)));
+    }
+    assert_eq!(votes(&out, Phase::Commit)[0].0.block, block);
+}
+
+/// Peers take a certificate that does not match the claim for a lie.
+#[test]
+fn a_restored_round_change_carries_the_logged_lock_only_if_it_claims_that_lock() {
+    let mut harness = Harness::follower(4, 2);
+    let locked = harness.child(1);
+    let until_lock = log_of(&harness.up_to_commit(&locked));
+    for (view, block, is_proven) in [(0, locked.hash, true), (1, locked.hash, false), (0, B256::ZERO, false)] {
+        let claim = PreparedClaim { view, block };
+        let change = harness.change(harness.me, Slot { height: 1, view: 2 }, Some(claim));
+        let mut log = until_lock.clone();
+        log.push(SignedRecord::RoundChange(change).into());
+        let resent = round_changes(&harness.start(log, None));
+        assert!(!resent.is_empty());
+        assert_eq!(resent.iter().any(|it| it.certificate.is_some()), is_proven, "{claim:?}");
+    }
+}
+
+fn recovered_from(harness: &Harness, height: u64) -> Record {
+    Record::Recovered(Box::new(Recovery {
+        height,
+        ..recovery(harness)
+    }))
+}
+
+#[test]
+fn recovery_keeps_the_votes_up_to_its_base_and_the_term_of_raft() {
+    let harness = Harness::unstarted(4, 0);
+    let [at_base, above, term] = [5, 6, Record::LASTING].map(|height| Record::Signed {
+        height,
+        bytes: vec![].into(),
+    });
+    let log = vec![at_base.clone(), above, term.clone(), recovered_from(&harness, 5)];
+    assert_eq!(Record::in_force(log), [at_base, term]);
+}
+
+#[test]
+fn recovery_abandons_the_logged_recoveries_from_its_base_on() {
+    let harness = Harness::unstarted(4, 0);
+    for (last, expected) in [(12, &[6, 9, 12][..]), (9, &[6, 9]), (7, &[6, 7]), (4, &[4])] {
+        let log = [6, 9, last].map(|height| recovered_from(&harness, height));
+        assert_eq!(Record::recovery_bases(&log), expected);
+    }
+}
+
+#[test]
+fn the_last_record_of_pruned_votes_applies_and_is_not_a_vote() {
+    let vote = prepare(&Harness::unstarted(4, 0), 8, B256::ZERO);
+    let log = [Record::Forgotten { through: 9 }, Record::Forgotten { through: 7 }, vote];
+    assert_eq!(Record::forgotten(&log), 7);
+    assert_eq!(Record::forgotten(&log[2..]), 0);
+    assert_eq!(log.map(|record| record.is_signed()), [false, false, true]);
+}
+
+/// The vote log stores these numbers with the records, so other values would be a new format.
+#[test]
+fn pseudo_heights_are_those_that_earlier_builds_have_written() {
+    let heights = [
+        Record::Abstain { through: 0 }.height(),
+        Record::LASTING,
+        Record::Sequence(VoteSequence::default()).height(),
+        Record::Forgotten { through: 0 }.height(),
+    ];
+    assert_eq!(heights.map(|height| u64::MAX - height), [0, 1, 2, 3]);
+}

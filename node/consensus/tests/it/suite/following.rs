@@ -208,3 +208,18 @@ fn message_is_refused_when_its_sender_is_not_a_sealer() {
         "around a membership change it happens to honest nodes"
     );
 }
+
+#[test]
+fn a_node_keeps_fetching_until_it_reaches_the_height_of_its_peers() {
+    for (height, is_behind) in [(2, false), (3, true)] {
+        let mut harness = Harness::follower(4, 0);
+        let peer = harness.others()[0];
+        harness.message(harness.vote(peer, Slot { height, view: 0 }, Phase::Prepare, B256::ZERO));
+        let (_, out) = commit_height_1(&mut harness);
+        assert_eq!(
+            timer(&out, Timer::Behind).is_some(),
+            is_behind,
+            "a peer at height {height}"
+        );
+    }
+}

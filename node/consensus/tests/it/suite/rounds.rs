@@ -387,3 +387,105 @@ fn votes_are_redundant_only_once_their_quorum_has_been_used() {
         );
     }
 }
+
+fn unjustified(harness: &Harness, sender: usize) -> [Output; 1] {
+    [Output::Refused {
+        sender: harness.ids[sender],
+        reason: Refusal::Unjustified,
+    }]
+}
+
+/// Returns a round change with a claim, as it is broadcast: without the block and its certificate.
+fn bare_claim(harness: &Harness, who: usize, view: u64, claim: PreparedClaim) -> Message {
+    Message::RoundChange(Box::new(RoundChangeMessage {
+        change: harness.change(who, at(view), Some(claim)),
+        certificate: None,
+        candidate: None,
+    }))
+}
+
+#[test]
+fn a_proposal_of_view_0_carries_no_round_changes() {
+    let mut harness = Harness::follower(4, 0);
+    let leader = harness.leader(at(0));
+    let changes = vec![harness.change(leader, at(0), None)];
+    let out = harness.message(harness.proposal(0, &harness.child(1), changes, None));
+    assert_eq!(out, unjustified(&harness, leader));
+}
+
+#[test]
+fn a_round_change_is_refused_for_view_0_or_with_a_lock_of_its_own_view() {
+    let mut harness = Harness::follower(4, 1);
+    let sender = harness.others()[0];
+    let block = harness.child(1).hash;
+    for impossible in [
+        harness.round_change(sender, at(0)),
+        bare_claim(&harness, sender, 1, PreparedClaim { view: 1, block }),
+    ] {
+        assert_eq!(harness.message(impossible), unjustified(&harness, sender));
+    }
+    let possible = bare_claim(&harness, sender, 1, PreparedClaim { view: 0, block });
+    assert_eq!(harness.message(possible), []);
+}
+
+#[test]
+fn a_round_change_without_a_lock_is_not_sent_to_the_leader_a_second_time() {
+    let mut harness = Harness::follower(4, 1);
+    harness.message(harness.proposal(0, &harness.child(1), vec![], None));
+    let out = harness.wake(Timer::Round, 3_000);
+    assert!(
+        matches!(sent(&out)[..], [(To::All, Message::RoundChange(_), _)]),
+        "{out:?}"
+    );
+}
+
+#[test]
+fn a_late_round_change_does_not_displace_a_newer_one_of_its_sender() {
+    let mut harness = Harness::follower(4, 2);
+    let others = harness.others();
+    for (sender, view) in [(others[0], 2), (others[0], 1), (others[1], 2)] {
+        harness.message(harness.round_change(sender, at(view)));
+    }
+    assert_eq!(harness.core.status().view, 2);
+}
+
+#[test]
+fn two_different_round_changes_for_one_view_are_evidence() {
+    let mut harness = Harness::follower(4, 1);
+    let liar = harness.others()[0];
+    for _ in 0..2 {
+        assert_eq!(harness.message(harness.round_change(liar, at(1))), []);
+    }
+    let block = harness.child(1).hash;
+    let out = harness.message(bare_claim(&harness, liar, 1, PreparedClaim { view: 0, block }));
+    let [Output::Evidence(evidence)] = &out[..] else {
+        panic!("{out:?}")
+    };
+    assert_eq!((evidence.offender, evidence.slot), (harness.ids[liar], at(1)));
+}
+
+#[test]
+fn the_leader_uses_a_proof_that_arrives_before_or_after_the_broadcast_claim() {
+    for is_proof_first in [false, true] {
+        let mut harness = Harness::led_in(4, 1);
+        let candidate = harness.child(1);
+        let others = harness.others();
+        let block = candidate.hash;
+        let claim = PreparedClaim { view: 0, block };
+        let proven = Message::RoundChange(Box::new(RoundChangeMessage {
+            change: harness.change(others[0], at(1), Some(claim)),
+            certificate: Some(harness.certificate(&others, at(0), Phase::Prepare, block).into()),
+            candidate: Some(candidate.clone()),
+        }));
+        let mut copies = [bare_claim(&harness, others[0], 1, claim), proven];
+        if is_proof_first {
+            copies.reverse();
+        }
+        for copy in copies {
+            harness.message(copy);
+        }
+        let entered = harness.message(harness.round_change(others[1], at(1)));
+        let proposed = proposals(&harness.persist(&entered));
+        assert_eq!(proposed[0].candidate, candidate);
+    }
+}

@@ -1,9 +1,12 @@
 //! The conditions under which the leader builds a block.
 
+use alloy_primitives::B256;
 use althing_consensus::pbft::*;
 use althing_consensus::*;
+use althing_types::Steps;
 
 use super::harness::*;
+use super::suite;
 
 const POOL: Input = Input::Work {
     reason: WorkReason::Pool,
@@ -140,5 +143,77 @@ fn proposal_and_leader_prepare_share_one_disk_sync() {
     assert!(
         sent(&out).iter().all(|(_, _, after)| after.is_some()),
         "and neither leaves before"
+    );
+}
+
+#[test]
+fn a_reason_that_ends_does_not_repeat_a_build_that_found_nothing() {
+    let mut harness = Harness::led_in(4, 0);
+    harness.step(POOL);
+    let slot = Slot { height: 1, view: 0 };
+    harness.step(Input::Built { slot, built: None });
+    let reason = WorkReason::Heartbeat;
+    assert!(!builds(&harness.step(Input::Work { reason, on: false })));
+}
+
+#[test]
+fn a_built_block_that_does_not_extend_the_head_is_discarded() {
+    for candidate in [block(1, B256::ZERO, UNIX_MS, 1), block(2, GENESIS, UNIX_MS, 1)] {
+        let mut harness = Harness::led_in(4, 0);
+        harness.step(POOL);
+        let hash = candidate.hash;
+        let built = Some(BuiltBlock {
+            candidate,
+            next_sealers: harness.sealers(),
+        });
+        let slot = Slot { height: 1, view: 0 };
+        assert_eq!(harness.step(Input::Built { slot, built }), [Output::Discard(hash)]);
+    }
+}
+
+/// The vote log lacks the proposal, as it does on an old copy of the disk.
+#[test]
+fn a_leader_that_is_sent_its_own_proposal_builds_no_other() {
+    let mut harness = Harness::led_in(4, 0);
+    harness.message(harness.proposal(0, &harness.child(1), vec![], None));
+    assert!(!builds(&harness.step(POOL)));
+}
+
+/// Returns whether the block that `outputs` request may be empty, or `None` if they request no block.
+fn may_be_empty(outputs: &[Output]) -> Option<bool> {
+    outputs.iter().find_map(|output| match output {
+        Output::Build { may_be_empty, .. } => Some(*may_be_empty),
+        _ => None,
+    })
+}
+
+#[test]
+fn pbft_allows_an_empty_block_only_after_a_view_change() {
+    assert_eq!(may_be_empty(&Harness::led_in(4, 0).step(POOL)), Some(false));
+
+    let mut harness = Harness::led_in(4, 1);
+    let mut out = Vec::new();
+    for other in harness.others() {
+        out.extend(harness.message(harness.round_change(other, Slot { height: 1, view: 1 })));
+    }
+    assert_eq!(may_be_empty(&out), Some(true));
+}
+
+#[test]
+fn aura_builds_a_block_in_its_step_although_the_pool_is_empty() {
+    let mut harness = Harness::unstarted(1, 0);
+    let settings = Settings {
+        steps: Steps::new(1_000),
+        ..Settings::default()
+    };
+    harness.core = Pbft::new(harness.keys[0].clone(), suite().hash_fn(), GENESIS, settings);
+    assert!(
+        !builds(&harness.start(vec![], None)),
+        "the host has not reported on its pool"
+    );
+    let reason = WorkReason::Pool;
+    assert_eq!(
+        may_be_empty(&harness.step(Input::Work { reason, on: false })),
+        Some(true)
     );
 }
