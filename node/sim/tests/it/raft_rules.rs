@@ -3,8 +3,8 @@
 use alloy_primitives::{B256, Bytes};
 use althing_consensus::raft::{Body, Message, RaftProtocol, decode_message};
 use althing_consensus::{
-    BlockSummary, Candidate, Consensus, Head, Input, Limits, MessageRefusal, Now, Outcome, Output, Protocol, Record,
-    RecoveredHeight, Settings, Start, Timer, WorkReason, open_envelope,
+    BlockSummary, BuiltBlock, Candidate, Consensus, Head, Input, Limits, MessageRefusal, Now, Outcome, Output,
+    Protocol, Record, RecoveredHeight, Settings, Slot, Start, Timer, WorkReason, open_envelope,
 };
 use althing_replication::StartLog;
 use althing_sim::Crypto;
@@ -31,6 +31,16 @@ fn summarise(_: &Bytes) -> Option<BlockSummary> {
         hash: BLOCK,
         unix_ms: 0,
     })
+}
+
+fn candidate() -> Candidate {
+    Candidate {
+        height: HEAD.height + 1,
+        parent: HEAD.hash,
+        hash: BLOCK,
+        unix_ms: 0,
+        bytes: Bytes::from_static(b"block"),
+    }
 }
 
 fn sealers() -> SealerSet {
@@ -148,14 +158,7 @@ impl Node {
     }
 
     fn acknowledges(&mut self, term: u64) -> Option<Message> {
-        let block = Candidate {
-            height: HEAD.height + 1,
-            parent: HEAD.hash,
-            hash: BLOCK,
-            unix_ms: 0,
-            bytes: Bytes::from_static(b"block"),
-        };
-        self.hears(&message(2, term, Body::Propose(block))).pop()
+        self.hears(&message(2, term, Body::Propose(candidate()))).pop()
     }
 }
 
@@ -281,4 +284,112 @@ fn acknowledgement_is_refused_for_another_term_or_sender() {
     for forged in [Message { term: 6, ..ack.clone() }, Message { sender: id(1), ..ack }] {
         assert!(verified(&forged).unwrap_err().is_malice());
     }
+}
+
+fn pre_vote(sender: usize, term: u64) -> Message {
+    message(sender, term, Body::PreVote { acknowledged: 0 })
+}
+
+#[test]
+fn new_group_holds_no_election_until_a_block_is_needed() {
+    let mut node = Node::start(0, vec![]);
+    node.step(Input::Start(Start {
+        head: HEAD,
+        head_view: 0,
+        sealers: sealers(),
+        log: vec![],
+        abstain_through: None,
+        recovered: None,
+    }));
+    assert_eq!(node.times_out(60_000), []);
+    let reason = WorkReason::Pool;
+    node.step(Input::Work { reason, on: true });
+    assert_eq!(node.times_out(1_000), [pre_vote(0, 1)]);
+}
+
+#[test]
+fn leader_sends_four_heartbeats_a_second() {
+    let mut node = Node::leader();
+    for _ in 0..4 {
+        node.now.monotonic_ms += 250;
+        let sent = node.step(Input::Wake(Timer::Resend));
+        assert_eq!(sent, [message(0, HEAD_TERM + 1, Body::Heartbeat)]);
+    }
+}
+
+#[test]
+fn heartbeat_is_answered_in_the_newest_term_and_followed_unless_it_is_outdated() {
+    for (term, leader) in [
+        (HEAD_TERM - 1, None),
+        (HEAD_TERM, Some(id(2))),
+        (HEAD_TERM + 1, Some(id(2))),
+    ] {
+        let mut node = Node::start(1, vec![]);
+        let answer = node.hears(&message(2, term, Body::Heartbeat));
+        assert_eq!(answer, [follow(HEAD.height + 1, term.max(HEAD_TERM))]);
+        assert_eq!(node.core.status().leader, leader, "term {term}");
+    }
+}
+
+#[test]
+fn abstaining_follower_neither_answers_nor_campaigns() {
+    let through = HEAD.height + 1;
+    let mut node = Node::start(0, vec![Record::Abstain { through }]);
+    assert_eq!(node.hears(&message(2, HEAD_TERM, Body::Heartbeat)), []);
+    assert_eq!(node.core.status().leader, Some(id(2)));
+    assert_eq!(node.times_out(60_000), []);
+    assert_eq!(node.core.status().leader, None);
+}
+
+#[test]
+fn leader_resigns_after_two_seconds_without_a_majority() {
+    for answered_periods in [0, 1] {
+        let mut node = Node::leader();
+        for _ in 0..answered_periods {
+            node.hears(&follow(HEAD.height + 1, HEAD_TERM + 1));
+            node.times_out(2_000);
+        }
+        node.times_out(1_999);
+        assert!(node.leads());
+        assert_eq!(node.times_out(1), [], "it waits for its turn to campaign");
+        assert!(!node.leads());
+        assert_eq!(node.times_out(1_000), [pre_vote(0, HEAD_TERM + 2)]);
+    }
+}
+
+/// The followers may be silent because they reject the block, which this node would have to propose again.
+#[test]
+fn leader_whose_proposal_is_unanswered_lets_the_others_campaign_first() {
+    let mut node = Node::leader();
+    let slot = Slot {
+        height: HEAD.height + 1,
+        view: HEAD_TERM + 1,
+    };
+    let built = Some(BuiltBlock {
+        candidate: candidate(),
+        next_sealers: sealers(),
+    });
+    node.step(Input::Built { slot, built });
+    node.times_out(2_000);
+    assert!(!node.leads());
+    assert_eq!([3_000, 3_000].map(|ms| node.times_out(ms).len()), [0, 1]);
+}
+
+#[test]
+fn pre_vote_is_granted_only_if_the_leader_is_silent_or_asks_for_it() {
+    let leader = 2;
+    for (sender, silent_ms, is_granted) in [(1, 0, false), (1, 749, false), (1, 750, true), (leader, 0, true)] {
+        let mut node = Node::start(0, vec![]);
+        node.now.monotonic_ms = 10_000;
+        node.hears(&message(leader, HEAD_TERM, Body::Heartbeat));
+        node.now.monotonic_ms += silent_ms;
+        let granted = message(0, HEAD_TERM + 1, Body::PreVoteGranted);
+        let answer = node.hears(&pre_vote(sender, HEAD_TERM + 1));
+        assert_eq!(
+            answer.contains(&granted),
+            is_granted,
+            "node {sender} after {silent_ms} ms"
+        );
+    }
+    assert_eq!(Node::leader().hears(&pre_vote(1, HEAD_TERM + 2)), []);
 }
