@@ -550,4 +550,110 @@ mod tests {
         ));
         assert_eq!(log.size(), before);
     }
+
+    #[test]
+    fn a_record_at_the_bound_is_accepted() {
+        let folder = folder();
+        let mut log = VoteLog::open(&folder.path().join("votes.log")).unwrap().log;
+        log.append(1, &vec![0; RECORD_BYTES_MAX]).unwrap();
+        assert!(log.size() > RECORD_BYTES_MAX as u64);
+    }
+
+    #[test]
+    fn an_empty_log_is_not_reported_as_torn() {
+        let folder = folder();
+        assert_eq!(VoteLog::open(&folder.path().join("votes.log")).unwrap().torn_bytes, 0);
+    }
+
+    #[test]
+    fn an_unreadable_log_is_not_replaced_by_an_empty_one() {
+        let folder = folder();
+        let path = folder.path().join("votes.log");
+        // Permissions would not stop root, but nobody can read a link to itself.
+        std::os::unix::fs::symlink(&path, &path).unwrap();
+        let error = VoteLog::open(&path).unwrap_err();
+        assert!(matches!(error, VoteLogError::Io { action: "read", .. }), "{error}");
+        assert!(path.is_symlink());
+    }
+
+    #[test]
+    fn file_is_compacted_when_the_obsolete_records_reach_the_configured_size() {
+        let record_bytes = (HEADER_BYTES + b"vote".len() + 1) as u64;
+        for (compact_bytes, kept) in [(record_bytes, 1), (record_bytes + 1, 2)] {
+            let folder = folder();
+            let path = folder.path().join("votes.log");
+            let mut log = VoteLog::open(&path).unwrap().log;
+            log.set_compact_bytes(compact_bytes);
+            log.append(1, b"vote").unwrap();
+            log.append(2, b"vote").unwrap();
+            log.reset_below(2).unwrap();
+            assert_eq!(log.size(), std::fs::metadata(&path).unwrap().len());
+            assert_eq!(VoteLog::open(&path).unwrap().records.len(), kept);
+        }
+    }
+
+    #[test]
+    fn by_default_the_file_is_not_rewritten_for_one_obsolete_vote() {
+        let folder = folder();
+        let path = folder.path().join("votes.log");
+        written(&path);
+        let mut log = VoteLog::open(&path).unwrap().log;
+        let before = log.size();
+        log.reset_below(2).unwrap();
+        assert_eq!(log.size(), before);
+    }
+
+    #[test]
+    fn after_a_failed_write_the_log_is_halted_until_it_is_opened_again() {
+        let folder = folder();
+        let path = folder.path().join("votes.log");
+        written(&path);
+        let mut log = VoteLog::open(&path).unwrap().log;
+        log.set_compact_bytes(0);
+        let obstacle = crate::files::temporary_path(&path);
+        std::fs::create_dir(&obstacle).unwrap();
+        assert!(matches!(log.reset_below(2), Err(VoteLogError::Io { .. })));
+        std::fs::remove_dir(&obstacle).unwrap();
+
+        for result in [log.append(3, b"vote"), log.sync(), log.reset_below(2)] {
+            assert!(matches!(result, Err(VoteLogError::Halted { .. })), "{result:?}");
+        }
+        let mut opened = VoteLog::open(&path).unwrap();
+        assert_eq!(opened.records, [record(1, b"prepare"), record(2, b"commit")]);
+        opened.log.append(3, b"vote").unwrap();
+    }
+
+    fn cipher() -> Cipher {
+        Cipher::new(&althing_crypto::StandardSuite, &[1; 32]).unwrap()
+    }
+
+    #[test]
+    fn an_encrypted_log_is_recognised_without_its_key() {
+        let folder = folder();
+        let path = folder.path().join("votes.log");
+        assert!(!VoteLog::is_encrypted(&path));
+        written(&path);
+        assert!(!VoteLog::is_encrypted(&path));
+        VoteLog::open_with(&path, Some(&cipher())).unwrap();
+        assert!(VoteLog::is_encrypted(&path));
+    }
+
+    /// A record that was moved to a lower height would be pruned while its vote is still binding.
+    #[test]
+    fn an_encrypted_record_is_readable_only_at_its_own_height() {
+        let folder = folder();
+        let path = folder.path().join("votes.log");
+        let cipher = cipher();
+        let mut log = VoteLog::open_with(&path, Some(&cipher)).unwrap().log;
+        log.append(2, b"vote").unwrap();
+        let sealed = parse(&std::fs::read(&path).unwrap()).unwrap().records.remove(0).payload;
+        let open_at = |height| {
+            let mut bytes = SEALED_MAGIC.to_vec();
+            encode(None, height, &sealed, &mut bytes);
+            std::fs::write(&path, bytes).unwrap();
+            VoteLog::open_with(&path, Some(&cipher))
+        };
+        assert_eq!(open_at(2).unwrap().records, [record(2, b"vote")]);
+        assert!(matches!(open_at(1), Err(VoteLogError::Key { .. })));
+    }
 }
