@@ -224,6 +224,27 @@ mod tests {
 
     const END: AbstentionEnd = AbstentionEnd { through: 5, losses: 0 };
 
+    fn vote(height: u64) -> Record {
+        Record::Signed {
+            height,
+            bytes: vec![].into(),
+        }
+    }
+
+    fn recovered(height: u64) -> Record {
+        Record::Recovered(Box::new(Recovery {
+            genesis: B256::ZERO,
+            group: GroupId::try_from(1).unwrap(),
+            height,
+            block: B256::ZERO,
+            replaces: None,
+            incarnations: vec![],
+            earlier: vec![],
+            sealers: SealerSet::new(vec![NodeId::new([1; 64])]),
+            signatures: vec![],
+        }))
+    }
+
     #[test]
     fn end_is_ignored_when_a_loss_or_a_recovery_has_overtaken_it() {
         let mut abstention = Abstention::new(&[], 3);
@@ -278,23 +299,6 @@ mod tests {
     /// The node was an observer until the recovery, so its log has pruned no vote that would show the loss of the ledger.
     #[test]
     fn votes_under_a_recovery_above_the_ledger_are_covered() {
-        let recovered = |height| {
-            Record::Recovered(Box::new(Recovery {
-                genesis: B256::ZERO,
-                group: GroupId::try_from(1).unwrap(),
-                height,
-                block: B256::ZERO,
-                replaces: None,
-                incarnations: vec![],
-                earlier: vec![],
-                sealers: SealerSet::new(vec![NodeId::new([1; 64])]),
-                signatures: vec![],
-            }))
-        };
-        let vote = |height| Record::Signed {
-            height,
-            bytes: vec![].into(),
-        };
         let behind = |log: &[Record], head| Abstention::new(log, head).behind(None, head, None);
         let mut log = vec![Record::Abstain { through: 0 }, recovered(6)];
         assert_eq!(behind(&log, 0), None, "it has not voted");
@@ -321,6 +325,51 @@ mod tests {
             abstention.determined(END, true);
             abstention.cited(Some(6), is_writing);
             assert_eq!(abstention.written(false), restart);
+        }
+    }
+
+    #[test]
+    fn vote_on_the_base_of_a_recovery_stays_binding_and_needs_no_abstention() {
+        let log = [Record::Abstain { through: 0 }, vote(6), recovered(6)];
+        assert_eq!(Abstention::new(&log, 5).behind(None, 5, None), None);
+    }
+
+    #[test]
+    fn records_under_a_pseudo_height_do_not_hide_a_loss() {
+        for pseudo_height in [Record::FORGOTTEN, Record::SEQUENCE, Record::LASTING] {
+            let mut abstention = Abstention::new(&[Record::Abstain { through: 0 }], 3);
+            abstention.persisted(pseudo_height);
+            assert_eq!(
+                abstention.cited(Some(6), false),
+                Some(LostVotes { height: 6, known: 3 })
+            );
+        }
+    }
+
+    #[test]
+    fn log_rests_on_a_new_group_only_until_its_first_vote() {
+        let new_group = || Record::Abstain { through: 0 };
+        assert!(Abstention::rests_on_a_new_group(&[new_group()]));
+        for log in [
+            vec![],
+            vec![Record::Abstain { through: 4 }],
+            vec![new_group(), vote(1)],
+            vec![new_group(), Record::Forgotten { through: 1 }],
+        ] {
+            assert!(!Abstention::rests_on_a_new_group(&log), "{log:?}");
+        }
+    }
+
+    #[test]
+    fn disk_is_an_old_copy_if_neither_ledger_nor_log_reaches_the_seen_height() {
+        // Each disk has reached block 7. A vote at height 8 shows that the node had its parent.
+        for (log, head) in [
+            (vec![], 7),
+            (vec![Record::Forgotten { through: 7 }], 0),
+            (vec![vote(8)], 0),
+        ] {
+            let is_old = [6, 7, 8].map(|seen_height| Abstention::is_old_copy(&log, head, seen_height));
+            assert_eq!(is_old, [false, false, true], "{log:?}");
         }
     }
 }

@@ -42,3 +42,28 @@ pub fn height_signed_by(node: &NodeId, certificate: &CommitCertificate, sealers:
     let is_signed = certificate.signatures.iter().any(|signature| signature.sealer == own);
     is_signed.then_some(certificate.height)
 }
+
+#[cfg(test)]
+mod tests {
+    use althing_types::certificate::SealerSignature;
+
+    use super::*;
+
+    #[test]
+    fn certificate_cites_only_the_sealers_that_signed_it() {
+        let nodes = [1, 2, 3, 4, 5].map(|number| NodeId::new([number; 64]));
+        let sealers = SealerSet::new(nodes[..4].to_vec());
+        let signatures = [0, 1, 3].map(|sealer| SealerSignature {
+            sealer,
+            signature: vec![].into(),
+        });
+        let certificate = CommitCertificate {
+            height: 7,
+            view: 0,
+            block: B256::ZERO,
+            signatures: signatures.into(),
+        };
+        let cited = nodes.map(|node| height_signed_by(&node, &certificate, &sealers));
+        assert_eq!(cited, [Some(7), Some(7), None, Some(7), None]);
+    }
+}

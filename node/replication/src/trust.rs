@@ -136,3 +136,49 @@ impl Trust {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use althing_consensus::pbft::{PbftProtocol, Phase, Tag};
+    use althing_crypto::StandardSuite;
+    use althing_types::NodeId;
+    use althing_types::certificate::SealerSignature;
+
+    use super::*;
+
+    #[test]
+    fn valid_certificate_is_refused_if_it_contradicts_the_checkpoint() {
+        let genesis = B256::repeat_byte(1);
+        let key = StandardSuite.node_key_of(&[1; 32]).unwrap();
+        let sealers = SealerSet::new(vec![NodeId::new(key.public_key())]);
+        let checkpoint = Checkpoint {
+            height: 7,
+            hash: B256::repeat_byte(7),
+            unix_ms: 0,
+            sealers: sealers.clone(),
+            recoveries: vec![],
+        };
+        let trust = Trust::new(&PbftProtocol, Arc::new(StandardSuite), genesis, Some(&checkpoint), None);
+        let check = |height, block| {
+            let tag = Tag {
+                genesis,
+                height,
+                view: 0,
+                phase: Phase::Commit,
+                subject: block,
+            };
+            let signature = key.sign(&tag.digest(trust.hash_fn())).to_vec().into();
+            let certificate = CommitCertificate {
+                height,
+                view: 0,
+                block,
+                signatures: vec![SealerSignature { sealer: 0, signature }],
+            };
+            trust.check_certificate(&certificate, &sealers, None)
+        };
+        let other = B256::repeat_byte(8);
+        assert_eq!(check(7, checkpoint.hash), Ok(()));
+        assert_eq!(check(7, other), Err(Unproven::MissesCheckpoint(7)));
+        assert_eq!(check(8, other), Ok(()));
+    }
+}
