@@ -7,6 +7,7 @@ use althing_types::CommitCertificate;
 use tracing::{info, warn};
 
 use super::fetch::{Break, Fetch};
+use crate::halt_reason::HaltReason;
 use crate::join::JoinError;
 use crate::join::blocks::Descent;
 use crate::recovery::recovery_in_force;
@@ -46,7 +47,7 @@ async fn descend(fetch: &mut Fetch) -> Result<bool, Break> {
         let height = certificate.height;
         let sealers = ledger
             .sealers(height)?
-            .ok_or_else(|| JoinError::refused("a block has no sealers"))?;
+            .ok_or_else(|| HaltReason::internal("a block below the head has no sealers"))?;
         Ok(trust.check_certificate(certificate, &sealers, recovery_in_force(ledger, height)?)?)
     };
     let mut descent = Descent {
