@@ -8,7 +8,7 @@ use althing_types::genesis::Seat;
 use althing_types::permissions::{Grantees, Permission};
 use althing_types::{Address, B256, Bytes, FiscoRequest, RecoveredTransaction, Transaction, U256};
 
-use crate::block::assemble_tests::{Fixture, call, unsigned_recovery};
+use crate::block::assemble_tests::{Fixture, call, fisco, unsigned_recovery};
 use crate::own_account::OwnAccount;
 use crate::testing::{self, Edition, TestHost, node};
 use crate::txpool::{Admission, Origin, PoolError, PoolLimits, Senders, TxPool};
@@ -96,6 +96,22 @@ fn admission_refuses_a_call_of_recover() {
     assert_eq!(
         admission(&fixture).admit(raw, Origin::OWN).map(drop),
         Err(PoolError::Recovery)
+    );
+}
+
+#[test]
+fn admission_refuses_a_transaction_that_would_expire_behind_the_waiting_ones() {
+    let admission = admission(&Fixture::new());
+    let transaction = fisco(1, 2, TxKind::Call(Address::ZERO), b"").transaction;
+    // A block holds 1,000 transactions.
+    assert_eq!(admission.check_room(&transaction, || 1_999), Ok(()));
+    let refusal = admission.check_room(&transaction, || 2_000).unwrap_err();
+    assert!(
+        matches!(
+            refusal,
+            PoolError::Invalid(InvalidReason::BlockLimit { found: 2, first: 3, .. })
+        ),
+        "{refusal}"
     );
 }
 

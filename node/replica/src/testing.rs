@@ -2,17 +2,23 @@
 
 use std::cell::Cell;
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::time::Duration;
 
 use althing_consensus::{ConsensusStatus, Head};
 use althing_crypto::{SmSuite, StandardSuite, Suite};
+use althing_execution::Versions;
+use althing_ledger::{Engines, OpenOptions};
+use althing_types::config::{GroupConfig, NodeConfig};
 use althing_types::events::GroupEvent;
 use althing_types::genesis::parse_genesis;
 use althing_types::{B256, FaultModel, Genesis, NodeId, SealerSet};
 
-use crate::env::{Clock, CpuTimer, Host, Metrics};
+use crate::bootstrap::spec::GroupSpec;
+use crate::env::{Clock, CpuTimer, Environment, Host, Metrics};
+use crate::recovery::RecoveryFile;
 use crate::task::{TaskFactory, TaskKind};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,6 +55,40 @@ pub(crate) fn genesis(edition: Edition, sealer: &NodeId) -> Genesis {
         edition == Edition::Sm
     );
     parse_genesis("group.1.genesis", &text).unwrap()
+}
+
+/// Returns the inputs for opening a group in `folder` with default settings.
+pub(crate) fn inputs(genesis: Genesis, folder: &Path) -> (GroupSpec, Environment) {
+    let mut config = NodeConfig::default();
+    config.chain.id = genesis.chain_id;
+    config.chain.cryptography = genesis.cryptography;
+    let edition = if genesis.cryptography.sm_crypto() {
+        Edition::Sm
+    } else {
+        Edition::Standard
+    };
+    let env = Environment {
+        suite: edition.suite(),
+        engines: Engines::default(),
+        ledger_options: OpenOptions::default(),
+        versions: Versions::RELEASED,
+        workers: None,
+        verifiers: None,
+        clock: Arc::new(TestHost::default()),
+        metrics: Arc::new(TestHost::default()),
+    };
+    let spec = GroupSpec {
+        own: genesis.sealers.as_slice()[0],
+        genesis,
+        config: GroupConfig::default(),
+        settings_digest: None,
+        installed: RecoveryFile::None,
+        checkpoint: None,
+        folder: folder.to_owned(),
+        store: None,
+        node: config,
+    };
+    (spec, env)
 }
 
 pub(crate) fn node(number: u8) -> NodeId {

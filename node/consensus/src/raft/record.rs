@@ -70,3 +70,19 @@ impl Stored {
         Self::decode(&record.encode()).expect("`Protocol::decode_record` has validated it")
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn record_of_an_unknown_kind_is_refused() {
+        let mut bytes = Stored::Term(Term::default()).encode().to_vec();
+        assert!(Stored::decode(&bytes).is_ok());
+        bytes[0] = 3;
+        for bytes in [&bytes[..], &[]] {
+            let error = Stored::decode(bytes).unwrap_err().to_string();
+            assert!(error.contains("its kind is neither 1 nor 2"), "{error}");
+        }
+    }
+}

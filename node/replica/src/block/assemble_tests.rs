@@ -330,8 +330,8 @@ pub(crate) fn unsigned_recovery(fixture: &Fixture) -> RecoveredTransaction {
     fixture.transactions(&[call]).remove(0)
 }
 
-#[test]
-fn recovered_block_begins_with_the_signed_recovery() {
+/// Returns a group with these sealers and one seat, and a signed recovery that leaves only [`sealer`].
+fn signed_recovery(sealers: Vec<NodeId>) -> (Fixture, Recovery) {
     let seat = suite().account_key_of(&[3; 32]).unwrap();
     let committee = Committee {
         seats: vec![Seat {
@@ -340,7 +340,11 @@ fn recovered_block_begins_with_the_signed_recovery() {
         }],
         threshold: 50,
     };
-    let fixture = Fixture::of(&Genesis { committee, ..genesis() });
+    let fixture = Fixture::of(&Genesis {
+        committee,
+        sealers: SealerSet::new(sealers),
+        ..genesis()
+    });
     let head = fixture.ledger.head();
     let mut recovery = Recovery {
         genesis: fixture.ledger.genesis_hash(),
@@ -355,6 +359,12 @@ fn recovered_block_begins_with_the_signed_recovery() {
     };
     let signature = seat.sign(&recovery.digest(suite().hash_fn())).to_bytes();
     recovery.add_signatures([AccountSignatureBytes::try_from(&signature[..]).unwrap()]);
+    (fixture, recovery)
+}
+
+#[test]
+fn recovered_block_begins_with_the_signed_recovery() {
+    let (fixture, recovery) = signed_recovery(vec![sealer()]);
     let account = OwnAccount::new(&B256::repeat_byte(7), &*suite(), fixture.ledger.genesis()).unwrap();
     let first = recording(&recovery, &account, suite().hash_fn()).unwrap();
     // It expires after this block, so no pool can keep it for another.
@@ -383,6 +393,43 @@ fn block_is_refused_when_its_recovery_is_invalid() {
         why.contains("invalid recovery") && why.contains("without a committee"),
         "{why}"
     );
+}
+
+#[test]
+fn block_is_refused_when_its_recovery_runs_out_of_gas() {
+    let (fixture, recovery) = signed_recovery(vec![sealer(), testing::node(8)]);
+    let input = recover_call(&recovery);
+    let build = |gas| {
+        let chain_id = fixture.ledger.genesis().evm_chain_id;
+        let first = signed(chain_id, 0, TxKind::Call(GOVERNANCE), gas, &input);
+        let built = fixture
+            .assembler
+            .build(&fixture.ledger.tip(), Some(first), Offer::default(), &sealer(), 0);
+        built.map(|(sealed, ..)| sealed.next_sealers)
+    };
+    assert_eq!(build(5_000_000).unwrap(), recovery.sealers);
+    // This pays for the transaction and its input, but not for the call.
+    let why = build(21_000 + 40 * input.len() as u64).unwrap_err().to_string();
+    assert!(why.contains("the recovery it begins with was not carried out"), "{why}");
+}
+
+#[test]
+fn recovery_is_refused_when_the_state_has_no_governance() {
+    let first = unsigned_recovery(&Fixture::new());
+    let folder = tempfile::tempdir().unwrap();
+    let empty = althing_types::ChangeSet::default();
+    let opened = Ledger::open_or_create(
+        folder.path(),
+        &genesis(),
+        &empty,
+        sealer(),
+        suite(),
+        &RocksDb::default(),
+    );
+    let ledger = opened.unwrap().ledger;
+    let built = new_assembler(&ledger).build(&ledger.tip(), Some(first), Offer::default(), &sealer(), 0);
+    let why = built.map(drop).unwrap_err().to_string();
+    assert!(why.contains("without a committee"), "{why}");
 }
 
 /// A transaction in FISCO's format; `data` distinguishes those with the same randomid.

@@ -369,3 +369,53 @@ fn supported(spec: &GroupSpec, versions: Versions) -> Result<(), OpenGroupError>
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use althing_types::genesis::Cryptography;
+
+    use super::*;
+    use crate::testing::{Edition, genesis, inputs, node};
+
+    /// Returns the reason why a new group does not open after `edit`. Checks that the files can still be corrected.
+    fn refusal(edit: impl FnOnce(&mut GroupSpec)) -> String {
+        let folder = tempfile::tempdir().unwrap();
+        let (spec, env) = inputs(genesis(Edition::Standard, &node(1)), folder.path());
+        let mut edited = spec.clone();
+        edit(&mut edited);
+        let error = OpenReplica::open(edited, env.clone()).unwrap_err();
+        assert_eq!(error.cause(), HaltCause::Configuration);
+        assert!(!folder.path().join(LEDGER).exists());
+        OpenReplica::open(spec, env).unwrap();
+        error.to_string()
+    }
+
+    #[test]
+    fn genesis_of_a_newer_protocol_version_is_refused() {
+        let newest = Versions::RELEASED.newest();
+        let found = newest + 1;
+        let why = refusal(|spec| spec.genesis.protocol_version = found);
+        assert!(
+            why.ends_with(&UnknownProtocolVersion { found, newest }.to_string()),
+            "{why}"
+        );
+    }
+
+    #[test]
+    fn genesis_of_another_chain_is_refused() {
+        let why = refusal(|spec| spec.node.chain.id = 7);
+        assert!(why.contains("is of chain 20260, config.ini [chain] id is 7"), "{why}");
+    }
+
+    #[test]
+    fn genesis_of_another_edition_is_refused() {
+        let why = refusal(|spec| spec.node.chain.cryptography = Cryptography::Sm);
+        assert!(why.contains("sm_crypto=false, config.ini has sm_crypto=true"), "{why}");
+    }
+
+    #[test]
+    fn setting_that_conflicts_with_the_genesis_is_refused() {
+        let why = refusal(|spec| spec.node.rpc.max_response_bytes = 1);
+        assert!(why.contains("max_response"), "{why}");
+    }
+}

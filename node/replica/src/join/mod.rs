@@ -16,6 +16,8 @@ pub(crate) mod builder;
 mod joiner;
 mod replay;
 pub(crate) mod source;
+#[cfg(test)]
+mod tests;
 
 use althing_ledger::LedgerError;
 use althing_replication::trust::Unproven;

@@ -212,6 +212,17 @@ fn a_full_pool_takes_a_replacement_only() {
 }
 
 #[test]
+fn larger_replacement_is_refused_when_the_pool_lacks_the_bytes() {
+    let bytes = transaction(1, 0, 0).transaction.raw().len();
+    let mut pool = Pool::new(PoolLimits { bytes, ..limits() });
+    pool.insert(transaction(1, 0, 0), Origin::OWN, 0, 0).unwrap();
+    let larger = with_value(1, 0, 1, u64::MAX);
+    assert_eq!(pool.insert(larger, Origin::OWN, 0, 0), Err(PoolError::Full));
+    assert!(pool.contains(&hash(1, 0, 0)));
+    assert_eq!(pool.insert(transaction(1, 0, 1), Origin::OWN, 0, 0), Ok(()));
+}
+
+#[test]
 fn transaction_expires_together_with_higher_nonces() {
     let mut pool = pool_of(&[(1, 0), (1, 1)]);
     pool.insert(transaction(2, 0, 0), Origin::OWN, 0, 900).unwrap();

@@ -51,6 +51,11 @@ fn block(height: u64, signer: u8, next: u8, recovery: Option<&Recovery>) -> Cert
             sealers: sealer_history_hash([(1, &alone(1)), (first, &alone(signer))], hash),
         }),
     };
+    certify(height, section, signer, recovery)
+}
+
+/// Returns a block with this section, and the certificate of the only sealer.
+fn certify(height: u64, section: Section, signer: u8, recovery: Option<&Recovery>) -> Certified {
     let header = Header {
         number: height,
         extra_data: section.hash(hash).into(),
@@ -201,6 +206,17 @@ fn no_snapshot_is_taken_when_two_peers_prove_different_chains() {
         let peers = choose(&[member.clone(), candidate(1, forged, 220, 3)]).unwrap_err();
         assert!(peers.contains(&node(1)) && peers.contains(&node(2)));
     }
+}
+
+#[test]
+fn no_snapshot_is_taken_when_the_sealers_have_certified_two_for_one_height() {
+    let first = candidate(2, &[handover(5, 1, 2)], 120, 2);
+    let mut second = candidate(3, &[handover(5, 1, 2)], 120, 2);
+    assert!(choose(&[first.clone(), second.clone()]).unwrap().0.is_some());
+    let mut section = block(120, 2, 2, None).section;
+    section.snapshot.as_mut().unwrap().state = B256::repeat_byte(7);
+    second.offer = Some(certify(120, section, 2, None));
+    assert_eq!(*choose(&[first, second]).unwrap_err(), [node(3), node(2)]);
 }
 
 #[test]

@@ -2,6 +2,8 @@
 
 use althing_consensus::pbft::*;
 use althing_consensus::*;
+use althing_types::NodeId;
+use althing_types::codec::SEALERS_MAX;
 
 use super::harness::*;
 use super::suite;
@@ -119,4 +121,73 @@ fn huge_numbers_do_no_harm() {
     }
     assert_eq!(harness.core.status().height, 1);
     assert_eq!(harness.core.status().view, 0);
+}
+
+#[test]
+fn message_with_more_signatures_than_a_group_has_sealers_is_refused() {
+    let harness = Harness::new(4, 0);
+    let candidate = harness.child(1);
+    let slot = Slot { height: 1, view: 2 };
+    let change = harness.change(1, slot, None);
+    let proposal = |count| harness.proposal(2, &candidate, vec![change; count], None);
+    let committed = |count| {
+        let mut certificate = harness.certificate(&[0], slot, Phase::Commit, candidate.hash);
+        certificate.votes = vec![certificate.votes[0]; count];
+        Message::Committed(Committed {
+            certificate: certificate.into(),
+        })
+    };
+    // The limit on bytes must not be the reason.
+    let limits = Limits { block_bytes: 1 << 20 };
+    let error = |message| decode_message(&encode_message(&message), limits, &describe).err();
+    assert_eq!(error(proposal(SEALERS_MAX)), None);
+    assert_eq!(error(committed(SEALERS_MAX)), None);
+    let found = SEALERS_MAX + 1;
+    let too_many = |what| Some(WireError::TooMany { what, found });
+    assert_eq!(error(proposal(found)), too_many("a proposal"));
+    assert_eq!(error(committed(found)), too_many("a certificate"));
+}
+
+/// Returns the encoding of a message of Raft at height 1.
+fn raft_message(body: raft::Body) -> Vec<u8> {
+    let message = raft::Message {
+        sender: NodeId::new([1; 64]),
+        height: 1,
+        parent: GENESIS,
+        term: 1,
+        body,
+    };
+    message.encode().into()
+}
+
+fn raft_refusal(bytes: &[u8]) -> String {
+    format!("{:?}", raft::decode_message(bytes, LIMITS, &describe).unwrap_err())
+}
+
+#[test]
+fn raft_message_without_a_known_kind_is_refused() {
+    assert!(raft_refusal(&[]).contains("it is empty"));
+    let mut bytes = raft_message(raft::Body::Heartbeat);
+    assert!(raft::decode_message(&bytes, LIMITS, &describe).is_ok());
+    for kind in [0, 9] {
+        bytes[0] = kind;
+        assert!(raft_refusal(&bytes).contains(&format!("its kind is {kind}")));
+    }
+}
+
+#[test]
+fn raft_proposal_is_refused_unless_its_block_has_the_stated_height_parent_and_hash() {
+    let proposal = |candidate| raft_message(raft::Body::Propose(candidate));
+    let fitting = block(1, GENESIS, UNIX_MS, 1);
+    assert!(raft::decode_message(&proposal(fitting.clone()), LIMITS, &describe).is_ok());
+    let other_height = block(2, GENESIS, UNIX_MS, 1);
+    let other_parent = block(1, fitting.hash, UNIX_MS, 1);
+    let other_hash = Candidate {
+        hash: GENESIS,
+        ..fitting
+    };
+    for candidate in [other_height, other_parent, other_hash] {
+        let refusal = raft_refusal(&proposal(candidate));
+        assert!(refusal.contains("its block does not have the hash"), "{refusal}");
+    }
 }
