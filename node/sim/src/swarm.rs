@@ -88,6 +88,8 @@ pub enum Fault {
     OldDisk,
     /// A node loses its ledger, and restores a backup of any age and of any node, also one of a false chain.
     Restore,
+    /// A node is offered backups in which a block, a change of sealers or a part of the snapshot is false or missing.
+    FalseBackup,
     /// A second process with an empty disk claims a node's database, while the first goes on for a while.
     TwoOwners,
     /// A node's database returns to an earlier copy.

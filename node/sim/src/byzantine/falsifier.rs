@@ -1,5 +1,6 @@
 //! Sends false parts of a ledger, or false hints for signatures. A group must tolerate any number of such members, under any consensus protocol.
 
+use alloy_rlp::{Decodable, Encodable};
 use althing_crypto::HashFn;
 use althing_replica::env::Module;
 use althing_replication::gossip;
@@ -22,7 +23,7 @@ pub(crate) enum Target {
     SnapshotBlocks,
 }
 
-/// Changes one field or one bit in most answers of one kind.
+/// Changes one field, one bit or the length of a list in most answers of one kind.
 #[derive(Debug)]
 pub(crate) struct Falsifier {
     target: Target,
@@ -69,6 +70,11 @@ impl Falsifier {
         }
         // Certificates are a small part of an answer, which a random bit would rarely hit.
         let aims_at_certificate = self.target == Target::SnapshotBlocks && random.per_mille(600);
+        let has_lists = matches!(self.target, Target::Chunks | Target::Code | Target::SnapshotBlocks);
+        let aims_at_length = has_lists && random.per_mille(300);
+        let empties_list = aims_at_length && random.per_mille(250);
+        // A page whose length does not fit the stated size is refused before its contents are read.
+        let corrects_size = random.per_mille(800);
         let aims_at_transaction = self.target == Target::Hints && random.per_mille(300);
         let mut alter = |bytes: &Bytes| {
             let mut altered = bytes.to_vec();
@@ -96,7 +102,14 @@ impl Falsifier {
                 let mut page = Page::decode(&frame.bytes)
                     .ok()
                     .filter(|page| Some(page.id) == self.request)?;
-                page.bytes = if aims_at_certificate {
+                let is_whole_item = page.total == page.bytes.len() as u64;
+                page.bytes = if empties_list {
+                    Bytes::from_static(&[alloy_rlp::EMPTY_LIST_CODE])
+                } else if aims_at_length && self.target == Target::SnapshotBlocks {
+                    with_last_repeated::<WholeBlock>(&page.bytes)?
+                } else if aims_at_length {
+                    with_last_repeated::<Bytes>(&page.bytes)?
+                } else if aims_at_certificate {
                     let mut blocks: Vec<WholeBlock> = list(&page.bytes, BLOCKS_MAX).ok()?;
                     let block = blocks.first_mut()?;
                     block.certificate = alter(&block.certificate)?;
@@ -104,9 +117,19 @@ impl Falsifier {
                 } else {
                     alter(&page.bytes)?
                 };
+                if is_whole_item && corrects_size {
+                    page.total = page.bytes.len() as u64;
+                }
                 Some(page.encode())
             }
             _ => None,
         }
     }
+}
+
+/// Appends the last element of an encoded list to that list.
+fn with_last_repeated<T: Clone + Decodable + Encodable>(bytes: &[u8]) -> Option<Bytes> {
+    let mut elements: Vec<T> = list(bytes, usize::MAX).ok()?;
+    elements.push(elements.last()?.clone());
+    Some(alloy_rlp::encode(elements).into())
 }

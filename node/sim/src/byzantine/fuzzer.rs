@@ -200,7 +200,12 @@ impl Fuzzer {
         for _ in 0..[1, 1, 1, 2][context.random.index(4)] {
             tree.mutate(context.random, context.hash, &donors);
         }
-        let bytes: Bytes = tree.encode();
+        // No change of one item leaves nothing, not even the kind byte.
+        let bytes = if context.random.per_mille(5) {
+            Bytes::new()
+        } else {
+            tree.encode()
+        };
         let mutated = Frame { bytes, ..*frame };
         match mutated.pbft(context.hash) {
             Some(mut message) if context.random.per_mille(900) => {

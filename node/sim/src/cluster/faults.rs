@@ -134,6 +134,7 @@ impl Cluster {
                 return false;
             }
             Fault::Restore => return self.restore_any(n),
+            Fault::FalseBackup => return self.offer_false_backups(n),
             Fault::TwoOwners => return self.start_second_owner(n),
             Fault::EngineChange => return self.change_engine(n),
             Fault::FalseChain => return self.begin_false_chain(),

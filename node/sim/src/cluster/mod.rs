@@ -6,6 +6,7 @@ mod checks;
 mod committee;
 mod committee_calls;
 pub(crate) mod event;
+mod false_backups;
 pub(crate) mod faults;
 mod held_messages;
 mod hostile_clients;

@@ -7,7 +7,7 @@ use althing_consensus::RecoveredHeight;
 use althing_governance::Role;
 use althing_replica::RecoveryFile;
 use althing_types::recovery::AccountSignatureBytes;
-use althing_types::{B256, NodeId, Recovery, SealerSet};
+use althing_types::{B256, GroupId, NodeId, Recovery, SealerSet};
 
 use super::Cluster;
 use super::event::Event;
@@ -79,7 +79,7 @@ impl Cluster {
         Some(recovery)
     }
 
-    fn recovery_document(&self, head: &Decided, sealers: &[usize]) -> Recovery {
+    pub(super) fn recovery_document(&self, head: &Decided, sealers: &[usize]) -> Recovery {
         let hash = self.plan.crypto.suite.hash_fn();
         let abstaining = sealers
             .iter()
@@ -124,7 +124,7 @@ impl Cluster {
         }
     }
 
-    /// Gives a node a recovery that makes it a sealer, and that is invalid in one respect.
+    /// Gives a node a recovery that makes it a sealer, and that is invalid in one respect, or a file that is no recovery.
     pub(super) fn forge_recovery(&mut self, n: usize) -> bool {
         let Some(head) = self
             .trusted_head(n)
@@ -133,10 +133,17 @@ impl Cluster {
         else {
             return false;
         };
+        if self.random.per_mille(80) {
+            self.say(format_args!("node {n} gets a recovery file that cannot be parsed"));
+            self.nodes[n].recovery_file = RecoveryFile::Unusable("it is no recovery".to_owned());
+            self.reload_files(n);
+            return true;
+        }
         let mut recovery = self.recovery_document(&head, &[n]);
         let [minority, majority] = [self.minority(&head), self.majority(&head, |_| false)];
         let flaw = self.random.below(8);
         match flaw {
+            0 if self.random.per_mille(500) => recovery.group = GroupId::try_from(2_u32).expect("2 is a group number"),
             0 => recovery.genesis = B256::ZERO,
             1 => recovery.block = head.block.header.parent_hash,
             2 => recovery.earlier.push(RecoveredHeight {

@@ -25,7 +25,7 @@ impl Cluster {
     }
 
     /// Whether an honest node runs with a ledger that a join can verify, which one from a snapshot is only with the block that marks it.
-    fn is_source(&self, n: usize) -> bool {
+    pub(super) fn is_source(&self, n: usize) -> bool {
         let node = &self.nodes[n];
         let has_commitment =
             |ledger: &Ledger| ledger.snapshots().newest(node.height()).unwrap_or(0) >= ledger.oldest().state;
@@ -217,19 +217,21 @@ impl Cluster {
         Ok(())
     }
 
+    /// Opens the ledger on a copy of the disk of node `writer`.
+    pub(super) fn open_backup(&mut self, writer: usize, backup: Disk) -> Result<StoredLedger, HaltReason> {
+        let storage = Ledger::open_folder(&Path::new(FOLDER).join(LEDGER), &self.engines(writer, backup))?;
+        let suite = Arc::clone(&self.plan.crypto.suite);
+        let ledger = Ledger::open_reader(storage, &self.plan.genesis, self.id(writer), suite)?;
+        Ok(StoredLedger { ledger, scratch: None })
+    }
+
     /// Joins from a copy of the disk of node `writer`, which plays the part of a backup. Returns the restored height.
     pub(crate) fn restore(&mut self, n: usize, writer: usize, backup: Disk) -> Result<u64, JoinError> {
         let (spec, env, _) = self.inputs(n);
-        let storage = Ledger::open_folder(&Path::new(FOLDER).join(LEDGER), &self.engines(writer, backup));
-        let ledger = storage
-            .and_then(|storage| Ledger::open_reader(storage, &spec.genesis, self.id(writer), Arc::clone(&env.suite)));
         let joiner = Joiner {
             spec: &spec,
             env: &env,
-            source: &StoredLedger {
-                ledger: ledger.map_err(HaltReason::from)?,
-                scratch: None,
-            },
+            source: &self.open_backup(writer, backup)?,
             scope: Scope::of(&spec.config),
             topic_salt: None,
             progress: &|_| {},

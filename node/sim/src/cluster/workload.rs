@@ -1,6 +1,6 @@
 //! The clients: they deploy contracts, write and clear storage, send documents and generated programs, and replace waiting transactions.
 
-use alloy_consensus::{SignableTransaction, TxEip1559, TxEnvelope};
+use alloy_consensus::{SignableTransaction, Signed, TxEip1559, TxEnvelope};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, TxKind, hex};
 use althing_crypto::Signer;
@@ -152,7 +152,11 @@ impl Cluster {
         request.signed(fisco_signature(&signature)).encode()
     }
 
-    pub(super) fn sign_ethereum(&self, account: u64, request: TxEip1559) -> Bytes {
+    pub(super) fn sign_ethereum<T>(&self, account: u64, request: T) -> Bytes
+    where
+        T: SignableTransaction<Signature>,
+        TxEnvelope: From<Signed<T>>,
+    {
         let signed = self.plan.crypto.account(account).sign(&request.signature_hash());
         let signature = Signature::new(signed.r, signed.s, signed.signer == Signer::OddY(true));
         TxEnvelope::from(request.into_signed(signature)).encoded_2718().into()
