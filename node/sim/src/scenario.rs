@@ -14,6 +14,7 @@ use althing_replica::folder::VOTES_FILE;
 use althing_replica::task::TaskKind;
 use althing_replica::txpool::Origin;
 use althing_replication::sync::live;
+use althing_types::config::StorageEngine;
 use althing_types::genesis::{ConsensusKind, SNAPSHOT_INTERVAL_DEFAULT};
 use althing_types::{B256, Bytes, NodeId, Recovery};
 
@@ -230,6 +231,12 @@ impl Scenario {
     /// Restarts a node with another `consensus.min_block_generation_time`.
     pub fn set_block_interval(&mut self, node: usize, ms: u64) {
         self.0.plan.configs[node].min_block_generation_ms = ms;
+        self.restart(node);
+    }
+
+    /// Restarts a node with another `storage.type`. The node stays down if it refuses the change.
+    pub fn set_engine(&mut self, node: usize, engine: StorageEngine) {
+        self.0.plan.configs[node].storage = engine;
         self.restart(node);
     }
 

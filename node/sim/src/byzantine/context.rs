@@ -54,7 +54,8 @@ impl LiarContext<'_> {
         self.sign_with(self.key, slot, phase, subject)
     }
 
-    pub(super) fn sign_with(&self, key: &dyn NodeKey, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
+    /// A valid signature with any key.
+    pub fn sign_with(&self, key: &dyn NodeKey, slot: Slot, phase: Phase, subject: B256) -> SignedBy {
         let Slot { height, view } = slot;
         let digest = Tag {
             genesis: self.domains.at(height, self.hash),

@@ -9,6 +9,7 @@ mod clocks;
 mod compact;
 mod faulty_transactions;
 mod forks;
+mod halts;
 mod overlap;
 mod raft;
 mod raft_rules;

@@ -1,7 +1,11 @@
 //! Scripted recoveries. Seeds with the faults `lost-quorum` and `lost-site` vary the order of installations, restarts and returns.
 
+use althing_consensus::RecoveredHeight;
+use althing_consensus::pbft::Message;
 use althing_governance::Role;
+use althing_sim::byzantine::{Liar, LiarContext, Outbox, Recipient};
 use althing_sim::{Line, Scenario, Setup};
+use althing_types::Bytes;
 use althing_types::genesis::ConsensusKind::{Aura, Pbft, Raft};
 
 fn commit(group: &mut Scenario, node: usize, transactions: usize) {
@@ -152,4 +156,40 @@ fn node_joins_from_a_snapshot_whose_next_sealers_a_recovery_has_replaced() {
     commit(&mut group, founder, 5);
     assert_eq!((group.counts().snapshot_joins, group.violation()), (1, None));
     assert_eq!(group.heights()[joiner], group.heights()[founder]);
+}
+
+/// A leader that signs in the domain of a recovery, but proposes a block that does not record it.
+#[derive(Debug)]
+struct OmitsRecovery(RecoveredHeight);
+
+impl Liar for OmitsRecovery {
+    fn outgoing(&mut self, context: &mut LiarContext<'_>, to: Recipient, message: &Message, _: Bytes) -> Outbox {
+        let Message::Proposal(proposal) = message else {
+            return Vec::new();
+        };
+        context.domains = context.domains.with(Some(self.0));
+        let block = context.block().unwrap();
+        vec![(to, context.proposal(proposal.view, block, Vec::new(), None))]
+    }
+}
+
+#[test]
+fn proposal_without_the_adopted_recovery_is_not_committed() {
+    let mut group = Setup::new(Pbft, 4).start();
+    commit(&mut group, 0, 2);
+    let leader = group.leader(0).unwrap();
+    let recovery = group.sign_recovery().unwrap();
+    let recovered = recovery.vouched(group.replica(0).hash_fn()).pop().unwrap();
+    group.set_liar(leader, OmitsRecovery(recovered));
+    (0..4).for_each(|node| group.install(node, &recovery));
+    group.run(15_000);
+    let first = group
+        .replica(0)
+        .ledger()
+        .transaction(recovered.height, 0)
+        .unwrap()
+        .unwrap();
+    assert!(althing_execution::calls_recover(&first.transaction));
+    assert!(group.counts().later_views > 0);
+    assert_eq!(group.violation(), None);
 }
