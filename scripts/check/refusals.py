@@ -32,6 +32,8 @@ REFUSAL = re.compile(
     | \.map_err\(\|\w+\|\s*(?=[\w:]*(?:Signature|Refusal::))""",
     re.VERBOSE,
 )
+# These errors reject no input: the node is stopping, or has found a bug in itself.
+NO_REFUSAL = re.compile(r"JoinError::Stopped|HaltReason::internal\(")
 # A program writes its counters only if its own crate is compiled with the option too.
 WRAPPER = """#!/bin/sh
 case $CARGO_PKG_NAME/$CARGO_CRATE_NAME/$CARGO_BIN_NAME in
@@ -69,6 +71,8 @@ def refusals_in(file, text):
     >>> code = 'fn f() {\\n  match g() { Err(E::A) => return Err(E::B), _ => x.ok_or(E::C)? }\\n}'
     >>> [(it.function, it.position, it.text) for it in refusals_in("f.rs", code)]
     [('f', (2, 35), 'Err(E::B)'), ('f', (2, 64), '.ok_or(E::C)')]
+    >>> list(refusals_in("f.rs", 'fn f() { Err(HaltReason::internal("a bug")) }'))
+    []
     """
     text = text.partition("#[cfg(test)]\nmod tests {")[0]
     for match in REFUSAL.finditer(text):
@@ -80,6 +84,8 @@ def refusals_in(file, text):
         if is_pattern or text[line_start:offset].lstrip().startswith("//"):
             continue
         quoted = " ".join(text[offset:end].split())
+        if NO_REFUSAL.search(quoted):
+            continue
         if match[0].startswith(".ok_or"):
             if not text.startswith("?", end):
                 continue
