@@ -192,8 +192,9 @@ impl Cluster {
             500,
             |cluster| {
                 let Some(head) = cluster.best_head() else { return true };
-                let recent = cluster.history.branch(&head.hash).take(20);
-                let mut included = recent.flat_map(|it| &it.block.transactions);
+                // Search the whole chain, because a group with a backlog can commit many blocks between two checks.
+                let chain = cluster.history.branch(&head.hash);
+                let mut included = chain.flat_map(|it| &it.block.transactions);
                 included.any(|it| *it.raw() == transaction)
                     || cluster.nodes[n].starts != starts
                     || head.governance.role(&cluster.id(n)) == Role::Free
