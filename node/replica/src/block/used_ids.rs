@@ -36,8 +36,10 @@ impl UsedIds {
     }
 
     /// Locks and returns the randomids (FISCO's random nonces) against which the block after height `parent` is checked
-    /// for replays. Fails if the set is not at height `parent`, which is a bug, because the calling thread also keeps
-    /// it up to date.
+    /// for replays. Fails if the set is not at height `parent`.
+    ///
+    /// In the node that is a bug, because the calling thread also keeps the set up to date. Any other caller must expect
+    /// the error: the set follows a block before it is written, so it can be one block ahead of the ledger.
     pub(crate) fn after(&self, parent: u64) -> Result<RwLockReadGuard<'_, RandomIds>, HaltReason> {
         let ids = self.ids.read();
         match ids.head() {

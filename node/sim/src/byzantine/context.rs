@@ -136,7 +136,8 @@ impl LiarContext<'_> {
         steps.map_or(self.head.height + 1, |steps| steps.after(self.head.unix_ms))
     }
 
-    /// Builds a valid, empty block on the ledger's head. Returns `None` if the replica cannot.
+    /// Builds a valid, empty block on the ledger's head. Returns `None` if the replica cannot, for example because it
+    /// has decided the next block and has not written it yet. The error does not halt the replica.
     pub fn block(&mut self) -> Option<Candidate> {
         let tip = self.replica.ledger().tip();
         let unix_ms = self.unix_ms + self.random.below(50);
