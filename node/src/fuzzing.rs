@@ -12,7 +12,7 @@ use althing_replication::sync::SyncMessage;
 use althing_replication::{bundles, compact, gossip, rollback_check, snapshot};
 use althing_types::genesis::genesis_hash;
 use althing_types::key_backup::KeyBackupId;
-use althing_types::{Genesis, GroupId, Header, NodeId, RecoveredTransaction, SealerSet, Transaction};
+use althing_types::{AgencyKeyHash, Genesis, GroupId, Header, NodeId, RecoveredTransaction, SealerSet, Transaction};
 
 /// Fuzzes the decoders of the messages for block sync, fork detection and snapshot transfer.
 pub fn sync_message(data: &[u8]) {
@@ -85,16 +85,12 @@ pub fn bundle_message(data: &[u8]) {
             &StandardSuite
         }
 
-        fn agency_key(&self, _: &str) -> Result<NodeId, Self::Error> {
-            Ok(NodeId::new([1; 64]))
+        fn agency_key(&self, _: &str) -> Result<(NodeId, AgencyKeyHash), Self::Error> {
+            Ok((NodeId::new([1; 64]), AgencyKeyHash([1; 32])))
         }
     }
     let mut relay = bundles::Relay::default();
-    let _ = relay.receive(
-        (NodeId::new([2; 64]), althing_types::AgencyKeyHash([2; 32])),
-        data,
-        &Credulous,
-    );
+    let _ = relay.receive((NodeId::new([2; 64]), AgencyKeyHash([2; 32])), data, &Credulous);
     relay.tick(0);
     assert!(relay.held().is_empty());
 }

@@ -2,13 +2,13 @@
 //! signed file with its public data.
 
 use althing_crypto::{CertifiedKey, verify_signed};
-use althing_types::NodeId;
 use althing_types::config::Blacklist;
+use althing_types::{AgencyKeyHash, NodeId};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 
 use crate::trust::TrustSet;
-use crate::verify::{Issuer, MAX_CERTIFICATE_BYTES, common_name, parse, refused_issuer};
+use crate::verify::{Issuer, MAX_CERTIFICATE_BYTES, common_name, key_hash, parse, refused_issuer};
 
 /// The reason why a certificate is not accepted as an agency's. Most variants carry its common name.
 #[derive(Debug, thiserror::Error)]
@@ -31,7 +31,8 @@ pub enum AgencyRefusal {
     Malformed(String),
 }
 
-/// Verifies an agency's CA certificate at Unix time `now`, and returns its public key or the reason for refusing it.
+/// Verifies an agency's CA certificate at Unix time `now`, and returns its public key with that key's hash, or the
+/// reason for refusing it.
 ///
 /// A trusted root must have signed the certificate directly. An agency therefore cannot create further valid ones; only
 /// the holder of the root key can.
@@ -40,7 +41,7 @@ pub(crate) fn verify_agency(
     trust: &TrustSet,
     blacklist: &Blacklist,
     now: u64,
-) -> Result<NodeId, AgencyRefusal> {
+) -> Result<(NodeId, AgencyKeyHash), AgencyRefusal> {
     if pem.len() > MAX_CERTIFICATE_BYTES {
         return Err(AgencyRefusal::TooLong);
     }
@@ -68,7 +69,9 @@ pub(crate) fn verify_agency(
         AgencyRefusal::Blacklisted(name)
     } else {
         match CertifiedKey::read(certificate.public_key().raw) {
-            Some(key) if key.curve == trust.edition.curve => return Ok(NodeId::new(key.point)),
+            Some(key) if key.curve == trust.edition.curve => {
+                return Ok((NodeId::new(key.point), key_hash(&certificate)));
+            }
             _ => AgencyRefusal::KeyKind(name),
         }
     };

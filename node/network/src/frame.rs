@@ -23,9 +23,9 @@ pub(crate) const CONTROL_GROUP: u32 = 0;
 /// The maximum payload of a control frame in bytes. It is enough for a hello message with the maximum number of groups.
 pub(crate) const CONTROL_PAYLOAD_BYTES: usize = 64 << 10;
 
-/// The maximum payload of a frame that carries an agency's bundle (its signed public data): 128 KiB, plus room for the
-/// sequence number and signature.
-pub(crate) const BUNDLE_PAYLOAD_BYTES: usize = 129 << 10;
+/// The maximum payload of a frame about the agencies' bundles (their signed data). The longest such message is a list
+/// of all 8,320 bundles that a node can hold.
+pub(crate) const BUNDLE_PAYLOAD_BYTES: usize = 1 << 20;
 
 /// Payloads shorter than this are copied out of the read buffer: a slice of it would keep the whole buffer alive.
 const COPY_BELOW_BYTES: usize = 4 << 10;

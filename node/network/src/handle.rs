@@ -223,13 +223,13 @@ impl NetworkHandle {
     }
 
     /// Verifies an agency's PEM certificate against the current root certificates and blacklist, and returns its public
-    /// key.
+    /// key with that key's hash.
     ///
     /// # Errors
     ///
     /// Returns the reason if the certificate is not a valid CA certificate directly below a trusted root, or is
     /// blacklisted.
-    pub fn verify_agency(&self, pem: &str) -> Result<NodeId, AgencyRefusal> {
+    pub fn verify_agency(&self, pem: &str) -> Result<(NodeId, AgencyKeyHash), AgencyRefusal> {
         let credentials = self.context.credentials.load();
         crate::agency::verify_agency(pem, &credentials.trust, &credentials.lists.blacklist, unix_ms() / 1_000)
     }

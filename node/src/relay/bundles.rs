@@ -1,5 +1,5 @@
 //! Connects the bundle relay to the peer network, a timer and the operator's RPC calls. A *bundle* holds an agency's
-//! signed public data, such as certificates and addresses.
+//! signed data: either its certificates and addresses, or what it says about one group.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use althing_crypto::Suite;
 use althing_network::{Inbound, NetworkEvent, NetworkHandle};
 use althing_replication::bundles::{Bundle, Certifier, Refusal, Relay, TICK_MS};
 use althing_rpc::backend::{BundleExchange, SignedBundle};
-use althing_types::{B256, NodeId};
+use althing_types::{AgencyKeyHash, B256, NodeId};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::sync::broadcast::error::RecvError;
@@ -17,23 +17,21 @@ use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-/// The size at which no more bundles (agencies' signed certificates and addresses) are added to a response to the
-/// operator.
+/// The size at which no more bundles are added to a response to the operator.
 const ANSWER_BYTES: usize = 128 << 10;
-/// The minimum interval between log entries about rejected bundles (agencies' signed certificates and addresses) from
-/// the operator, which resubmits them at every poll.
+/// The minimum interval between log entries about rejected bundles from the operator, which resubmits them at every
+/// poll.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
-/// The maximum number of rejected bundles (agencies' signed certificates and addresses) that are logged for one call.
+/// The maximum number of rejected bundles that are logged for one call.
 /// The operator's own bundles come first.
 const LOGGED_MAX: usize = 8;
 
-/// The agencies' signed bundles of certificates and addresses that this node relays. They are kept only in memory; the
+/// The agencies' signed bundles that this node relays. They are kept only in memory; the
 /// operator and the peers supply them again after a restart.
 #[derive(Debug)]
 pub struct Bundles {
     relay: Mutex<Relay>,
-    /// The time at which the node last logged that it had rejected bundles (agencies' signed certificates and
-    /// addresses) from the operator.
+    /// The time at which the node last logged that it had rejected bundles from the operator.
     logged: Mutex<Option<Instant>>,
     network: NetworkHandle,
     suite: Arc<dyn Suite>,
@@ -46,7 +44,7 @@ impl Certifier for Bundles {
         self.suite.as_ref()
     }
 
-    fn agency_key(&self, certificate: &str) -> Result<NodeId, Self::Error> {
+    fn agency_key(&self, certificate: &str) -> Result<(NodeId, AgencyKeyHash), Self::Error> {
         self.network.verify_agency(certificate)
     }
 }
@@ -68,13 +66,15 @@ impl Bundles {
         (Arc::clone(&bundles), bundles.feed(stop))
     }
 
-    /// Stores the bundles (agencies' signed certificates and addresses) that the operator has `given`, and returns the
+    /// Stores the bundles that the operator has `given`, and returns the
     /// stored ones whose digests are not in `known`, up to a size limit.
     pub(crate) fn exchange(&self, given: Vec<SignedBundle>, known: &BTreeSet<B256>) -> BundleExchange {
         let refused = given.into_iter().filter_map(|it| {
             let bundle = Bundle {
                 certificate: String::from_utf8_lossy(&it.certificate).into_owned(),
                 sequence: it.sequence,
+                group: it.group,
+                audience: it.audience,
                 body: String::from_utf8_lossy(&it.body).into_owned(),
                 signature: it.signature,
             };
@@ -95,6 +95,8 @@ impl Bundles {
         let bundles = fitting.map(|(_, it)| SignedBundle {
             certificate: it.certificate.clone().into_bytes().into(),
             sequence: it.sequence,
+            group: it.group,
+            audience: it.audience.clone(),
             body: it.body.clone().into_bytes().into(),
             signature: it.signature,
         });
@@ -165,7 +167,7 @@ impl Bundles {
         }
     }
 
-    /// Handles a peer's message about bundles (agencies' signed certificates and addresses). A rejected bundle is only
+    /// Handles a peer's message about bundles. A rejected bundle is only
     /// logged, because an honest peer may trust another root certificate or have a different clock.
     fn receive(&self, frame: &Inbound) {
         let Some(identity) = self.network.identity_of(&frame.peer) else {
@@ -177,7 +179,9 @@ impl Bundles {
         let agency = identity.agency;
         match received {
             Ok(()) => {}
-            Err(old @ Refusal::Old { .. }) => info!(event = "bundle_refused", peer, agency, "{old}"),
+            Err(old @ (Refusal::Old { .. } | Refusal::Crowded(_))) => {
+                info!(event = "bundle_refused", peer, agency, "{old}")
+            }
             Err(refusal) => warn!(event = "bundle_refused", peer, agency, "{refusal}"),
         }
     }

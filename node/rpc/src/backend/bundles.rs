@@ -1,31 +1,38 @@
-//! The types of `althing_exchangeBundles`. A *bundle* holds an agency's public data, such as certificates and
-//! addresses; nodes relay bundles between the agencies' operators (spec/governance.md 3).
+//! The types of `althing_exchangeBundles`. A *bundle* holds either an agency's public data, such as certificates and
+//! addresses, or its data about one group. Nodes relay bundles between the agencies' operators (spec/governance.md 3).
 
 use alloy_primitives::B512;
 use althing_types::{B256, Bytes};
 use serde::{Deserialize, Serialize};
 
-/// An agency's certificates, governance accounts and network addresses, signed by its operator for the other agencies.
+/// An agency's public data or its data about one group, signed by its operator for other agencies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SignedBundle {
     /// The agency certificate in PEM.
     pub certificate: Bytes,
     pub sequence: u64,
-    /// The signed description of the agency (certificates, accounts and addresses), which the node relays without
-    /// parsing.
+    /// The number of the group that the bundle is about. It is 0, and omitted, in a public bundle.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub group: u32,
+    /// The hashes of the agency keys whose nodes may read a group bundle. It is empty, and omitted, in a public bundle.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub audience: Vec<B256>,
+    /// The signed data, which the node relays without parsing.
     pub body: Bytes,
     pub signature: B512,
 }
 
-/// The result of `althing_exchangeBundles`, with which the operator and the node exchange agencies' signed bundles of
-/// certificates and addresses.
+const fn is_zero(group: &u32) -> bool {
+    *group == 0
+}
+
+/// The result of `althing_exchangeBundles`, with which the operator and the node exchange agencies' signed bundles.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct BundleExchange {
-    /// The digests of all agency bundles (signed certificates and addresses) that the node stores.
+    /// The digests of all bundles that the node stores.
     pub held: Vec<B256>,
-    /// The agency bundles (signed certificates and addresses) that the node has and the caller lacks. The list may be
-    /// truncated.
+    /// The bundles that the node has and the caller lacks. The list may be truncated, and the caller then asks again.
     pub bundles: Vec<SignedBundle>,
-    /// An explanation for each submitted agency bundle (signed certificates and addresses) that the node rejected.
+    /// An explanation for each submitted bundle that the node rejected.
     pub refusals: Vec<String>,
 }
