@@ -3,6 +3,7 @@
 use althing_crds::v1alpha1::{Agency, Attestation, Group, Node, SignedRequests};
 use althing_planner::accounts;
 use althing_planner::exchange::attestation::{Baseline, FIELD, Statement, check, check_genesis, check_requests};
+use althing_planner::exchange::check::{pinned_key, signed_statement};
 use althing_planner::exchange::claims::effective_account;
 use althing_planner::kinds::PlanError;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
@@ -104,8 +105,8 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
     let effective = effective_account(external).map(|it| it.to_string());
     let account = external.governance_account.clone().or(effective);
     report.add_detail("account", account.as_deref().unwrap_or("none"));
-    let key = external.certificate.as_deref().and_then(|pem| first(pem).ok()?.key());
-    let statement = Statement::agency(name, &agency.spec.consortium, external);
+    let key = pinned_key(external);
+    let statement = signed_statement(name, &agency.spec.consortium, external);
     match (&external.certificate, &external.attestation) {
         (None, None) => report.add_detail(
             "attestation",

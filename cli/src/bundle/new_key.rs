@@ -4,9 +4,10 @@
 use std::path::Path;
 
 use althing_crds::v1alpha1::{Agency, KeyConfirmation};
+use althing_planner::exchange::check::{AgencyData, refusal};
 use althing_planner::exchange::claims::{check_account_unchanged, effective_account};
 use althing_planner::exchange::confirmed_keys::ConfirmedKeys;
-use althing_planner::kinds::PlanError;
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, Namespace};
 use althing_planner::pki::{inspect, request};
@@ -90,10 +91,10 @@ fn entry(
     let (Some(partner), Some(before), Some(external)) = (partner, before, &agency.spec.external) else {
         bail!("{name} is not one of your partners; an agency that is new to you needs --phrase instead");
     };
-    if let Err(PlanError::Pending(cause) | PlanError::Stalled(cause)) =
-        check_account_unchanged(effective_account(before), external)
-    {
-        bail!("Agency/{name}: {}", cause.message);
+    let unchanged =
+        AgencyData::parse(external).and_then(|it| check_account_unchanged(effective_account(before), it.account));
+    if let Err(error) = unchanged {
+        bail!(refusal(&ObjectRef::Agency(name.clone()), error));
     }
     let accepted = partner
         .status

@@ -310,7 +310,7 @@ pub struct NodeListener {
 }
 
 /// The public data of a node that is managed outside this namespace.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
+#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ExternalNode {
     /// The node's public key, 128 hex digits. Immutable once accepted.

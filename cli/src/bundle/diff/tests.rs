@@ -234,12 +234,12 @@ fn another_key_or_nodeid_under_a_known_name_is_refused() {
     let other = certified();
     let known = imported(namespace(&exporter.certificate), &bundle(&exporter, &[]));
     let changes = plan_import(&known, JOINS, &bundle(&other, &[])[..1]);
-    let all = changes[0].refusals.join("\n");
-    assert!(all.contains("two agencies claim one name"), "{all}");
-    assert!(
-        all.contains("accepted: a certificate issued by a trusted chain certificate"),
-        "{all}"
-    );
+    let text = refusal(&changes);
+    assert!(text.contains("not signed by a trusted chain certificate"), "{text}");
+    let trusting = imported(namespace(&other.certificate), &bundle(&exporter, &[]));
+    let changes = plan_import(&trusting, JOINS, &bundle(&other, &[])[..1]);
+    let text = refusal(&changes);
+    assert!(text.contains("two agencies claim one name"), "{text}");
 
     let mut given = bundle(&exporter, &[])[1].clone();
     given["metadata"]["name"] = json!("node-7");

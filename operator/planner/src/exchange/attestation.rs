@@ -74,6 +74,14 @@ impl<'a> Statement<'a> {
         }
     }
 
+    /// Returns the statement as an applicant has signed it, before its certificate was issued.
+    pub fn without_certificate(mut self) -> Self {
+        for (_, value) in self.fields.iter_mut().filter(|(field, _)| *field == "certificate") {
+            *value = None;
+        }
+        self
+    }
+
     /// Builds the statement that an agency signs about one of its nodes: its nodeID, address and certificate.
     pub fn node(name: &'a str, agency: &'a str, external: &'a ExternalNode) -> Self {
         Self {
@@ -141,6 +149,12 @@ impl<'a> Statement<'a> {
     /// never equal a signed message, because they have a word in place of that number.
     pub fn fingerprint(&self) -> B256 {
         keccak256(self.message("facts"))
+    }
+
+    /// Returns whether `attestation` has the signature of `key` over this statement.
+    pub fn is_attested_by(&self, key: &PublicKey, attestation: &Attestation) -> bool {
+        let message = self.message(&attestation.sequence.to_string());
+        alloy_primitives::hex::decode(&attestation.signature).is_ok_and(|it| signature::verify(key, &message, &it))
     }
 
     /// Encodes the statement as the bytes to sign.
@@ -216,12 +230,9 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
     let key = before
         .key
         .ok_or_else(|| wrong(part, "no agency certificate to check it with", over))?;
-    let holds = |attestation: &Attestation| {
-        let bytes = alloy_primitives::hex::decode(&attestation.signature).ok()?;
-        let message = statement.message(&attestation.sequence.to_string());
-        signature::verify(&key, &message, &bytes).then_some(())
-    };
-    holds(attestation).ok_or_else(|| wrong(part, "a signature of another key or over other data", over))?;
+    if !statement.is_attested_by(&key, attestation) {
+        return Err(wrong(part, "a signature of another key or over other data", over));
+    }
     match before.newest {
         Some(newest) if attestation.sequence < newest.sequence => {
             let found = format!(
@@ -232,7 +243,11 @@ pub fn check(field: &str, found: Option<&Attestation>, statement: &Statement<'_>
             Err(wrong(".sequence", &found, &accepted))
         }
         // The known signature does not match this data, so the agency has signed two statements with one number.
-        Some(newest) if attestation.sequence == newest.sequence && holds(newest).is_none() => {
+        Some(newest)
+            if attestation.sequence == newest.sequence
+                && newest != attestation
+                && !statement.is_attested_by(&key, newest) =>
+        {
             let found = format!(
                 "{}, which was already accepted with different data",
                 attestation.sequence

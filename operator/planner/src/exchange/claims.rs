@@ -116,17 +116,16 @@ pub fn effective_account(external: &ExternalAgency) -> Option<Address> {
 ///
 /// # Errors
 ///
-/// Fails if its manifest names another account anywhere. The agency would keep its seats under the old account, and
-/// could ask for further ones under the same name.
-pub fn check_account_unchanged(known: Option<Address>, external: &ExternalAgency) -> Outcome<()> {
-    let Some(known) = known else { return Ok(()) };
-    let Some(other) = accounts_in(external).into_iter().find(|it| *it != known) else {
+/// Fails if `found` is another account. The agency would keep its seats under the old account, and could ask for further
+/// ones under the same name.
+pub fn check_account_unchanged(known: Option<Address>, found: Address) -> Outcome<()> {
+    let Some(known) = known.filter(|it| *it != found) else {
         return Ok(());
     };
     let accepted = format!("{known:#x}, because an agency's account never changes");
     Err(PlanError::field(
         "spec.external.governanceAccount",
-        format!("{other:#x}"),
+        format!("{found:#x}"),
         &accepted,
     ))
 }

@@ -1,6 +1,7 @@
 //! Decides whether the certificate for an existing key must be issued, must be renewed, or can be kept.
 
 use althing_types::NodeId;
+use althing_types::text::with_ellipsis;
 use jiff::{SignedDuration, Timestamp};
 
 use super::{Context, Outcome, PlanError};
@@ -11,6 +12,8 @@ use crate::plan::{CertificateOrder, Identity, IssueReason};
 
 /// The time by which a new certificate is backdated, so that machines with a slow clock accept it.
 const CLOCK_LAG: SignedDuration = SignedDuration::from_mins(5);
+/// The maximum length of an error that is repeated in a message. It may quote the names in a partner's certificate.
+const ERROR_CHARS_MAX: usize = 320;
 
 /// The description of a certificate that should exist, for comparison with the stored one.
 #[derive(Clone, Debug)]
@@ -41,8 +44,8 @@ pub struct Issuer<'a> {
 /// An X.509 certificate, both as PEM text and parsed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Certificate {
-    /// The certificate as a single PEM block. Any further certificates in the input are dropped, so that nodes do not
-    /// trust them.
+    /// The certificate as a single PEM block in canonical form. Any other text in the input is dropped, so that nodes
+    /// trust no further certificates, and partners accept it.
     pub pem: String,
     /// The parsed fields of the certificate.
     pub info: CertificateInfo,
@@ -53,11 +56,42 @@ impl Certificate {
     pub fn read(pem: &str) -> Result<Self, inspect::InspectError> {
         let info = inspect::first(pem)?;
         let first = althing_key_files::certificates(pem.as_bytes()).unwrap_or_default();
-        let plain = first.first().map(|der| althing_key_files::certificate_pem(der));
-        let pem = plain
-            .filter(|plain| plain.trim() != pem.trim())
-            .unwrap_or_else(|| pem.to_owned());
+        let pem = first.first().map(|der| althing_key_files::certificate_pem(der));
+        let pem = pem.unwrap_or_default();
         Ok(Self { pem, info })
+    }
+
+    /// Fails unless this is the certificate of an authority, issued by one of `roots`: the trusted chain certificates of
+    /// `consortium`, in PEM. `field` names the certificate in the message.
+    pub(crate) fn check_authority_under(&self, field: &str, consortium: &str, roots: &[&str]) -> Outcome<()> {
+        let mut errors = vec![];
+        for root in roots {
+            match inspect::verify_issued_by(&self.pem, root) {
+                Ok(()) if self.info.is_ca => return Ok(()),
+                Ok(()) => {
+                    let found = "a certificate that may not issue other certificates";
+                    return Err(PlanError::field(field, found, "an agency certificate"));
+                }
+                Err(error) => errors.push(with_ellipsis(&error.to_string(), ERROR_CHARS_MAX)),
+            }
+        }
+        let text = format!(
+            "{field}: not signed by a trusted chain certificate of {consortium}: {}",
+            errors.join("; ")
+        );
+        Err(PlanError::stalled(Reason::CertificateInvalid, text))
+    }
+
+    /// Fails unless the certificate is valid at `now`. `field` names it in the message.
+    pub(crate) fn check_dates(&self, field: &str, now: Timestamp) -> Outcome<()> {
+        if self.info.is_valid_at(now) {
+            return Ok(());
+        }
+        let text = format!(
+            "{field}: the certificate is valid only from {} to {}; a new one is needed",
+            self.info.not_before, self.info.not_after
+        );
+        Err(PlanError::stalled(Reason::CertificateExpired, text))
     }
 
     /// Returns whether `identity` has a private key in this namespace that matches this certificate. Only then can it

@@ -150,7 +150,7 @@ impl Outcomes {
     pub(super) fn own_configs(&self) -> impl Iterator<Item = (&NodeName, &NodeId, &NodeConfig)> {
         self.validated_nodes.iter().filter_map(|(name, node)| match &node.form {
             NodeForm::Own(spec) => Some((name, self.node_ids.get(name)?, &spec.config)),
-            NodeForm::External { .. } | NodeForm::Unreadable(_) => None,
+            NodeForm::External { .. } => None,
         })
     }
 }

@@ -348,7 +348,6 @@ impl Outcomes {
             let address = match &other.form {
                 NodeForm::External { address, .. } => address.as_ref()?.to_string(),
                 NodeForm::Own(_) => internal_address(ctx, &other.name)?,
-                NodeForm::Unreadable(_) => return None,
             };
             Some(Peer {
                 node: other.name.clone(),

@@ -8,6 +8,7 @@ use althing_crypto::verify_signed;
 use althing_types::genesis::Cryptography;
 use althing_types::{Address, NodeId};
 use x509_cert::builder::Builder;
+use x509_cert::der::pem;
 use x509_cert::request::RequestBuilder;
 use x509_parser::certification_request::X509CertificationRequest;
 use x509_parser::extensions::{GeneralName, ParsedExtension};
@@ -22,6 +23,8 @@ use crate::plan::{PublicKey, RequestOrder};
 
 /// The maximum size of a certificate signing request in PEM, in bytes.
 pub const REQUEST_BYTES_MAX: usize = 16 * 1024;
+/// The label of a signing request's PEM block.
+const LABEL: &str = "CERTIFICATE REQUEST";
 
 /// The reason why a certificate signing request cannot be created or is rejected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -114,8 +117,8 @@ pub fn verify(text: &str) -> Result<Request, RequestError> {
     }
     let malformed = |e: &dyn std::fmt::Display| RequestError::Malformed(e.to_string());
     let (_, pem) = x509_parser::pem::parse_x509_pem(text.as_bytes()).map_err(|e| malformed(&e))?;
-    if pem.label != "CERTIFICATE REQUEST" {
-        return Err(RequestError::Malformed(format!("found a {} block", pem.label)));
+    if pem.label != LABEL {
+        return Err(RequestError::Malformed("found another kind of block".to_owned()));
     }
     let (rest, request) = X509CertificationRequest::from_der(&pem.contents).map_err(|e| malformed(&e))?;
     if !rest.is_empty() {
@@ -145,6 +148,13 @@ pub fn verify(text: &str) -> Result<Request, RequestError> {
         governance_account: governance_account(&request)?,
         fingerprint: sha256_hex(&pem.contents),
     })
+}
+
+/// Encodes the first PEM block of `text` again as [`make`] writes it, without any text around it. Returns `None` if there
+/// is no such block.
+pub fn canonical(text: &str) -> Option<String> {
+    let (_, block) = x509_parser::pem::parse_x509_pem(text.as_bytes()).ok()?;
+    pem::encode_string(LABEL, pem::LineEnding::LF, &block.contents).ok()
 }
 
 fn governance_account(request: &X509CertificationRequest<'_>) -> Result<Address, RequestError> {

@@ -54,7 +54,8 @@ fn add_partner(all: &mut Manifests, edge: &MemoryEdge, name: &str, ca: u8, proof
         reason: IssueReason::First,
     };
     let certificate = issue(&order, &ca.public(), &issuer, &mut |bytes| bytes.fill(7)).unwrap();
-    let mut external = json!({"certificate": certificate, "governanceAccount": account(), "governanceProof": proof});
+    let mut external =
+        json!({"certificate": certificate, "governanceAccount": account().to_string(), "governanceProof": proof});
     let typed = serde_json::from_value(external.clone()).unwrap();
     let signed = signature::sign(&ca, &Statement::agency(name, "trade", &typed).unsigned(1).message).unwrap();
     external["attestation"] = encoded_attestation(1, signed);

@@ -431,7 +431,7 @@ fn account_is_pinned_when_only_the_certificate_names_it() {
     let mut body: Value = serde_json::from_str(&bundle.body).unwrap();
     body["facts"]["governanceAccount"] = json!(format!("0x{:040}", 7));
     body["facts"]["attestation"] = encoded_attestation(51, [1_u8; 64]);
-    bundle.body = body.to_string();
+    bundle.body = serde_json::to_string(&serde_json::from_value::<Contents>(body).unwrap()).unwrap();
     let mut record = Record::read(&a.edge.observed.records.bundles["a"]).unwrap();
     record.bundle = Some(a.signed("a", bundle));
     b.edge.observed.records.bundles.insert(name, record.to_text());

@@ -347,10 +347,7 @@ fn bundle_of_other_edition_is_refused_at_certificate_field() {
     let (other, _) = Fixture::settled(Cryptography::Standard);
     let agency = AgencyName::new("agency-a").unwrap();
     let foreign = &other.observed.keys.identities[&Identity::AgencyCa(agency)];
-    let external = serde_json::json!({
-        "certificate": foreign.certificate,
-        "governanceAccount": format!("0x{}", "07".repeat(20)),
-    });
+    let external = serde_json::json!({"certificate": foreign.certificate});
     let mut fixture = Fixture::new(Cryptography::Sm);
     fixture.observed = home.observed;
     let spec = serde_json::json!({"consortium": "trade", "external": external});

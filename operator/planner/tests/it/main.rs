@@ -7,6 +7,7 @@
 mod access;
 mod accounts;
 mod agency_keys;
+mod applicants;
 mod backups;
 mod bridges;
 mod bundle_gossip;

@@ -5,7 +5,7 @@ use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusDe
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::{IssuerMaterial, Profile, Role, issue, request};
-use althing_planner::plan::{CertificateOrder, Identity, IssueReason, NamespacePlan};
+use althing_planner::plan::{CertificateOrder, Identity, IssueReason, NamespacePlan, RequestOrder};
 
 use crate::support::{MemoryEdge, changed, edition, manifests, now};
 
@@ -355,18 +355,17 @@ fn bundle_is_refused_when_its_request_was_swapped() {
         .converge(&registrar(&bundle_of_d(&reported), &admit), "hub", now())
         .1;
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
-    // Another agency of the same name asks, and somebody who writes to Git puts its request in.
-    let mut other = MemoryEdge {
-        draws: 5000,
-        ..MemoryEdge::default()
+    // Somebody who writes to Git puts in a request for another key.
+    let order = RequestOrder {
+        identity: Identity::AgencyCa(AgencyName::new("agency-d").unwrap()),
+        common_name: "agency-d".to_owned(),
+        organization: "trade".to_owned(),
+        governance_account: reported.governance_account.unwrap(),
+        published: None,
     };
-    let chain = details(&plan, &ObjectRef::Consortium("trade".to_owned().try_into().unwrap())).certificate;
-    let asked = details(
-        &other.converge(&sovereign(&chain.unwrap(), None), "home", now()).1,
-        &agency_d(),
-    );
+    let other = &hub.keys[&Identity::first_chain_ca("trade".to_owned().try_into().unwrap())];
     let swapped = StatusDetails {
-        certificate_signing_request: asked.certificate_signing_request,
+        certificate_signing_request: request::make(&order, other).ok(),
         ..reported
     };
     let (steps, plan) = hub.converge(&registrar(&bundle_of_d(&swapped), &admit), "hub", now());

@@ -110,7 +110,10 @@ impl SignedBundle {
             return Err(BundleError::WrongSignature);
         }
         // The parser's message is dropped, because it would quote the sender's text.
-        serde_json::from_str(&self.body).map_err(|_| BundleError::Unreadable)
+        let contents = serde_json::from_str(&self.body).map_err(|_| BundleError::Unreadable)?;
+        // Accepting only the encoder's own output refuses padding, repeated keys and unknown fields.
+        let is_canonical = serde_json::to_string(&contents).is_ok_and(|it| it == self.body);
+        is_canonical.then_some(contents).ok_or(BundleError::Unreadable)
     }
 }
 

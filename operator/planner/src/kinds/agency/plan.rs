@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{Attestation, SignedGenesis, SignedRequests};
 use althing_types::{Address, NodeId};
 
-use super::external::{ExternalForm, external, in_force};
+use super::external::{external, in_force};
 use super::{AgencyForm, ValidatedAgency, replacement};
 use crate::exchange::attestation_record::AttestationOrder;
 use crate::health::status::{ObjectRef, Reason};
@@ -106,18 +106,10 @@ pub fn plan(
                 replacement,
             })
         }
-        AgencyForm::External {
-            certificate,
-            request,
-            governance_account,
-        } => {
-            let chain = chain_of(agency, chains)?;
-            let form = ExternalForm {
-                certificate: certificate.as_ref(),
-                request: request.as_ref(),
-                governance_account: *governance_account,
-            };
-            external(ctx, agency, chain, form, accounts, orders)
+        AgencyForm::External(data) => {
+            let planned = external(ctx, agency, chain_of(agency, chains)?, data, orders)?;
+            accounts.insert(agency.name.clone(), planned.governance_account);
+            Ok(planned)
         }
         AgencyForm::Unreadable(error) => {
             let planned = in_force(ctx, agency, chain_of(agency, chains)?, error.clone())?;
@@ -358,7 +350,9 @@ fn certificate_from_elsewhere(
     let made = ctx.identity(&identity).and_then(|observed| observed.request.as_deref());
     let fits = |request: &Request| request.public_key == key && request.governance_account == ca.account;
     let is_fitting = |pem: &&str| request::verify(pem).is_ok_and(|request| fits(&request));
-    if made.filter(is_fitting).is_none() {
+    // Partners accept only canonical PEM, and a stored request may have been edited.
+    let made = made.filter(is_fitting);
+    if made.is_none_or(|pem| request::canonical(pem).is_some_and(|it| it.trim() != pem.trim())) {
         let status = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
         let published = status.and_then(|it| it.certificate_signing_request.as_deref());
         orders.requests.push(RequestOrder {
@@ -366,7 +360,7 @@ fn certificate_from_elsewhere(
             common_name: agency.name.to_string(),
             organization: agency.consortium.to_string(),
             governance_account: ca.account,
-            published: published.filter(is_fitting).map(str::to_owned),
+            published: made.or(published.filter(is_fitting)).and_then(request::canonical),
         });
     }
     let Some(answer) = answer else {
@@ -449,40 +443,11 @@ pub(super) fn awaits_trust(
 }
 
 pub(super) fn within_dates(ctx: &Context<'_>, field: &str, certificate: &Certificate) -> Outcome<Certificate> {
-    if certificate.info.is_valid_at(ctx.now) {
-        Ok(certificate.clone())
-    } else {
-        Err(PlanError::stalled(
-            Reason::CertificateExpired,
-            format!(
-                "{field}: the certificate is valid only from {} to {}; a new one is needed",
-                certificate.info.not_before, certificate.info.not_after
-            ),
-        ))
-    }
+    certificate.check_dates(field, ctx.now)?;
+    Ok(certificate.clone())
 }
 
 pub(super) fn check_under_chain(field: &str, certificate: &Certificate, chain: &PlannedConsortium) -> Outcome<()> {
     edition::check_certificate(field, &certificate.info, chain.consortium.cryptography)?;
-    let verify = |trusted: &Certificate| inspect::verify_issued_by(&certificate.pem, &trusted.pem);
-    let mut errors = vec![];
-    for trusted in &chain.trusted {
-        match verify(trusted) {
-            Ok(()) if certificate.info.is_ca => return Ok(()),
-            Ok(()) => {
-                return Err(PlanError::field(
-                    field,
-                    "a certificate that may not issue other certificates",
-                    "an agency certificate",
-                ));
-            }
-            Err(error) => errors.push(error.to_string()),
-        }
-    }
-    let text = format!(
-        "{field}: not signed by a trusted chain certificate of {}: {}",
-        chain.consortium.name,
-        errors.join("; ")
-    );
-    Err(PlanError::stalled(Reason::CertificateInvalid, text))
+    certificate.check_authority_under(field, chain.consortium.name.as_str(), &chain.roots())
 }

@@ -5,10 +5,10 @@
 
 use althing_types::{Address, NodeId};
 
-use super::external::{ExternalForm, certify};
+use super::external::certify;
 use super::plan::{CaKey, Orders, awaits_trust, kept_certificate, own_certificate, within_dates};
 use super::{ValidatedAgency, ca_keys};
-use crate::exchange::claims::effective_account;
+use crate::exchange::check::AgencyData;
 use crate::exchange::confirmed_keys::ConfirmedKeys;
 use crate::health::status::Reason;
 use crate::kinds::certificate::Certificate;
@@ -75,14 +75,14 @@ pub(super) fn certify_confirmed_key(
     ctx: &Context<'_>,
     agency: &ValidatedAgency,
     chain: &PlannedConsortium,
-    form: ExternalForm<'_>,
+    data: &AgencyData,
     orders: &mut Orders,
 ) -> Option<Outcome<Certificate>> {
     chain.consortium.admitted.get(&agency.name)?;
     let confirmed = ConfirmedKeys::of(ctx.manifests, agency.name.as_str());
-    let mut requests = confirmed.request().into_iter().chain(form.request.cloned());
+    let mut requests = confirmed.request().into_iter().chain(data.request.clone());
     let (request, pem) = requests.find(|(request, _)| confirmed.is_newest(&request.public_key))?;
-    let account = effective_account(ctx.manifests.agencies.get(&agency.name)?.spec.external.as_ref()?)?;
+    let account = data.account;
     if request.governance_account != account {
         let found = format!("a request for the account {:#x}", request.governance_account);
         let accepted = format!("one for {account:#x}, because an agency's account never changes");

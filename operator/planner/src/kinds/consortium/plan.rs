@@ -41,6 +41,13 @@ pub struct PlannedConsortium {
     pub held: Option<PlanError>,
 }
 
+impl PlannedConsortium {
+    /// Returns the trusted chain certificates in PEM.
+    pub(crate) fn roots(&self) -> Vec<&str> {
+        self.trusted.iter().map(|it| it.pem.as_str()).collect()
+    }
+}
+
 /// Plans a consortium's root CA keys and certificates, and adds the missing ones to `keys` and `certificates`.
 ///
 /// # Errors

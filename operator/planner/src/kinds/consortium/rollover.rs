@@ -26,9 +26,9 @@ use althing_types::{B256, NodeId};
 
 use super::ValidatedConsortium;
 use crate::exchange::attestation::{self, Baseline, Statement};
+use crate::exchange::check::external_id;
 use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::Certificate;
-use crate::kinds::node::external_id;
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::name::{AgencyName, NodeName};
 use crate::pki::{inspect, trust_hash};

@@ -13,4 +13,4 @@ pub use config::{group_config, is_archive};
 pub use external::{Acceptance, accept};
 pub use plan::{OwnNode, PlannedNode, identity, plan};
 pub use settings::{GroupOverrides, is_setting};
-pub use validate::{NodeForm, OwnNodeSpec, ValidatedNode, external_id, validate};
+pub use validate::{NodeForm, OwnNodeSpec, ValidatedNode, validate};

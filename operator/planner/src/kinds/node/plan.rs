@@ -60,7 +60,6 @@ pub fn identity(ctx: &Context<'_>, node: &ValidatedNode, orders: &mut Orders) ->
                 "spec.external: neither nodeId nor certificate is given yet",
             )
         }),
-        NodeForm::Unreadable(error) => Err(error.clone()),
         NodeForm::Own(_) => {
             let recorded = ctx
                 .status_details(&ObjectRef::Node(node.name.clone()))
@@ -134,7 +133,6 @@ pub fn plan(
     };
     let spec = match &node.form {
         NodeForm::External { .. } => return Ok(planned(None)),
-        NodeForm::Unreadable(error) => return Err(error.clone()),
         NodeForm::Own(spec) => spec.as_ref(),
     };
     let Some(listener) = listener else {

@@ -3,18 +3,17 @@
 use std::cmp::Ordering;
 use std::net::IpAddr;
 
-use althing_crds::v1alpha1::{ExternalNode, Node, NodeSpec, NodeStorage, PeerService, ServiceType};
+use althing_crds::v1alpha1::{Node, NodeSpec, NodeStorage, PeerService, ServiceType};
 use althing_types::NodeId;
 use althing_types::config::{NodeConfig, PeerAddress};
 
 use super::config::partial_config;
 use super::settings::GroupOverrides;
 use crate::backup::target;
-use crate::kinds::certificate::Certificate;
+use crate::exchange::check::check_node_name;
 use crate::kinds::{Outcome, PlanError, template};
 use crate::name::{AgencyName, NodeName};
-use crate::pki::inspect;
-use crate::plan::{Container, console};
+use crate::plan::Container;
 use crate::quantity;
 
 /// A Node whose spec has been parsed and validated. References to other objects are not checked yet.
@@ -30,16 +29,14 @@ pub struct ValidatedNode {
 pub enum NodeForm {
     /// A local node, which this namespace runs.
     Own(Box<OwnNodeSpec>),
-    /// A node that another namespace runs. Only its public data is known here.
+    /// A node that another namespace runs. Only its public data is known here, which [`super::accept`] fills in once it
+    /// is verified.
     External {
         /// The node's public key, from `spec.external.nodeId` or else from its certificate.
         node_id: Option<NodeId>,
         /// The host and port at which peers connect to the node.
         address: Option<PeerAddress>,
-        certificate: Option<Box<Certificate>>,
     },
-    /// An external node whose `spec.external` cannot be parsed, with the error. The last accepted data stays in force.
-    Unreadable(PlanError),
 }
 
 /// The parsed settings from a local Node's spec. The ports are not included, because they are assigned with the node's
@@ -62,13 +59,7 @@ pub struct OwnNodeSpec {
 pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     let spec = &object.spec;
     template::check(spec.template.as_ref())?;
-    if name.as_str() == console::NAME {
-        return Err(PlanError::field(
-            "metadata.name",
-            "the name of the shared web console",
-            "another name",
-        ));
-    }
+    check_node_name(name)?;
     if spec.service_account_name.as_deref() == Some(name.as_str()) {
         let found = "the Node's own name, which the operator uses for the ServiceAccount that it creates itself";
         return Err(PlanError::field(
@@ -80,7 +71,10 @@ pub fn validate(name: &NodeName, object: &Node) -> Outcome<ValidatedNode> {
     let agency = AgencyName::new(spec.agency.clone())
         .map_err(|error| PlanError::field("spec.agency", format!("{:?}", error.found), "the name of an Agency"))?;
     let form = match &spec.external {
-        Some(external) => external_form(external).unwrap_or_else(NodeForm::Unreadable),
+        Some(_) => NodeForm::External {
+            node_id: None,
+            address: None,
+        },
         None => {
             let p2p = spec.p2p.clone().unwrap_or_default();
             if let Some(listen) = p2p.listen.as_ref().filter(|text| text.parse::<IpAddr>().is_err()) {
@@ -166,40 +160,4 @@ fn address(field: &str, text: Option<&str>) -> Outcome<Option<PeerAddress>> {
             .map_err(|error| PlanError::field(field, error, "host:port"))
     };
     text.map(read).transpose()
-}
-
-fn external_form(external: &ExternalNode) -> Outcome<NodeForm> {
-    let field = "spec.external.nodeId";
-    let stated = external.node_id.as_deref().map(|text| {
-        text.parse::<NodeId>()
-            .map_err(|error| PlanError::field(field, error, "128 hex digits"))
-    });
-    let stated = stated.transpose()?;
-    let certificate = external.certificate.as_deref().map(|pem| {
-        Certificate::read(pem)
-            .map_err(|error| PlanError::field("spec.external.certificate", error, "a node certificate in PEM"))
-    });
-    let certificate = certificate.transpose()?;
-    let certified = certificate.as_ref().and_then(|certificate| certificate.info.public_key);
-    if let (Some(stated), Some(certified)) = (stated, certified)
-        && stated != certified
-    {
-        let found = format!(
-            "{}…, but the certificate's key is {}…",
-            stated.short(),
-            certified.short()
-        );
-        return Err(PlanError::field(field, found, "the public key of the certificate"));
-    }
-    Ok(NodeForm::External {
-        node_id: stated.or(certified),
-        address: address("spec.external.address", external.address.as_deref())?,
-        certificate: certificate.map(Box::new),
-    })
-}
-
-/// Returns an external node's nodeID from `spec.external.nodeId`, or else from its certificate.
-pub fn external_id(external: &ExternalNode) -> Option<NodeId> {
-    let stated = external.node_id.as_ref().and_then(|id| id.parse().ok());
-    stated.or_else(|| inspect::first(external.certificate.as_deref()?).ok()?.public_key)
 }

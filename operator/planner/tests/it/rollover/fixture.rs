@@ -198,7 +198,7 @@ impl Fixture {
         let proof = governance_proof::sign(&governance, &inspect::first(&certificate).unwrap().key().unwrap()).unwrap();
         let agency = json!({
             "apiVersion": "althing.dev/v1alpha1", "kind": "Agency", "metadata": {"name": "agency-e", "namespace": "trade"},
-            "spec": {"consortium": "trade", "external": {"certificate": certificate, "governanceAccount": governance.public().account(), "governanceProof": proof}},
+            "spec": {"consortium": "trade", "external": {"certificate": certificate, "governanceAccount": governance.public().account().unwrap().to_string(), "governanceProof": proof}},
         });
         let external = json!({
             "apiVersion": "althing.dev/v1alpha1", "kind": "Node", "metadata": {"name": "node-e", "namespace": "trade"},

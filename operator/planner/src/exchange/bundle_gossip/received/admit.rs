@@ -1,22 +1,17 @@
 //! Verifies the bundles that local nodes have received from their peers, and decides which of them to store. A bundle
-//! is an agency's signed public data. It is checked as strictly as one that a user imports from a file.
+//! is an agency's signed public data. It passes the same check as one that a user imports from a file.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use althing_types::Address;
-
-use super::{is_agency, is_node, pinned_key, renewals, root_of};
-use crate::exchange::attestation::{self, Baseline, FIELD, Statement};
+use super::renewals;
 use crate::exchange::bundle_gossip::{BundleError, Contents, Record, SignedBundle};
-use crate::exchange::claims::Claims;
+use crate::exchange::check::{Checker, pinned_key};
 use crate::exchange::confirmed_keys::ConfirmedKeys;
-use crate::health::status::NotReadyCause;
+use crate::kinds::Context;
 use crate::kinds::agency::ca_keys;
 use crate::kinds::certificate::Certificate;
-use crate::kinds::consortium::PlannedConsortium;
-use crate::kinds::{Context, PlanError};
-use crate::name::{AgencyName, ConsortiumName, NodeName};
+use crate::name::{AgencyName, ConsortiumName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
 use crate::plan::PublicKey;
@@ -150,12 +145,8 @@ enum Rejection {
     OtherKey,
     #[error("the agency is revoked")]
     Revoked,
-    #[error("a field does not match the schema of the manifests")]
-    Schema,
     #[error("its contents contradict its certificate")]
     ContradictsCertificate,
-    #[error("its certificate is not an agency certificate signed by a trusted chain certificate")]
-    UntrustedCertificate,
     #[error("it describes a different agency, Agency {agency} of Consortium {consortium}")]
     OtherAgency {
         agency: AgencyName,
@@ -163,21 +154,8 @@ enum Rejection {
     },
     #[error("Consortium {0} is not ready")]
     ConsortiumNotReady(ConsortiumName),
-    #[error("the certificate of Node {node} is not the agency's: {error}")]
-    NodeCertificate {
-        node: NodeName,
-        error: inspect::InspectError,
-    },
-    #[error("its certificate is valid only from {from} to {to}")]
-    OutsideValidity { from: jiff::Timestamp, to: jiff::Timestamp },
-    #[error("{}", .0.message)]
-    InvalidPublicData(NotReadyCause),
-}
-
-impl From<PlanError> for Rejection {
-    fn from((PlanError::Pending(cause) | PlanError::Stalled(cause)): PlanError) -> Self {
-        Self::InvalidPublicData(cause)
-    }
+    #[error("{0}")]
+    InvalidPublicData(String),
 }
 
 /// A received bundle of an external or unknown agency, with the certificate and key needed to verify it.
@@ -216,12 +194,14 @@ impl Arrival<'_> {
         }
         let chain = outcomes.chains.get(consortium).and_then(|chain| chain.as_ref().ok());
         let chain = chain.ok_or_else(|| Rejection::ConsortiumNotReady(consortium.clone()))?;
-        check_certificate(self.ctx, chain, self.certificate)?;
+        if contents.public_data.certificate.as_ref() != Some(&self.bundle.certificate) {
+            return Err(Rejection::ContradictsCertificate);
+        }
         if declared.is_none() && chain.consortium.revocations.has_agency(self.certificate) {
             return Err(Rejection::Revoked);
         }
         let before = before.map(|(_, contents)| contents);
-        self.check_public_data(&contents, before.as_ref())?;
+        Checker::bundle(self.ctx, &contents, before.as_ref(), &chain.roots()).map_err(Rejection::InvalidPublicData)?;
         // What another key has signed is not kept.
         let record = record.filter(|_| before.is_some());
         let mut nodes = record.map(|it| it.nodes.clone()).unwrap_or_default();
@@ -241,79 +221,6 @@ impl Arrival<'_> {
         records.insert(self.name.clone(), record);
         Ok(())
     }
-
-    /// Verifies the contents of a bundle of public agency data. They must claim no account or Node of another agency,
-    /// and every attestation must be valid and no older than in `before`, the previous bundle.
-    fn check_public_data(&self, contents: &Contents, before: Option<&Contents>) -> Result<(), Rejection> {
-        let name = self.name.as_str();
-        let public_data = &contents.public_data;
-        let key = Some(self.key);
-        if !is_agency(public_data) || !contents.nodes.values().all(is_node) {
-            return Err(Rejection::Schema);
-        }
-        let account = public_data
-            .governance_account
-            .as_deref()
-            .and_then(|it| it.parse::<Address>().ok());
-        let certified = self.certificate.info.governance_account;
-        if public_data.certificate.as_ref() != Some(&self.bundle.certificate)
-            || certified.is_some_and(|it| Some(it) != account)
-        {
-            return Err(Rejection::ContradictsCertificate);
-        }
-        let mut claims = Claims::of_agency(name, contents.consortium.as_str(), public_data);
-        claims.nodes.extend(contents.nodes.keys().map(NodeName::as_str));
-        claims.check_observed(self.ctx)?;
-        let newest = before.and_then(|it| it.public_data.attestation.as_ref());
-        let statement = Statement::agency(name, contents.consortium.as_str(), public_data);
-        attestation::check(
-            FIELD,
-            public_data.attestation.as_ref(),
-            &statement,
-            Baseline { key, newest },
-        )?;
-        attestation::check_account(public_data, certified, key)?;
-        attestation::check_genesis(&public_data.genesis, key)?;
-        let owner = |node: &str| Some(self.ctx.manifests.nodes.get(node)?.spec.agency.as_str());
-        attestation::check_requests(name, &public_data.requests, key, owner)?;
-        for (node, external) in &contents.nodes {
-            if let Some(Err(error)) = external
-                .certificate
-                .as_deref()
-                .map(|it| inspect::verify_issued_by(it, &self.certificate.pem))
-            {
-                return Err(Rejection::NodeCertificate {
-                    node: node.clone(),
-                    error,
-                });
-            }
-            let newest = before.and_then(|it| it.nodes.get(node)?.attestation.as_ref());
-            let statement = Statement::node(node.as_str(), name, external);
-            attestation::check(
-                FIELD,
-                external.attestation.as_ref(),
-                &statement,
-                Baseline { key, newest },
-            )?;
-        }
-        Ok(())
-    }
-}
-
-/// Fails unless the certificate is a currently valid CA certificate, issued by one of the consortium's trusted root CA
-/// certificates.
-fn check_certificate(ctx: &Context<'_>, chain: &PlannedConsortium, certificate: &Certificate) -> Result<(), Rejection> {
-    let info = &certificate.info;
-    if !info.is_ca || root_of(chain, certificate).is_none() {
-        return Err(Rejection::UntrustedCertificate);
-    }
-    if !info.is_valid_at(ctx.now) {
-        return Err(Rejection::OutsideValidity {
-            from: info.not_before,
-            to: info.not_after,
-        });
-    }
-    Ok(())
 }
 
 fn began(bundle: &SignedBundle) -> Option<jiff::Timestamp> {

@@ -7,13 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode};
 use althing_types::NodeId;
 
-use super::{is_agency, is_node, pinned_key};
 use crate::exchange::bundle_gossip::{GROUPS_MAX, Record};
+use crate::exchange::check::{external_id, fits_agency_schema, fits_node_schema, pinned_key};
 use crate::exchange::claims::effective_account;
 use crate::exchange::confirmed_keys::ConfirmedKeys;
 use crate::health::status::ObjectRef;
 use crate::kinds::agency::ca_keys;
-use crate::kinds::node::external_id;
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
 use crate::pki::inspect;
@@ -95,7 +94,7 @@ impl Overlay<'_, '_> {
             self.result.refusals.insert(object, why.to_owned());
             return None;
         }
-        if newest != *written && is_agency(&newest) {
+        if newest != *written && fits_agency_schema(&newest) {
             self.manifests.to_mut().agencies.get_mut(name)?.spec.external = Some(newest);
             self.result.objects.insert(object);
         }
@@ -114,7 +113,7 @@ impl Overlay<'_, '_> {
         }
         let written = spec.external.as_ref()?;
         let is_newer = has_new_key || sequence(stored.attestation.as_ref()) > sequence(written.attestation.as_ref());
-        if !is_newer || !is_node(&stored) {
+        if !is_newer || !fits_node_schema(&stored) {
             return None;
         }
         let id = external_id(&stored)?;

@@ -4,8 +4,9 @@
 //! it serves wherever the present certificate does. Otherwise the registrar could disconnect all nodes at any time.
 
 use super::admit::Arrivals;
-use super::{is_short, root_of};
+use super::root_of;
 use crate::exchange::bundle_gossip::{Contents, Record};
+use crate::exchange::check::encoding;
 use crate::kinds::Context;
 use crate::kinds::agency::ca_keys;
 use crate::kinds::certificate::Certificate;
@@ -46,9 +47,7 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
         let newest = offers
             .iter()
             .filter(|(of, _)| of == name)
-            .filter_map(|(_, pem)| Certificate::read(pem).ok())
-            // The sender controls any text around the certificate, and that text would reach the nodes' files.
-            .filter(|it| is_short(&it.pem) && it.pem.matches("-----BEGIN").count() == 1)
+            .filter_map(|(_, pem)| encoding::certificate("issued", pem).ok())
             .filter(|it| it.info.key() == present.info.key() || number(it).is_some())
             .filter(|it| version(it) > version(&present) && it.info.is_valid_at(ctx.now))
             .filter_map(|it| Some((root_of(chain, &it)?, it)))
