@@ -13,6 +13,7 @@ pub(crate) mod voted;
 
 mod bad_files;
 mod bad_identity;
+mod bundles;
 mod channel_tls;
 mod compact;
 mod costs;
