@@ -105,7 +105,7 @@ pub struct PeerInfo {
     pub address: SocketAddr,
     /// The connections that are open to the peer: the one for consensus messages, the one for bulk data, or both.
     pub lanes: Vec<Lane>,
-    /// The groups that the peer has announced that it runs.
+    /// The groups that the peer has announced to this node. It may run others that this node is not to know of.
     pub groups: Vec<ServedGroup>,
     /// The software version that the peer reported in its handshake.
     pub software: String,
@@ -126,7 +126,7 @@ pub enum NetworkEvent {
     /// and the peer's frames may arrive before it.
     PeerUp {
         node_id: NodeId,
-        /// The groups that the peer has announced that it runs.
+        /// The groups that the peer has announced so far. More can follow in `GroupsChanged`.
         groups: Vec<ServedGroup>,
     },
     /// One of the two connections to a fully connected peer was lost or replaced. After a replacement, `PeerUp` follows
@@ -135,7 +135,7 @@ pub enum NetworkEvent {
     /// A connected peer has announced a different list of groups.
     GroupsChanged {
         node_id: NodeId,
-        /// The complete list of groups that the peer now runs.
+        /// The complete list of groups that the peer now announces to this node.
         groups: Vec<ServedGroup>,
     },
 }

@@ -11,11 +11,12 @@ use std::time::Duration;
 use althing_types::NodeId;
 use arc_swap::ArcSwap;
 use bytes::{Bytes, BytesMut};
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, ReadHalf, WriteHalf};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
-use crate::api::Lane;
+use crate::api::{Lane, ServedGroup};
 use crate::budget::Budget;
 use crate::certificate_update::CertificateUpdate;
 use crate::context::{NetworkContext, unix_ms};
@@ -69,6 +70,8 @@ pub(crate) struct Connection {
     pub(crate) origin: Origin,
     pub(crate) address: SocketAddr,
     pub(crate) queue: OutQueue,
+    /// The groups that this node has last announced on this connection, in ascending order.
+    pub(crate) announced: Mutex<Vec<ServedGroup>>,
     /// Cancelling this token stops the connection's reader and writer.
     pub(crate) stop: CancellationToken,
     /// Notified whenever the peer answers a ping.
@@ -101,6 +104,7 @@ impl Connection {
             origin,
             address,
             queue: OutQueue::new(lane, limits.queue_frames, limits.queue_bytes),
+            announced: Mutex::default(),
             stop: context.stop.child_token(),
             pong: Notify::new(),
             last_received: AtomicU64::new(context.now_ms()),
@@ -299,6 +303,7 @@ impl Connection {
                 let groups = decode_groups(frame.payload)?;
                 context.report_genesis_mismatch(&self.node_id, &groups);
                 context.table.set_groups(self, groups);
+                context.announce(self);
             }
             control::CERTIFICATE_UPDATE => {
                 self.receive_certificates(context, CertificateUpdate::decode(frame.payload)?)?

@@ -1,6 +1,6 @@
 //! State shared by the listener, dialers, connections and handle.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -46,6 +46,8 @@ pub(crate) struct NetworkContext {
     pub(crate) local: SocketAddr,
     pub(crate) credentials: ArcSwap<Credentials>,
     pub(crate) groups: ArcSwap<Vec<ServedGroup>>,
+    /// The groups that are announced to every peer.
+    pub(crate) public_groups: Mutex<BTreeSet<GroupId>>,
     pub(crate) table: PeerTable,
     pub(crate) routes: Routes,
     pub(crate) non_members: NonMemberQuotas,
@@ -71,6 +73,7 @@ impl NetworkContext {
             own,
             local,
             groups: ArcSwap::default(),
+            public_groups: Mutex::default(),
             table: PeerTable::new(own, config.limits.peers, metrics.clone()),
             routes: Routes::new(config.limits.inbound_bytes),
             non_members: NonMemberQuotas::default(),
@@ -104,8 +107,8 @@ impl NetworkContext {
         self.connections.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Builds this node's hello message for a new connection on `lane`, announcing `groups`.
-    pub(crate) fn hello(&self, lane: Lane, credentials: &Credentials, groups: &[ServedGroup]) -> Hello {
+    /// Builds this node's hello message for a new connection on `lane`.
+    pub(crate) fn hello(&self, lane: Lane, credentials: &Credentials) -> Hello {
         Hello {
             protocols: self.config.protocols.clone(),
             lane,
@@ -113,7 +116,6 @@ impl NetworkContext {
             instance: self.instance,
             trust_hash: *credentials.trust.hash(),
             software: self.config.software.clone(),
-            groups: groups.to_vec(),
         }
     }
 
@@ -148,12 +150,38 @@ impl NetworkContext {
         }
     }
 
-    /// Sends the list of this node's groups if `connection` is a consensus connection, and otherwise does nothing.
+    /// Sends the list of the groups that the peer may know of, if it has changed. Only the consensus connection carries
+    /// that list.
+    ///
+    /// A peer may know of a group if the group is public, if it is a member, or if it has itself announced the group
+    /// with the same genesis hash. Two nodes therefore find each other as soon as either lists the other as a member,
+    /// which a joining node or one that is far behind depends on.
     pub(crate) fn announce(&self, connection: &Connection) {
-        if connection.lane == Lane::Consensus {
-            connection
-                .queue
-                .push_control(control::GROUPS, encode_groups(&self.groups.load()));
+        if connection.lane != Lane::Consensus {
+            return;
+        }
+        // The lock is held until the frame is queued, so that an older list never follows a newer one.
+        let mut announced = connection.announced.lock();
+        let peer = &connection.node_id;
+        // An announcement is withdrawn only when the group stops. Otherwise two nodes could answer each other's
+        // announcements and withdrawals for ever, and a removed member could be cut off before it learns of its removal.
+        let may_know = |served: &&ServedGroup| {
+            announced.binary_search(served).is_ok()
+                || self.public_groups.lock().contains(&served.group)
+                || self.table.is_member_of(served.group, peer)
+                || self.table.has_announced(peer, served)
+        };
+        let groups: Vec<_> = self.groups.load().iter().filter(may_know).copied().collect();
+        if groups != *announced {
+            connection.queue.push_groups(encode_groups(&groups));
+            *announced = groups;
+        }
+    }
+
+    /// Brings every peer's list of this node's groups up to date.
+    pub(crate) fn announce_to_all(&self) {
+        for connection in self.table.connections() {
+            self.announce(&connection);
         }
     }
 

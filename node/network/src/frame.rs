@@ -20,7 +20,7 @@ pub(crate) const HEADER_BYTES: usize = 15;
 /// The group number that marks control frames and other frames that belong to no group.
 pub(crate) const CONTROL_GROUP: u32 = 0;
 
-/// The maximum payload of a control frame in bytes. It is enough for a hello message with the maximum number of groups.
+/// The maximum payload of a control frame in bytes. It is enough to announce the maximum number of groups.
 pub(crate) const CONTROL_PAYLOAD_BYTES: usize = 64 << 10;
 
 /// The maximum payload of a frame about the agencies' bundles (their signed data). The longest such message is a list
@@ -32,8 +32,8 @@ const COPY_BELOW_BYTES: usize = 4 << 10;
 
 /// The message types of frames that belong to no group, which are sent in the header's module field.
 pub(crate) mod control {
-    /// The first frame in each direction: the sender's identity, its groups, and whether the connection is for
-    /// consensus or bulk data.
+    /// The first frame in each direction: the sender's identity, and whether the connection is for consensus or bulk
+    /// data.
     pub(crate) const HELLO: u16 = 1;
     /// A frame that is sent in place of the answering hello to refuse a connection. It carries the reason.
     pub(crate) const REFUSE: u16 = 2;
@@ -41,7 +41,7 @@ pub(crate) mod control {
     pub(crate) const PING: u16 = 3;
     /// The reply to a ping.
     pub(crate) const PONG: u16 = 4;
-    /// A frame that announces the new list of groups that the sender runs.
+    /// A frame that announces those of the sender's groups that the recipient may know of.
     pub(crate) const GROUPS: u16 = 5;
     /// A frame with the sender's current certificates and the hash of its trusted roots.
     pub(crate) const CERTIFICATE_UPDATE: u16 = 6;

@@ -247,14 +247,36 @@ impl NetworkHandle {
         entry.map(|it| it.account)
     }
 
-    /// Sets the members and sealers of a group, which have priority when the peer limit is reached: a sealer can take
-    /// an observer's place, and either can take a non-member's. Pass no members when this node leaves the group.
+    /// Sets the members and sealers of a group. Pass no members when this node leaves the group.
+    ///
+    /// The group is announced to its members. They also have priority when the peer limit is reached: a sealer can take
+    /// an observer's place, and either can take a non-member's.
     pub fn set_members(&self, group: GroupId, members: &BTreeSet<NodeId>, sealers: &SealerSet) {
         self.context.table.set_members(group, members, sealers);
+        self.context.announce_to_all();
     }
 
-    /// Announces the groups that this node serves, to current and future peers. Beyond [`MAX_GROUPS`] the
-    /// highest numbers are left out. A group given twice counts once, with its first hash.
+    /// Sets whether a group is announced to every peer, which suits a group that also serves non-members.
+    pub fn set_public(&self, group: GroupId, is_public: bool) {
+        if is_public {
+            self.context.public_groups.lock().insert(group);
+            self.context.announce_to_all();
+        } else {
+            self.context.public_groups.lock().remove(&group);
+        }
+    }
+
+    /// Returns whether this node has announced `group` to a connected peer.
+    pub fn is_announced_to(&self, group: GroupId, peer: &NodeId) -> bool {
+        let connection = self.context.table.connection(peer, Lane::Consensus);
+        connection.is_some_and(|connection| find_group(&connection.announced.lock(), group).is_some())
+    }
+
+    /// Sets the groups that this node serves. Beyond [`MAX_GROUPS`] the highest numbers are left out. A group given
+    /// twice counts once, with its first hash.
+    ///
+    /// Unless a group is [public](Self::set_public), it is announced only to its [members](Self::set_members) and to
+    /// peers that announce it with the same genesis hash.
     pub fn set_groups(&self, mut groups: Vec<ServedGroup>) {
         groups.sort_by_key(|served| served.group);
         groups.dedup_by_key(|served| served.group);
@@ -267,9 +289,7 @@ impl NetworkHandle {
             groups.truncate(MAX_GROUPS);
         }
         self.context.groups.store(Arc::new(groups));
-        for connection in self.context.table.connections() {
-            self.context.announce(&connection);
-        }
+        self.context.announce_to_all();
     }
 
     /// Queues a frame to one peer.

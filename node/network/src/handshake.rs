@@ -1,9 +1,11 @@
 //! Turns a TCP connection into an authenticated peer connection, in three steps:
 //!
 //! 1. A mutual TLS handshake verifies both nodes' certificates.
-//! 2. The nodes exchange hello messages with their protocol versions, lane and groups. The dialling side sends first.
+//! 2. The nodes exchange hello messages with their protocol versions and lane. The dialling side sends first.
 //! 3. Each side admits the connection to its peer table, unless the table is full or already has such a connection. The
 //!    accepting side does this before it answers, so that it can send a refusal instead of its hello.
+//!
+//! Each side then announces those of its groups that the peer may know of.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -14,7 +16,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-use crate::api::{Lane, ServedGroup};
+use crate::api::Lane;
 use crate::connection::{Connection, Origin, Stream};
 use crate::context::{NetworkContext, unix_ms};
 use crate::frame::{CONTROL_GROUP, CONTROL_PAYLOAD_BYTES, Frame, control, take_frame};
@@ -34,12 +36,11 @@ pub(crate) enum DialOutcome {
     AlreadyConnected(NodeId),
 }
 
-/// The local state of one handshake, with the credentials and groups that applied when it began. Later changes are
+/// The local state of one handshake, with the credentials that applied when it began. Later changes are
 /// applied once the connection is admitted.
 struct HandshakeAttempt {
     context: Arc<NetworkContext>,
     credentials: Arc<Credentials>,
-    groups: Arc<Vec<ServedGroup>>,
     address: SocketAddr,
     direction: Direction,
 }
@@ -49,14 +50,13 @@ impl HandshakeAttempt {
         Self {
             context: Arc::clone(context),
             credentials: context.credentials.load_full(),
-            groups: context.groups.load_full(),
             address,
             direction,
         }
     }
 
     fn hello(&self, lane: Lane) -> Frame {
-        let hello = self.context.hello(lane, &self.credentials, &self.groups);
+        let hello = self.context.hello(lane, &self.credentials);
         Frame::control(control::HELLO, hello.encode())
     }
 
@@ -75,7 +75,6 @@ impl HandshakeAttempt {
             );
             return Err(Refusal::new(RefusalReason::Penalty, detail).of(node_id));
         }
-        self.context.report_genesis_mismatch(&node_id, &hello.groups);
         Ok(())
     }
 
@@ -111,7 +110,7 @@ impl HandshakeAttempt {
         }
     }
 
-    /// Applies to a newly admitted connection any change of the settings or groups that happened during its handshake.
+    /// Applies to a newly admitted connection any change of the settings that happened during its handshake.
     fn apply_reloads(&self, connection: &Connection) {
         let current = self.context.credentials.load();
         if !Arc::ptr_eq(&current, &self.credentials) {
@@ -121,9 +120,6 @@ impl HandshakeAttempt {
                 connection.close(&refusal.to_string());
             }
             self.context.send_certificates(connection, &current);
-        }
-        if !Arc::ptr_eq(&self.context.groups.load(), &self.groups) {
-            self.context.announce(connection);
         }
     }
 
@@ -135,8 +131,10 @@ impl HandshakeAttempt {
         Arc::new(Connection::new(&self.context, lane, peer, origin, self.address))
     }
 
-    /// Spawns a task that runs an admitted connection until it ends, and then removes it from the peer table.
+    /// Announces this node's groups on an admitted connection, and spawns a task that runs the connection until it ends
+    /// and then removes it from the peer table.
     fn run(&self, connection: Arc<Connection>, stream: impl Stream + 'static, buffer: BytesMut) {
+        self.context.announce(&connection);
         let context = Arc::clone(&self.context);
         self.context.spawn(async move {
             connection.run(&context, stream, buffer).await;

@@ -8,7 +8,10 @@
 //! | 8 | instance: a random number drawn at start-up, which distinguishes processes with the same nodeID |
 //! | 32 | SHA-256 of its set of chain certificates |
 //! | 1, … | software version, UTF-8 |
-//! | 2, (4 + 32)… | groups in ascending order with their genesis hashes |
+//!
+//! The hello names no group, because any node of the consortium may connect. Groups are announced afterwards, in frames
+//! of their own, and only to peers that may know of them. Such a frame has the number of groups (2 bytes), and then
+//! each group's number (4 bytes) and genesis hash (32 bytes), in ascending order.
 
 use std::ops::RangeInclusive;
 
@@ -26,7 +29,7 @@ pub const PEER_PROTOCOLS: RangeInclusive<u16> = 1..=1;
 /// The maximum length, in bytes, of the explanation that is sent with a connection refusal.
 const MAX_REFUSAL_BYTES: usize = 400;
 
-/// The first message that each side sends after the TLS handshake, with its identity, protocol versions and groups.
+/// The first message that each side sends after the TLS handshake, with its identity and protocol versions.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Hello {
     pub(crate) protocols: RangeInclusive<u16>,
@@ -35,7 +38,6 @@ pub(crate) struct Hello {
     pub(crate) instance: u64,
     pub(crate) trust_hash: [u8; 32],
     pub(crate) software: String,
-    pub(crate) groups: Vec<ServedGroup>,
 }
 
 impl Hello {
@@ -60,7 +62,7 @@ impl Hello {
     }
 
     pub(crate) fn encode(&self) -> Bytes {
-        let mut out = BytesMut::with_capacity(110 + self.software.len() + 36 * self.groups.len());
+        let mut out = BytesMut::with_capacity(110 + self.software.len());
         out.put_u16(*self.protocols.start());
         out.put_u16(*self.protocols.end());
         out.put_u8(match self.lane {
@@ -76,7 +78,6 @@ impl Hello {
         } else {
             &[]
         });
-        put_groups(&mut out, &self.groups);
         out.freeze()
     }
 
@@ -92,7 +93,9 @@ impl Hello {
         let instance = bytes.try_get_u64().map_err(|_| truncated("instance"))?;
         let trust_hash = take(&mut bytes, "trust hash")?;
         let software = take_software(&mut bytes)?;
-        let groups = take_groups(&mut bytes)?;
+        if bytes.has_remaining() {
+            return Err(malformed(format!("{} bytes after the hello", bytes.len())));
+        }
         Ok(Self {
             protocols,
             lane,
@@ -100,21 +103,42 @@ impl Hello {
             instance,
             trust_hash,
             software,
-            groups,
         })
     }
 }
 
-/// Encodes the payload of a frame that announces the groups that this node runs.
+/// Encodes the payload of a frame that announces groups of this node to a peer.
 pub(crate) fn encode_groups(groups: &[ServedGroup]) -> Bytes {
     let mut out = BytesMut::with_capacity(2 + 36 * groups.len());
-    put_groups(&mut out, groups);
+    out.put_u16(u16::try_from(groups.len()).unwrap_or(u16::MAX));
+    for served in groups {
+        out.put_u32(served.group.get());
+        out.put_slice(served.genesis_hash.as_slice());
+    }
     out.freeze()
 }
 
 /// Decodes a peer's announcement of the groups that it runs.
 pub(crate) fn decode_groups(mut bytes: Bytes) -> Result<Vec<ServedGroup>, Refusal> {
-    take_groups(&mut bytes)
+    let count = usize::from(bytes.try_get_u16().map_err(|_| truncated("groups"))?);
+    if count > MAX_GROUPS {
+        return Err(malformed(format!("{count} groups, accepted are {MAX_GROUPS}")));
+    }
+    let mut groups: Vec<ServedGroup> = Vec::with_capacity(count);
+    for _ in 0..count {
+        let number = bytes.try_get_u32().map_err(|_| truncated("group"))?;
+        let group = GroupId::try_from(number).map_err(|error| malformed(error.to_string()))?;
+        let genesis_hash = B256::new(take(&mut bytes, "genesis hash")?);
+        if groups.last().is_some_and(|last| last.group >= group) {
+            return Err(malformed(format!("group {group} is out of ascending order")));
+        }
+        groups.push(ServedGroup { group, genesis_hash });
+    }
+    if bytes.has_remaining() {
+        Err(malformed(format!("{} bytes after the groups", bytes.len())))
+    } else {
+        Ok(groups)
+    }
 }
 
 /// Encodes a connection refusal as its reason code, followed by its explanation, which may be truncated.
@@ -132,36 +156,6 @@ pub(crate) fn decode_refusal(mut bytes: Bytes) -> Refusal {
     let reason = RefusalReason::from_code(bytes.try_get_u8().unwrap_or(u8::MAX));
     let text = String::from_utf8_lossy(bytes.get(..bytes.len().min(MAX_REFUSAL_BYTES)).unwrap_or_default());
     Refusal::new(reason, printable(&text))
-}
-
-fn put_groups(out: &mut BytesMut, groups: &[ServedGroup]) {
-    out.put_u16(u16::try_from(groups.len()).unwrap_or(u16::MAX));
-    for served in groups {
-        out.put_u32(served.group.get());
-        out.put_slice(served.genesis_hash.as_slice());
-    }
-}
-
-fn take_groups(bytes: &mut Bytes) -> Result<Vec<ServedGroup>, Refusal> {
-    let count = usize::from(bytes.try_get_u16().map_err(|_| truncated("groups"))?);
-    if count > MAX_GROUPS {
-        return Err(malformed(format!("{count} groups, accepted are {MAX_GROUPS}")));
-    }
-    let mut groups: Vec<ServedGroup> = Vec::with_capacity(count);
-    for _ in 0..count {
-        let number = bytes.try_get_u32().map_err(|_| truncated("group"))?;
-        let group = GroupId::try_from(number).map_err(|error| malformed(error.to_string()))?;
-        let genesis_hash = B256::new(take(bytes, "genesis hash")?);
-        if groups.last().is_some_and(|last| last.group >= group) {
-            return Err(malformed(format!("group {group} is out of ascending order")));
-        }
-        groups.push(ServedGroup { group, genesis_hash });
-    }
-    if bytes.has_remaining() {
-        Err(malformed(format!("{} bytes after the groups", bytes.len())))
-    } else {
-        Ok(groups)
-    }
 }
 
 fn take_software(bytes: &mut Bytes) -> Result<String, Refusal> {
@@ -186,7 +180,7 @@ fn take<const N: usize>(bytes: &mut Bytes, what: &str) -> Result<[u8; N], Refusa
 }
 
 fn truncated(what: &str) -> Refusal {
-    malformed(format!("hello ends before its {what}"))
+    malformed(format!("the message ends before its {what}"))
 }
 
 fn malformed(detail: String) -> Refusal {
@@ -197,11 +191,15 @@ fn malformed(detail: String) -> Refusal {
 mod tests {
     use super::*;
 
-    fn sample() -> Hello {
+    fn groups() -> Vec<ServedGroup> {
         let served = |group: u32| ServedGroup {
             group: GroupId::try_from(group).unwrap(),
             genesis_hash: B256::repeat_byte(group as u8),
         };
+        vec![served(1), served(2)]
+    }
+
+    fn sample() -> Hello {
         Hello {
             protocols: 14..=15,
             lane: Lane::Bulk,
@@ -209,7 +207,6 @@ mod tests {
             instance: 42,
             trust_hash: [9; 32],
             software: "althing 0.1.0".to_owned(),
-            groups: vec![served(1), served(2)],
         }
     }
 
@@ -273,7 +270,7 @@ mod tests {
             ..sample()
         };
         assert_eq!(Hello::decode(next(1)), Ok(hello));
-        assert_eq!(decode_groups(next(5)), Ok(sample().groups));
+        assert_eq!(decode_groups(next(5)), Ok(groups()));
         assert_eq!(
             decode_refusal(next(2)),
             Refusal::new(RefusalReason::ProtocolVersion, "because")
@@ -282,12 +279,12 @@ mod tests {
 
     #[test]
     fn groups_are_announced_once_and_in_order() {
-        let mut hello = sample();
-        hello.groups.reverse();
-        assert_eq!(
-            Hello::decode(hello.encode()).unwrap_err().reason,
-            RefusalReason::Malformed
-        );
+        let groups = groups();
+        assert_eq!(decode_groups(encode_groups(&groups)).as_ref(), Ok(&groups));
+        for wrong in [[groups[1], groups[0]], [groups[0], groups[0]]] {
+            let refusal = decode_groups(encode_groups(&wrong)).unwrap_err();
+            assert_eq!(refusal.reason, RefusalReason::Malformed);
+        }
     }
 
     #[test]

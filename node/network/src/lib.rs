@@ -19,6 +19,7 @@
 //! - A peer is identified by its public key, the *nodeID*, and never by a name or an address. Behind a proxy, many
 //!   peers share one address in both directions, so nobody is refused because of an address.
 //! - Every peer passes [`verify_peer`], and every client with a certificate passes [`verify_client`].
+//! - A group that is not public is announced only to its members, and to peers that already know its genesis hash.
 //! - Reading from a peer never waits for a module, and sending never waits for a peer. Full queues drop frames.
 //! - Everything that a peer can cause to grow is bounded; see [`Limits`].
 //!

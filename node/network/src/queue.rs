@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 use crate::api::{Lane, SendOutcome};
 use crate::frame::{Frame, control};
 
-/// The maximum number of queued control frames, such as pings and announcements. Normally only a few are waiting.
+/// The maximum number of queued control frames, such as pings. Normally only a few are waiting.
 const MAX_CONTROL: usize = 64;
 
 /// The maximum number of lowest-priority messages (between applications, or with agencies' signed public data) queued
@@ -127,6 +127,18 @@ impl OutQueue {
         }
     }
 
+    /// Queues an announcement of groups as a control frame. It is never dropped, because it is not repeated. If too many
+    /// control frames are waiting, it replaces the earlier announcements among them.
+    pub(crate) fn push_groups(&self, payload: Bytes) {
+        let mut state = self.state.lock();
+        if state.control.len() >= MAX_CONTROL {
+            state.control.retain(|frame| frame.module != control::GROUPS);
+        }
+        state.control.push_back(Frame::control(control::GROUPS, payload));
+        drop(state);
+        self.filled.notify_one();
+    }
+
     /// Queues an application (AMOP) message. These have the lowest priority, and take no space from the frames of
     /// groups.
     pub(crate) fn push_amop(&self, payload: Bytes) -> SendOutcome {
@@ -189,6 +201,20 @@ mod tests {
         let mut batch = Vec::new();
         queue.take_now(&mut batch);
         batch.iter().map(|frame| frame.sequence).collect()
+    }
+
+    #[test]
+    fn newest_announcement_is_kept_when_the_control_queue_is_full() {
+        let queue = OutQueue::new(Lane::Consensus, 1, 1);
+        for _ in 0..MAX_CONTROL {
+            queue.push_control(control::PONG, Bytes::new());
+        }
+        queue.push_groups(Bytes::from_static(b"older"));
+        queue.push_groups(Bytes::from_static(b"newer"));
+        let mut batch = Vec::new();
+        queue.take_now(&mut batch);
+        assert_eq!(batch.len(), MAX_CONTROL + 1);
+        assert_eq!(batch[MAX_CONTROL].payload.as_ref(), b"newer");
     }
 
     #[test]

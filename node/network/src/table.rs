@@ -181,6 +181,17 @@ impl PeerTable {
         self.rank(node) > Rank::NonMember
     }
 
+    /// Returns whether `node` is a member of `group`.
+    pub(crate) fn is_member_of(&self, group: GroupId, node: &NodeId) -> bool {
+        let groups = self.members.read();
+        groups.get(&group).is_some_and(|members| members.contains_key(node))
+    }
+
+    /// Returns whether a connected peer has announced this group with the same genesis hash.
+    pub(crate) fn has_announced(&self, node: &NodeId, served: &ServedGroup) -> bool {
+        self.peers.read().get(node).is_some_and(|peer| peer.serves(served))
+    }
+
     fn rank(&self, node: &NodeId) -> Rank {
         let groups = self.members.read();
         let ranks = groups.values().filter_map(|members| members.get(node).copied());
@@ -250,7 +261,7 @@ impl PeerTable {
         peer.protocol = protocol;
         peer.trust_hash = hello.trust_hash;
         if connection.lane == Lane::Consensus {
-            peer.groups.clone_from(&hello.groups);
+            peer.groups.clear();
         }
         let lane = &self.metrics.lane(connection.lane).connections;
         if replaced.is_none() {

@@ -72,7 +72,8 @@ impl GroupSender {
         u64::try_from(micros.div_ceil(1_000)).unwrap_or(u64::MAX)
     }
 
-    /// Reserves connection slots for the current members, of which `sealers` have precedence.
+    /// Announces the group to the current members and reserves connection slots for them. Among the members,
+    /// `sealers` have precedence.
     pub(crate) fn reserve_connections(&self, sealers: &SealerSet) {
         self.network.reserve_connections(&self.members.ids(), sealers);
     }
@@ -153,9 +154,7 @@ struct ModuleListener {
 
 impl Listener for ModuleListener {
     fn accepts(&self, peer: &NodeId) -> bool {
-        // A node that is far behind, or on a false branch, does not know the current members. It must still be able to hear them.
-        let is_open_to_all = matches!(self.module, Module::Sync | Module::Forks | Module::SnapshotPages);
-        let is_accepted = is_open_to_all || self.members.receives(peer);
+        let is_accepted = self.module.is_open_to_non_members() || self.members.receives(peer);
         if !is_accepted {
             self.metrics.message_refused("no_member");
         }

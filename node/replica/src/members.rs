@@ -58,8 +58,8 @@ impl Members {
     }
 
     /// Returns whether this node announces its height to `peer`. Normally only members are told. If this node's ledger
-    /// does not list the node itself, it is new or far behind and its member list may be outdated, so all peers are
-    /// told.
+    /// does not list the node itself, it is new or far behind and its member list may be outdated, so all peers that
+    /// announce the group are told.
     pub(crate) fn receives_status(&self, peer: &NodeId) -> bool {
         self.receives(peer) || !self.members.load().contains(&self.own)
     }

@@ -79,6 +79,7 @@ impl Group {
         let peers: Arc<dyn Network> = match network.cloned() {
             Some(network) => {
                 network.set_bandwidth(id, open.spec().config.flow.outgoing_bytes_per_second());
+                network.set_public(id, open.spec().config.sync.allow_free_node);
                 Arc::new(GroupNetwork { network, group: id })
             }
             None => Arc::new(NoPeers),

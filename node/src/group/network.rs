@@ -17,9 +17,13 @@ pub(super) struct GroupNetwork {
 
 impl Network for GroupNetwork {
     fn listen(&self, module: Module, listener: Box<dyn Listener>) -> Box<dyn Inbox> {
-        let inbox = self
-            .network
-            .register(self.group, module as u16, GroupListener(listener));
+        let listener = GroupListener {
+            network: self.network.clone(),
+            group: self.group,
+            module,
+            replica: listener,
+        };
+        let inbox = self.network.register(self.group, module as u16, listener);
         Box::new(GroupInbox(inbox))
     }
 
@@ -76,15 +80,24 @@ impl Network for GroupNetwork {
     }
 }
 
-struct GroupListener(Box<dyn Listener>);
+/// Decides whose frames are queued for one module of a replica, and wakes the task that reads them.
+struct GroupListener {
+    network: NetworkHandle,
+    group: GroupId,
+    module: Module,
+    replica: Box<dyn Listener>,
+}
 
 impl althing_network::Listener for GroupListener {
     fn accepts(&self, peer: &NodeId) -> bool {
-        self.0.accepts(peer)
+        // The replica answers some messages of non-members. An outsider could find this node's groups by trying every
+        // number, so it must first have shown that it knows the group.
+        self.replica.accepts(peer)
+            && (!self.module.is_open_to_non_members() || self.network.is_announced_to(self.group, peer))
     }
 
     fn wake(&self) {
-        self.0.wake();
+        self.replica.wake();
     }
 }
 

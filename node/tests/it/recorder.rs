@@ -90,6 +90,7 @@ async fn stand_in(node: &Folder, other: &Folder, served: ServedGroup) -> (Networ
         .unwrap();
     let inboxes = MODULES.map(|module| network.register(served.group, module, || ()));
     let inboxes = inboxes.collect();
+    network.set_public(served.group, true);
     network.set_groups(vec![served]);
     (network, node.node_id.parse().unwrap(), inboxes)
 }

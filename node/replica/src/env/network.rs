@@ -25,6 +25,14 @@ pub enum Module {
     SnapshotPages = 13,
 }
 
+impl Module {
+    /// Returns whether the module also reads the messages of peers that the ledger does not list. A node that is far
+    /// behind, or on a false branch, does not know the current members, and must still be able to hear them.
+    pub const fn is_open_to_non_members(self) -> bool {
+        matches!(self, Self::Sync | Self::Forks | Self::SnapshotPages)
+    }
+}
+
 /// The authenticated connections of one group. No method blocks, and any message may be lost.
 pub trait Network: Debug + Send + Sync {
     /// Starts to queue the messages for one component, such as block sync, until the returned inbox is dropped.
@@ -39,11 +47,12 @@ pub trait Network: Debug + Send + Sync {
     /// Disconnects a peer for a message that no honest node sends.
     fn punish(&self, peer: &NodeId);
 
-    /// Gives the group's members, and above all its sealers, priority over other peers when the connection limit is
-    /// reached. It replaces the sets of the previous call.
+    /// Announces the group to its members, and gives them, and above all its sealers, priority over other peers when the
+    /// connection limit is reached. It replaces the sets of the previous call.
     fn reserve_connections(&self, members: &BTreeSet<NodeId>, sealers: &SealerSet);
 
-    /// Returns the connected peers that announce this group, whether or not they are members.
+    /// Returns the connected peers that announce this group to this node, whether or not they are members. A peer does so
+    /// if its ledger lists this node, or in reply to this node's announcement.
     fn peers(&self) -> Vec<NodeId>;
 
     /// Returns the agency with whose key the peer's certificate was issued, or `None` if the peer is not connected.

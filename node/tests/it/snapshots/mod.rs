@@ -198,6 +198,7 @@ pub(crate) fn forger(
     });
     let zero = running.ask("getBlockHashByNumber", json!([1, "0x0"]))["result"].clone();
     let genesis_hash = serde_json::from_value(zero).unwrap();
+    network.set_public(group, true);
     network.set_groups(vec![ServedGroup { group, genesis_hash }]);
     let [honest, victim] = [honest, victim].map(|it| it.node_id.parse::<NodeId>().unwrap());
     Background::repeat(move || {

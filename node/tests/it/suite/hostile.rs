@@ -55,7 +55,8 @@ struct Outsider {
 }
 
 impl Outsider {
-    fn beside(folder: &Folder, running: &Running) -> Self {
+    /// Connects without announcing any group.
+    fn connect(folder: &Folder) -> Self {
         let own = folder.beside();
         let text = |name: &str| fs::read_to_string(own.file(&identity(name))).unwrap();
         let settings = Settings {
@@ -74,24 +75,29 @@ impl Outsider {
         let network = runtime.block_on(Network::start(config, settings, &mut Registry::default()));
         let network = network.unwrap();
         let consensus = network.register(GroupId::try_from(1).unwrap(), CONSENSUS, || ());
-        let genesis = running.ask("getBlockHashByNumber", json!([1, "0x0"]))["result"].clone();
-        network.set_groups(vec![ServedGroup {
-            group: GroupId::try_from(1).unwrap(),
-            genesis_hash: serde_json::from_value(genesis).unwrap(),
-        }]);
         let victim = folder.node_id.parse().unwrap();
-        let outsider = Self {
+        Self {
             runtime,
             network,
             victim,
             consensus,
-        };
-        let began = Instant::now();
-        while outsider.network.peers_of(GroupId::try_from(1).unwrap()).is_empty() {
-            assert!(began.elapsed() < PATIENCE, "it is not connected");
-            std::thread::sleep(Duration::from_millis(10));
         }
+    }
+
+    /// Connects as a node that knows the genesis hash of group 1, as a former member does.
+    fn beside(folder: &Folder, running: &Running) -> Self {
+        let outsider = Self::connect(folder);
+        outsider.announce_group(running);
         outsider
+    }
+
+    fn announce_group(&self, running: &Running) {
+        let group = GroupId::try_from(1).unwrap();
+        let genesis = running.ask("getBlockHashByNumber", json!([1, "0x0"]))["result"].clone();
+        let genesis_hash = serde_json::from_value(genesis).unwrap();
+        self.network.set_public(group, true);
+        self.network.set_groups(vec![ServedGroup { group, genesis_hash }]);
+        running.until("it is connected", |_| !self.network.peers_of(group).is_empty());
     }
 
     fn say(&self, module: u16, payload: Vec<u8>) {
@@ -121,11 +127,7 @@ fn after_frame(module: u16, frame: impl FnOnce(&Running) -> Vec<u8>, check: impl
     outsider.say(module, frame(&running));
     // A lane keeps its order: a frame that is counted shows that the one before it was delivered.
     outsider.say(NO_MODULE, vec![0]);
-    running.until("the frames have come", |running| {
-        let page = running.page("/metrics");
-        page.lines()
-            .any(|line| line.contains("\"unclaimed\"") && line.ends_with(" 1"))
-    });
+    until_one_is_unclaimed(&running);
     let hash = Account::new(&running, 2).send(Address::ZERO, vec![], 21_000).unwrap();
     super::voted::receipt(&running, &hash);
     check(&running);
@@ -143,6 +145,42 @@ fn false_status(_: &Running) -> Vec<u8> {
         available: Default::default(),
     };
     [vec![0], alloy_rlp::encode(status)].concat()
+}
+
+#[test]
+fn outsider_learns_nothing_of_a_group_until_it_shows_the_genesis_hash() {
+    let folder = Folder::new();
+    let mut running = super::voted::start(&folder);
+    let outsider = Outsider::connect(&folder);
+    let peer = || outsider.network.peers().into_iter().find(|peer| peer.lanes.len() == 2);
+    running.until("it is connected", |_| peer().is_some());
+    let sync = outsider.network.register(GroupId::try_from(1).unwrap(), SYNC, || ());
+    // A node that read these would ask for blocks, and would disconnect the sender of the malformed message.
+    outsider.say(SYNC, false_status(&running));
+    outsider.say(SYNC, vec![0xff]);
+    outsider.say(NO_MODULE, vec![0]);
+    until_one_is_unclaimed(&running);
+    let hash = Account::new(&running, 2).send(Address::ZERO, vec![], 21_000).unwrap();
+    super::voted::receipt(&running, &hash);
+    assert_eq!(running.ask("getSyncStatus", json!([1]))["result"]["peers"], json!([]));
+    assert_eq!(running.times_said("malformed"), 0);
+    assert_eq!(peer().unwrap().groups, []);
+    assert!(sync.is_empty() && outsider.consensus.is_empty());
+
+    outsider.announce_group(&running);
+    outsider.say(SYNC, vec![0xff]);
+    running.until_said("a sync message is malformed");
+}
+
+#[test]
+fn group_that_serves_non_members_is_announced_to_an_outsider() {
+    let folder = Folder::new();
+    folder.write("conf/group.1.ini", "[sync]\nallow_free_node=true\n");
+    let running = Running::start(&folder.file("config.ini"), folder.ports);
+    let outsider = Outsider::connect(&folder);
+    running.until("it is announced", |_| {
+        outsider.network.peers().iter().any(|peer| !peer.groups.is_empty())
+    });
 }
 
 #[test]
@@ -231,6 +269,14 @@ fn status_is_forgotten_when_its_peer_announces_no_group() {
     running.until("it has left the group", |running| !is_listed(running));
     running.until("it is listed again", tells);
     running.until("it is forgotten", |running| !is_listed(running));
+}
+
+fn until_one_is_unclaimed(running: &Running) {
+    running.until("the frames have come", |running| {
+        let page = running.page("/metrics");
+        page.lines()
+            .any(|line| line.contains("\"unclaimed\"") && line.ends_with(" 1"))
+    });
 }
 
 fn until_one_is_refused(running: &Running) {

@@ -4,7 +4,7 @@ use std::fs;
 
 use alloy_primitives::{Address, address, keccak256};
 use alloy_sol_types::SolCall;
-use althing_governance::fisco_abi::Consensus::{addObserverCall, removeCall};
+use althing_governance::fisco_abi::Consensus::{addObserverCall, addSealerCall, removeCall};
 use althing_types::genesis::{genesis_hash, parse_genesis};
 use serde_json::{Value, json};
 
@@ -66,6 +66,35 @@ fn node_says_that_it_is_joining_then_a_member_then_removed() {
     says(&node, "removed", "this node was removed from group 1");
     drop(node);
     says(&start(), "removed", "this node was removed from group 1");
+}
+
+#[test]
+fn node_joins_through_a_sealer_that_its_genesis_does_not_list() {
+    let founder = Folder::new();
+    let successor = newcomer(&founder);
+    let first = super::voted::start(&founder);
+    call(&mut Account::new(&first, 1), observer_call(&successor));
+    let mut second = super::voted::start(&successor);
+    second.until_barrier_is_committed();
+    let node = successor.node_id.clone();
+    call(&mut Account::new(&first, 2), addSealerCall { node }.abi_encode());
+    second.until("it seals", |second| group(second)["role"] == "sealer");
+    let node = founder.node_id.clone();
+    call(&mut Account::new(&second, 3), removeCall { node }.abi_encode());
+    first.until("it learns of its removal", |first| group(first)["role"] == "removed");
+    drop(first);
+
+    // The joining node and the sealer are connected before either has a reason to tell the other of the group.
+    let late = newcomer(&founder);
+    let address = format!("127.0.0.1:{}", successor.ports.p2p);
+    late.write("nodes.json", json!({"nodes": [address]}).to_string());
+    let third = Running::start(&late.file("config.ini"), late.ports);
+    third.until("it is connected", |third| {
+        third.ask("getPeers", json!([1]))["result"][0].is_object()
+    });
+    assert_eq!(third.ask("net_peerCount", json!([]))["result"], "0x0");
+    call(&mut Account::new(&second, 4), observer_call(&late));
+    third.until("it has joined", |third| group(third)["role"] == "observer");
 }
 
 #[test]

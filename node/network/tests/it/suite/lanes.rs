@@ -106,6 +106,7 @@ async fn a_broadcast_goes_to_the_members_of_the_group_alone() {
         .zip([vec![served(1, 1)], vec![served(2, 2)], vec![served(1, 9)]])
     {
         let peer = start(files, &root, &[&hub]).await;
+        groups.iter().for_each(|served| peer.set_public(served.group, true));
         peer.set_groups(groups);
         peers.push((peer.receives(group(1), 5), peer));
     }
@@ -128,6 +129,7 @@ async fn a_broadcast_goes_to_the_members_of_the_group_alone() {
     );
     // A change is announced to everybody connected.
     let mut events = hub.events();
+    peers[1].1.set_public(group(1), true);
     peers[1].1.set_groups(vec![served(1, 1), served(2, 2)]);
     event(
         &mut events,

@@ -4,6 +4,7 @@ pub(crate) mod pki;
 pub(crate) mod raw;
 pub(crate) mod running;
 
+mod announcements;
 mod lanes;
 mod limits;
 mod probe;

@@ -282,6 +282,5 @@ pub(crate) fn hello(node_id: NodeId, lane: Lane) -> Vec<u8> {
     bytes.extend([0; 32]);
     bytes.push(3);
     bytes.extend(b"raw");
-    bytes.extend([0, 0]);
     bytes
 }
