@@ -622,6 +622,13 @@ spec:
                     minLength: 64
                     nullable: true
                     type: string
+                  keyProof:
+                    description: |-
+                      The signature of the node's key over its agency's governance account, which proves that the key is the agency's.
+                      Required with `attestation`.
+                    maxLength: 4096
+                    nullable: true
+                    type: string
                   nodeId:
                     description: The node's public key, 128 hex digits. Immutable once accepted.
                     maxLength: 128
@@ -1250,6 +1257,11 @@ spec:
                   The image of the node's current or most recent pod, as the operator specified it. With `althing up`, the digest
                   of the node's executable.
                 maxLength: 512
+                nullable: true
+                type: string
+              keyProof:
+                description: The signature of the node's key over its agency's governance account.
+                maxLength: 4096
                 nullable: true
                 type: string
               lastBackupTime:

@@ -113,8 +113,7 @@ pub fn external_node() -> Node {
     let external = ExternalNode {
         node_id: Some("6b17d1f2e12c4247f8bce6e563a440f277037d812deb33a0f4a13945d898c2964fe342e2fe1a7f9b8ee7eb4a7c0f9e162bce33576b315ececbb6406837bf51f5".into()),
         address: Some("node-3.agency-b.example:30300".into()),
-        certificate: None,
-        attestation: None,
+        ..ExternalNode::default()
     };
     Node::new(
         "node-3",

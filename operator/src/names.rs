@@ -156,13 +156,14 @@ pub const BACKUP_PODS: &str = "althing.backup";
 pub const VERIFICATION_POD: &str = "althing-verify";
 
 /// Returns the name of the ConfigMap with the signatures of `signer` over public data for other agencies. Returns
-/// `None` unless `signer` is the CA of an agency or of the consortium.
+/// `None` unless `signer` is a node, or the CA of an agency or of the consortium.
 pub fn attestations(signer: &Identity) -> Option<String> {
     match signer {
         Identity::AgencyCa(name) => Some(format!("{name}-attestations")),
         Identity::ReplacementCa(key) => Some(format!("{}-attestations.ca.{}", key.agency(), key.number())),
         // The dot prevents a collision with an agency that has the consortium's name.
         Identity::ChainCa(key) => Some(format!("{}-attestations.{}", key.consortium(), key.number())),
+        Identity::Node(name) => Some(format!("node.{name}.key-proof")),
         _ => None,
     }
 }

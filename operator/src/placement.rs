@@ -166,12 +166,7 @@ mod tests {
     fn external_node_has_no_endpoint() {
         let mut manifests = NamespaceManifests::new(Namespace::new("trade").unwrap());
         let mut spec = NodeSpec::of("b");
-        spec.external = Some(ExternalNode {
-            node_id: None,
-            address: None,
-            certificate: None,
-            attestation: None,
-        });
+        spec.external = Some(ExternalNode::default());
         manifests.nodes.insert(name("theirs"), Node::new("theirs", spec));
         assert!(placement(&manifests, &settings(), &LiveValues::default()).is_empty());
     }

@@ -16,6 +16,8 @@ pub(super) enum NotExportable {
     NoCertificate,
     #[error("it has no nodeID yet")]
     NoNodeId,
+    #[error("its key has not signed status.keyProof yet")]
+    NoKeyProof,
     /// The agency's signature over the object's public data (`status.attestation`) is missing or invalid, for the given
     /// reason.
     #[error("{0}")]
@@ -87,12 +89,14 @@ pub(super) fn external_node(
         node_id: status.node_id.clone(),
         address: status.address.clone(),
         certificate: status.certificate.clone(),
+        key_proof: status.key_proof.clone(),
         attestation: status.attestation.clone(),
     };
     let agency = manifests.agencies.get(node.spec.agency.as_str());
     let agency = agency.and_then(|agency| agency.status.as_ref()?.certificate.as_deref());
     let statement = Statement::node(name.as_str(), &node.spec.agency, &external);
     verify_attestation(agency, external.attestation.as_ref(), &statement)?;
+    external.key_proof.as_ref().ok_or(NotExportable::NoKeyProof)?;
     Ok(external)
 }
 

@@ -264,11 +264,13 @@ pub(super) fn application(view: &View, invitation: &Invitation) -> anyhow::Resul
             node_id: status.node_id,
             address: status.address,
             certificate: None,
+            key_proof: status.key_proof,
             attestation: status.attestation,
         };
         let advertised = object.spec.p2p.as_ref().and_then(|it| it.advertise.as_ref());
         let statement = Statement::node(node.as_str(), name.as_str(), &external);
         let is_signed = check(FIELD, external.attestation.as_ref(), &statement, before).is_ok()
+            && external.key_proof.is_some()
             && advertised.is_none_or(|it| {
                 external
                     .address

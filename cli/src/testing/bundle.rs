@@ -3,7 +3,7 @@
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, GenesisAttestation};
 use althing_planner::exchange::attestation::Statement;
 use althing_planner::manifest::NamespaceManifests;
-use althing_planner::pki::{PrivateKey, governance_proof, inspect, signature};
+use althing_planner::pki::{PrivateKey, governance_proof, inspect, key_proof, signature};
 use althing_planner::plan::{KeyKind, KeyPurpose};
 
 use crate::testing::manifests;
@@ -30,8 +30,20 @@ pub(crate) fn certified() -> SignedManifests {
         status.governance_account = governance.public().account().map(|it| it.to_string());
         status.governance_proof = governance_proof::sign(&governance, &ca_key).ok();
     }
-    for (name, node) in &mut manifests.nodes {
-        node.status.as_mut().unwrap().address = Some(format!("{name}-p2p.trade.svc:30300"));
+    for (seed, (name, node)) in (1..).zip(&mut manifests.nodes) {
+        let key = PrivateKey::generate(KeyKind::P256, &mut |bytes| bytes.fill(seed)).unwrap();
+        let status = node.status.as_mut().unwrap();
+        status.node_id = key.public().node_id().map(|it| it.to_string());
+        status.key_proof = key_proof::sign(&key, governance.public().account().unwrap()).ok();
+        status.address = Some(format!("{name}-p2p.trade.svc:30300"));
+    }
+    let sealers = manifests
+        .nodes
+        .values()
+        .filter_map(|it| it.status.as_ref()?.node_id.clone());
+    let sealers: Vec<_> = sealers.collect();
+    for group in manifests.groups.values_mut() {
+        group.status.as_mut().unwrap().sealers.clone_from(&sealers);
     }
     let mut signed = SignedManifests {
         manifests,
@@ -75,8 +87,7 @@ impl SignedManifests {
             let external = ExternalNode {
                 node_id: status.node_id.clone(),
                 address: status.address.clone(),
-                certificate: None,
-                attestation: None,
+                ..ExternalNode::default()
             };
             status.attestation = Some(sign(&Statement::node(name.as_str(), &node.spec.agency, &external)));
         }

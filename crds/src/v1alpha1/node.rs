@@ -328,6 +328,11 @@ pub struct ExternalNode {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate: Option<String>,
+    /// The signature of the node's key over its agency's governance account, which proves that the key is the agency's.
+    /// Required with `attestation`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 4096))]
+    pub key_proof: Option<String>,
     /// The signature with which the agency vouches for the node's public data.
     /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -396,6 +401,10 @@ pub struct NodeStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 16384))]
     pub certificate: Option<String>,
+    /// The signature of the node's key over its agency's governance account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 4096))]
+    pub key_proof: Option<String>,
     /// The agency's signature over the node's public data. For a node that is managed elsewhere, the latest signature
     /// that the operator has accepted.
     /// The encoding is opaque; `bundle inspect` shows the content of an exported bundle.

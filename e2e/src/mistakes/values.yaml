@@ -329,6 +329,7 @@ values:
     external.address: {usual: "node-b.example:30301", wrong: "node-b:99999", others: "$ledgernode/node-0/status/address"}
     external.attestation: {wrong: v2.AAAA, others: "$agency/agency-b/spec/external/attestation"}
     external.certificate: {wrong: *nothing, others: "$ledgernode/node-0/status/certificate"}
+    external.keyProof: {wrong: bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb, others: "$ledgernode/node-0/status/keyProof"}
     external.nodeId: {wrong: *stranger, others: "$ledgernode/node-0/status/nodeId"}
     image: {wrong: "localhost/althing/node:0.1.O", others: "localhost/althing/operator:0.1.0"}
     suspend: {usual: false}

@@ -1,6 +1,6 @@
 //! Builds the ConfigMaps that store attestations: the numbered signatures of this namespace's agencies and root CA over
 //! the public data that they share. The ConfigMaps have no owner reference, so that the sequence numbers outlive the
-//! manifest.
+//! manifest. The proof of a node's key has no sequence, so its ConfigMap belongs to the Node.
 
 use std::collections::BTreeMap;
 
@@ -26,6 +26,10 @@ impl LoweringContext<'_> {
         let data = BTreeMap::from([(names::ATTESTATIONS_FILE, record)]);
         let content = Map::from_iter([("data".to_owned(), json!(data))]);
         let name = names::attestations(signer)?;
-        Some(builder.child(ChildKind::ConfigMap, name, Retention::Unowned, content))
+        let retention = match signer {
+            Identity::Node(_) => Retention::Owned,
+            _ => Retention::Unowned,
+        };
+        Some(builder.child(ChildKind::ConfigMap, name, retention, content))
     }
 }

@@ -3,7 +3,7 @@
 use althing_planner::exchange::attestation::Statement;
 use althing_planner::exchange::attestation_record::{AttestationOrder, Attestations};
 use althing_planner::pki::key::KeyError;
-use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue};
+use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue, key_proof};
 use althing_planner::plan::{CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose, PublicKey};
 use anyhow::Context;
 use jiff::{SignedDuration, Timestamp};
@@ -49,12 +49,14 @@ impl Authority {
         Ok(Self { key, certificate })
     }
 
-    /// The certificate of a node under it, and the node's identity.
-    pub(super) fn node(&self, name: &str) -> anyhow::Result<(String, String)> {
-        let key = key()?.public();
-        let id = key.node_id().context("an identity")?;
-        let certificate = self.sign(&order(Role::Node, name, vec![name.to_owned()])?, &key)?;
-        Ok((certificate, id.to_string()))
+    /// The public data of a node under it, without an attestation, and the node's identity.
+    pub(super) fn node(&self, name: &str, address: &str) -> anyhow::Result<(Value, String)> {
+        let key = key()?;
+        let id = key.public().node_id().context("an identity")?;
+        let certificate = self.sign(&order(Role::Node, name, vec![name.to_owned()])?, &key.public())?;
+        let proof = key_proof::sign(&key, governance_key()?.public().account().context("an account")?)?;
+        let public_data = json!({"address": address, "certificate": certificate, "keyProof": proof});
+        Ok((public_data, id.to_string()))
     }
 
     /// The same certificate as if it had been issued `age` ago: all that differs is its dates and its serial.

@@ -149,9 +149,9 @@ pub(crate) async fn somebody_else_s_node_is_dialled_and_never_run(case: Case) ->
     let before = converged(&case, own.len()).await?;
     let sealers = [&own[..], &["node-b"]].concat();
     let agency = chain(&case).await?.agency("agency-b")?;
-    let (certificate, id) = agency.node("node-b")?;
     let address = "node-b.agency-b.example:30300";
-    let public_data = json!({"nodeId": id, "address": address, "certificate": certificate});
+    let (mut public_data, id) = agency.node("node-b", address)?;
+    public_data["nodeId"] = json!(id);
     let external = agency.as_external("agency-b")?;
     let external_node = agency.node_as_external("node-b", "agency-b", &public_data)?;
     let documents = json!([

@@ -282,7 +282,7 @@ fn seen_by_the_operator(peer: &str, twin: &Value, key: &Value) -> Vec<Misoperati
         misoperation(
             "somebody else's node with an own node's identity",
             vec![Apply(external(twin))],
-            stalls("stranger", "KeyMismatch", "node-1"),
+            stalls("stranger", "AttestationMissing", "spec.external.keyProof"),
             vec![Delete("ledgernode/stranger")],
         ),
         misoperation(

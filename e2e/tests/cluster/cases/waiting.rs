@@ -226,11 +226,10 @@ pub(crate) async fn a_certificate_that_does_not_chain_is_refused_until_it_does(c
     let impostor = stranger.agency("agency-b")?;
     let trust = json!({"chainId": 20260, "trust": {"certificates": [chain.certificate]}});
     let external = json!({"consortium": "trade", "external": impostor.as_external("agency-b")?});
-    let (good, id) = agency_b.node("node-b")?;
-    let (bad, _) = impostor.node("node-b")?;
-    let public_data = |certificate: &str| json!({"address": "node-b.example:30300", "certificate": certificate});
-    let bad = impostor.node_as_external("node-b", "agency-b", &public_data(&bad))?;
-    let good = agency_b.node_as_external("node-b", "agency-b", &public_data(&good))?;
+    let (good, id) = agency_b.node("node-b", "node-b.example:30300")?;
+    let (bad, _) = impostor.node("node-b", "node-b.example:30300")?;
+    let bad = impostor.node_as_external("node-b", "agency-b", &bad)?;
+    let good = agency_b.node_as_external("node-b", "agency-b", &good)?;
     let node = json!({"agency": "agency-b", "external": bad});
     // Ours, whose answer from the registrar is another agency's certificate.
     let own = json!({"consortium": "trade", "certificate": agency_b.certificate});

@@ -448,8 +448,7 @@ impl AttestationPlanner {
     }
 
     /// Returns the stored signature over `message` in hex. If there is none, plans its creation and returns `None`.
-    /// This is for documents that carry their own sequence number: revocation lists and agencies' gossiped bundles of
-    /// public data.
+    /// This is for messages that are not statements: revocation lists, gossiped bundles and the proofs of nodes' keys.
     pub fn sign(&mut self, object: String, sequence: i64, message: Vec<u8>) -> Option<String> {
         let data_hash = keccak256(&message);
         if let Some(signed) = self

@@ -97,7 +97,7 @@ impl UnsignedStatement {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct AttestationOrder {
-    /// The identity whose key signs: an agency's key or the root CA key.
+    /// The identity whose key signs: an agency's key, the root CA key, or a node's key for its proof.
     pub signer: Identity,
     /// The signer's existing attestations.
     pub before: Attestations,

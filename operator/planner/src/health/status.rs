@@ -420,6 +420,9 @@ pub struct StatusDetails {
     /// For an Agency, the governance account's signature over its CA key, in hex.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub governance_proof: Option<String>,
+    /// For a Node, the signature of its key over its agency's governance account, in hex.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_proof: Option<String>,
     /// The certificate of a local Agency's CA for clients in PEM. Clients use it to verify
     /// the nodes' RPC listeners.
     #[serde(default, skip_serializing_if = "Option::is_none")]

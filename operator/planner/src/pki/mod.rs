@@ -20,6 +20,7 @@ pub mod hsm;
 pub mod inspect;
 pub mod issue;
 pub mod key;
+pub mod key_proof;
 pub mod profile;
 pub mod renewal;
 pub mod request;

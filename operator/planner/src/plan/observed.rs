@@ -245,7 +245,7 @@ pub struct ObservedIdentity {
     pub request: Option<String>,
     /// The root CA certificates stored beside the certificate, in PEM.
     pub trusted: Option<String>,
-    /// The stored signatures of an agency's key or a root CA key, as JSON ([`crate::exchange::attestation_record::Attestations`]).
+    /// The stored signatures of an agency's key, a root CA key or a node's key, as JSON ([`crate::exchange::attestation_record::Attestations`]).
     pub attestations: Option<String>,
 }
 

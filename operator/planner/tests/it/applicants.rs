@@ -23,7 +23,7 @@ fn applicant(member: &Home) -> (Home, Value, Value) {
         "attestation": asked.attestation,
     });
     let node = c.status("Node/c-0").details;
-    let node = json!({"nodeId": node.node_id, "address": node.address, "attestation": node.attestation});
+    let node = json!({"nodeId": node.node_id, "address": node.address, "keyProof": node.key_proof, "attestation": node.attestation});
     (c, agency, node)
 }
 

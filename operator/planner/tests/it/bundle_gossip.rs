@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use alloy_primitives::B512;
-use althing_crds::v1alpha1::PublicDataSource;
+use althing_crds::v1alpha1::{ExternalNode, PublicDataSource};
 use althing_planner::exchange::attestation::Statement;
 use althing_planner::exchange::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, Record, SignedBundle, manifests_of};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
@@ -628,4 +628,30 @@ fn new_member_waits_for_a_person_when_a_former_founder_contradicts_its_successor
         assert_eq!(b.trusted_height(), Some(50));
         assert!(!has_checkpoint(&b.bundle("b")), "b has not confirmed it");
     }
+}
+
+#[test]
+fn node_with_the_key_and_proof_of_another_agency_is_refused() {
+    let (mut a, b) = acquainted();
+    let ours = a.status("Node/a-0").details;
+    let copied = json!({"nodeId": ours.node_id, "keyProof": ours.key_proof});
+    let mut external: ExternalNode = serde_json::from_value(copied).unwrap();
+    external.attestation = Some(b.edge.attestation("b", &Statement::node("a", "b", &external)));
+    // It is planned before a-0.
+    a.put("Node", "a", json!({"agency": "b", "external": external}));
+    let status = a.status("Node/a");
+    assert!(
+        format!("{status:?}").contains("keyProof: found a signature of another key"),
+        "{status:?}"
+    );
+    assert!(a.status("Node/a-0").is(ConditionType::Ready));
+}
+
+#[test]
+fn node_key_is_not_needed_again_after_its_proof() {
+    let (mut a, mut b) = acquainted();
+    b.edge.keys.remove(&Identity::Node(node("b-0")));
+    b.move_to("second:1");
+    exchange(&mut a, &mut b);
+    assert_eq!(address(&mut a).0, "second:1");
 }

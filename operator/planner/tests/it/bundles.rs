@@ -69,7 +69,7 @@ fn bundle(plan: &NamespacePlan) -> Vec<Value> {
     });
     let node = json!({
         "nodeId": of_node.node_id.unwrap().to_string(), "address": of_node.address,
-        "certificate": of_node.certificate, "attestation": of_node.attestation,
+        "certificate": of_node.certificate, "keyProof": of_node.key_proof, "attestation": of_node.attestation,
     });
     vec![
         document(
@@ -231,7 +231,7 @@ fn a_bundle_that_lacks_any_of_its_signed_fields_is_not_accepted() {
             ]
             .as_slice(),
         ),
-        (1, &["nodeId", "address", "certificate", "attestation"]),
+        (1, &["nodeId", "address", "certificate", "keyProof", "attestation"]),
     ] {
         for field in fields {
             let mut bundle = fixture.bundle.clone();

@@ -102,7 +102,7 @@ impl Fixture {
             "agency": "agency-d",
             "external": {
                 "nodeId": of_node.node_id.unwrap().to_string(), "address": of_node.address,
-                "certificate": of_node.certificate, "attestation": of_node.attestation,
+                "certificate": of_node.certificate, "keyProof": of_node.key_proof, "attestation": of_node.attestation,
             },
         });
         self.all = changed(&self.all, "trade", |namespace| {

@@ -4,7 +4,8 @@ use althing_crds::v1alpha1::ExternalNode;
 use althing_planner::exchange::attestation::Statement;
 use althing_planner::health::status::{Condition, ConditionType, ObjectRef, Reason};
 use althing_planner::name::{AgencyName, ConsortiumName, GroupName, Namespace};
-use althing_planner::plan::{Identity, KeyState, NamespacePlan, PublicKey, Step};
+use althing_planner::pki::{PrivateKey, key_proof};
+use althing_planner::plan::{Identity, KeyKind, KeyPurpose, KeyState, NamespacePlan, PublicKey, Step};
 use althing_types::NodeId;
 
 use crate::support::{MemoryEdge, changed, edition, encoded_attestation, node, now, running, sample};
@@ -430,11 +431,14 @@ fn group_needs_pinned_hash_when_a_sealer_is_external() {
             namespace.groups.remove("group-2");
         })
     };
+    let key = PrivateKey::generate(KeyKind::new(KeyPurpose::Identity, edition()), &mut |bytes| {
+        bytes.fill(7)
+    })
+    .unwrap();
     let mut external = ExternalNode {
-        node_id: Some("ab".repeat(64)),
+        node_id: key.public().node_id().map(|it| it.to_string()),
         address: Some("b.example:30300".to_owned()),
-        certificate: None,
-        attestation: None,
+        ..ExternalNode::default()
     };
     let mut edge = MemoryEdge::default();
     edge.converge(&shared(&external, None), "trade", now());
@@ -442,6 +446,8 @@ fn group_needs_pinned_hash_when_a_sealer_is_external() {
         .spec
         .agency
         .clone();
+    let governance = &edge.keys[&Identity::Governance(owner.clone().try_into().unwrap())];
+    external.key_proof = key_proof::sign(&key, governance.public().account().unwrap()).ok();
     external.attestation = Some(edge.attestation(&owner, &Statement::node("node-3", &owner, &external)));
     let (_, plan) = edge.converge(&shared(&external, None), "trade", now());
     let status = plan

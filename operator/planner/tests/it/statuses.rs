@@ -323,6 +323,7 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
                 attestations: BTreeMap::from([(AgencyName::new("agency-a").unwrap(), attestation(until))]),
                 trust: Some(trust(hash)),
                 governance_proof: Some("ab".repeat(65)),
+                key_proof: Some("ab".repeat(64)),
                 requests: BTreeMap::from([(AgencyName::new("agency-d").unwrap(), requests(until))]),
                 node_id: ids.0,
                 governance_account: Some(Address::from(account)),
@@ -484,6 +485,7 @@ fn only(object: &ObjectRef, all: StatusDetails) -> StatusDetails {
             last_verified_time: all.last_verified_time,
             verification: all.verification,
             address: all.address,
+            key_proof: all.key_proof,
             certificate: all.certificate,
             attestation: all.attestation,
             ..none

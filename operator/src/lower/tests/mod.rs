@@ -585,11 +585,14 @@ fn node_port_is_reported_when_another_one_is_advertised() {
 #[test]
 fn an_external_node_is_not_lowered_and_its_peers_are_told_of_it() {
     let mut fixture = Fixture::four_agencies();
+    let object = althing_planner::health::status::ObjectRef::Node(node("node-5"));
+    let details = fixture.observed.records.statuses.iter().find(|it| it.object == object);
+    let details = &details.unwrap().details;
     let mut external = ExternalNode {
-        node_id: Some("0b".repeat(64)),
+        node_id: details.node_id.map(|it| it.to_string()),
         address: Some("d.example:30300".to_owned()),
-        certificate: None,
-        attestation: None,
+        key_proof: details.key_proof.clone(),
+        ..ExternalNode::default()
     };
     let agency = fixture.manifests.nodes[&node("node-5")].spec.agency.clone();
     external.attestation = Some(fixture.attestation(&agency, &Statement::node("node-5", &agency, &external)));

@@ -74,8 +74,8 @@ impl World {
             &secret("trade-chain", "tls.crt").await?,
         )?;
         let agency = chain.agency("agency-b")?;
-        let (certificate, id) = agency.node("node-b")?;
-        let public_data = json!({"nodeId": id, "address": "node-b.agency-b.example:30300", "certificate": certificate});
+        let (mut public_data, id) = agency.node("node-b", "node-b.agency-b.example:30300")?;
+        public_data["nodeId"] = json!(id);
         Ok(Manifest::from([
             place(
                 "Agency",

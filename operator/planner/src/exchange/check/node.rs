@@ -12,10 +12,11 @@ use crate::health::status::{ObjectRef, Reason};
 use crate::kinds::certificate::Certificate;
 use crate::kinds::{Outcome, PlanError};
 use crate::name::{AgencyName, NodeName};
-use crate::pki::inspect;
-use crate::plan::{Identity, console};
+use crate::pki::{inspect, key_proof};
+use crate::plan::{Identity, PublicKey, console};
 
 const ID: &str = "spec.external.nodeId";
+const PROOF: &str = "spec.external.keyProof";
 const CERTIFICATE: &str = "spec.external.certificate";
 
 /// The parsed public data of an external node.
@@ -70,6 +71,24 @@ pub(crate) fn check_node_name(name: &NodeName) -> Outcome<()> {
     Ok(())
 }
 
+/// Checks that the node's key has signed the governance account of its agency.
+fn check_key_proof(external: &ExternalNode, id: NodeId, agency: &AgencyData) -> Outcome<()> {
+    let key = PublicKey::Identity(agency.key.kind().cryptography(), id);
+    let (reason, found) = match &external.key_proof {
+        Some(proof) if key_proof::holds(proof, &key, agency.account) => return encoding::signature(PROOF, proof),
+        Some(_) => (
+            Reason::AttestationInvalid,
+            "a signature of another key or for another agency",
+        ),
+        None => (Reason::AttestationMissing, "none"),
+    };
+    let text = format!(
+        "{PROOF}: found {found}; accepted: the signature of the node's key over its agency's governance account. The key may belong to \
+         another agency; import a new bundle from the agency that this manifest names"
+    );
+    Err(PlanError::stalled(reason, text))
+}
+
 impl Checker<'_> {
     /// Parses and verifies the public data of the node `name`, which belongs to `agency` with the accepted data `issuer`.
     ///
@@ -79,7 +98,7 @@ impl Checker<'_> {
     /// # Errors
     ///
     /// Fails if the data is malformed, claims the name or nodeID of another Node, changes the nodeID, has a certificate
-    /// of another agency, or has an attestation that is invalid or older than the accepted one.
+    /// of another agency, lacks the proof of its key, or has an attestation that is invalid or older than the accepted one.
     pub fn node(
         &self,
         name: &NodeName,
@@ -99,6 +118,7 @@ impl Checker<'_> {
             })?;
         }
         self.check_attestation(name, agency, external, issuer)?;
+        check_key_proof(external, data.node_id, issuer)?;
         Ok(data)
     }
 

@@ -60,8 +60,7 @@ impl Outcomes {
                 let external = ExternalNode {
                     node_id: Some(id.to_string()),
                     address: advertised_address(ctx, &node.name, own),
-                    certificate: None,
-                    attestation: None,
+                    ..ExternalNode::default()
                 };
                 sign_external_node(ctx, (&node.name, name), external, &mut signing, signed);
             }

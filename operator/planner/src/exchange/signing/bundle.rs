@@ -126,6 +126,7 @@ fn contents(
             node_id: Some(node.node_id.to_string()),
             address: signed.addresses.get(&node.name).cloned(),
             certificate: Some(node.own.as_ref()?.certificate.pem.clone()),
+            key_proof: Some(signed.key_proofs.get(&node.name)?.clone()),
             attestation: Some(signed.nodes.get(&node.name)?.clone()),
         };
         Some((node.name.clone(), external))

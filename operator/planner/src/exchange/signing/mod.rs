@@ -1,11 +1,13 @@
 //! Plans the signatures with which other namespaces verify this namespace's public data.
 //!
 //! Each local agency signs its own data, its nodes, the genesis of its groups, its requests to those groups, and
-//! finally its bundle. The chain key signs the revocation list. Planning has no private keys, so it orders missing
+//! finally its bundle. Each node's key signs its agency's account, and the chain key signs the revocation list.
+//! Planning has no private keys, so it orders missing
 //! signatures from the edge and finds them in the next observation.
 
 mod applicant;
 mod bundle;
+mod key_proofs;
 mod requests;
 mod trust;
 
@@ -41,6 +43,8 @@ pub(crate) struct Signatures {
     /// certificates its nodes trust.
     pub(crate) agencies: BTreeMap<AgencyName, AttestationRecord>,
     pub(crate) nodes: BTreeMap<NodeName, Attestation>,
+    /// The signature of each local node's key over its agency's governance account, in hex.
+    pub(crate) key_proofs: BTreeMap<NodeName, String>,
     /// The attestations of genesis hashes, each with the checkpoint (trusted block) that it covers.
     pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, (Attestation, Option<String>)>>,
     /// The signed requests for node roles or a committee seat, from local agencies that cannot vote in the group.
@@ -105,6 +109,7 @@ impl Outcomes {
         orders: &mut Orders,
     ) -> Signatures {
         let mut signed = Signatures::default();
+        self.sign_key_proofs(ctx, orders, &mut signed);
         let own = self.agencies.values().flatten().filter(|agency| agency.is_own);
         for agency in own {
             let mut signing = signing_of(ctx, ctx.agency_ca(&agency.name));
@@ -256,7 +261,7 @@ fn sign_node(
         node_id: Some(node.node_id.to_string()),
         address: advertised_address(ctx, &node.name, &own.spec),
         certificate: Some(own.certificate.pem.clone()),
-        attestation: None,
+        ..ExternalNode::default()
     };
     sign_external_node(ctx, (&node.name, &node.agency), external, signing, signed);
 }

@@ -92,6 +92,9 @@ impl StatusContext<'_> {
         let signed = self.signed;
         let object = self.ctx.manifests.nodes.get(name);
         let external = object.and_then(|object| object.spec.external.as_ref());
+        if let Some(proof) = signed.key_proofs.get(name) {
+            details.key_proof = Some(proof.clone());
+        }
         match (node, external) {
             (Ok(PlannedNode { own: Some(own), .. }), _) => {
                 details.certificate = Some(own.certificate.pem.clone());
@@ -104,6 +107,7 @@ impl StatusContext<'_> {
             (Ok(PlannedNode { own: None, .. }), Some(external)) => {
                 details.certificate = external.certificate.clone();
                 details.address = external.address.clone();
+                details.key_proof = external.key_proof.clone();
                 details.attestation = external.attestation.clone();
             }
             // The node's agency has signed it, but has no certificate yet.

@@ -107,6 +107,7 @@ impl From<&NodeStatus> for StatusDetails {
             image: status.image.clone(),
             previous_image: status.previous_image.clone(),
             blocked_by: status.blocked_by.clone(),
+            key_proof: status.key_proof.clone(),
             certificate: status.certificate.clone(),
             attestation: status.attestation.clone(),
             ..Self::default()

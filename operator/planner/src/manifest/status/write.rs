@@ -139,6 +139,7 @@ impl From<&StatusDetails> for NodeStatus {
             image: details.image.clone(),
             previous_image: details.previous_image.clone(),
             blocked_by: details.blocked_by.clone(),
+            key_proof: details.key_proof.clone(),
             certificate: pem(details.certificate.as_ref()),
             attestation: details.attestation.clone(),
             ..Self::default()
