@@ -184,10 +184,16 @@ async fn show_status(program: &impl Program, watch: bool, wide: bool, format: Fo
         Format::Json => render::json(statuses),
         Format::Table => Ok(render::tables(statuses, wide, Painter::for_stdout())),
     };
-    let clear = (watch && stdout().is_terminal()).then_some("\u{1b}[H\u{1b}[2J");
+    let redraws = watch && stdout().is_terminal();
+    let show = |separator: &str, text: &str| {
+        if redraws {
+            output::clear_screen()?;
+        }
+        output::is_read(&format!("{}{text}", if redraws { "" } else { separator }))
+    };
     let statuses = fetch().await?;
     let mut shown = text_of(&statuses)?;
-    output::text(&format!("{}{shown}", clear.unwrap_or_default()))?;
+    show("", &shown)?;
     let is_current = program.print_warnings(&statuses, format).await?;
     if !watch {
         return Ok(is_current && statuses.iter().all(NamespaceStatus::is_healthy));
@@ -197,7 +203,7 @@ async fn show_status(program: &impl Program, watch: bool, wide: bool, format: Fo
         let text = fetch().await.and_then(|it| text_of(&it));
         // A failure may be temporary, as when the API server restarts.
         let text = text.unwrap_or_else(|error| describe_error(&error) + "\n");
-        if text != shown && !output::is_read(&format!("{}{text}", clear.unwrap_or("\n")))? {
+        if text != shown && !show("\n", &text)? {
             return Ok(true);
         }
         shown = text;

@@ -3,7 +3,6 @@
 use std::time::{Duration, Instant};
 
 use crate::terminal::output;
-use crate::terminal::output::printable_lines;
 use anyhow::ensure;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -34,7 +33,7 @@ impl Wait {
             self.limit
         );
         if reason != self.shown {
-            output::line_to_stderr(&format!("waiting: {}", printable_lines(&reason)));
+            output::line_to_stderr(&format!("waiting: {reason}"));
             self.shown = reason;
         }
         tokio::time::sleep(POLL_INTERVAL).await;

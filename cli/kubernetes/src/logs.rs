@@ -4,7 +4,6 @@ use std::pin::pin;
 
 use althing_cli::logs::LogsArgs;
 use althing_cli::terminal::output;
-use althing_cli::terminal::output::printable_lines;
 use althing_operator::lower::CONTAINER;
 use althing_operator::names;
 use althing_planner::name::NodeName;
@@ -31,7 +30,7 @@ pub(crate) async fn run(target: &Target, args: &LogsArgs) -> anyhow::Result<bool
     let log = log.map_err(|error| anyhow!("read the log of Node {node} in {scope}: {}", describe_api_error(&error)))?;
     let mut lines = pin!(log.lines());
     while let Some(line) = lines.try_next().await.context("read the log")?
-        && output::is_read(&(printable_lines(&line) + "\n"))?
+        && output::is_read(&(line + "\n"))?
     {}
     Ok(true)
 }

@@ -1,7 +1,7 @@
 //! `althing down`: stops every node of the state directory, and keeps them stopped until the next `up`.
 
 use std::collections::BTreeSet;
-use std::io::{BufRead, IsTerminal, Write, stderr, stdin};
+use std::io::{BufRead, IsTerminal, stdin};
 use std::num::NonZeroUsize;
 use std::path::Path;
 
@@ -145,7 +145,7 @@ fn bridge_warnings(view: &LocalView) -> String {
 }
 
 fn confirm(directory: &Path) -> anyhow::Result<bool> {
-    write!(stderr(), "{}", bridge_warnings(&LocalView::new(directory)))?;
+    output::to_stderr(&bridge_warnings(&LocalView::new(directory)));
     ask(
         &format!(
             "Remove {} with all keys and data? This cannot be undone.",
@@ -183,7 +183,7 @@ fn ask(question: &str, risk: &str) -> anyhow::Result<bool> {
     if !stdin().is_terminal() {
         bail!("{risk}, and there is no terminal to confirm it; add --yes");
     }
-    write!(stderr(), "{question} [y/N] ")?;
+    output::to_stderr(&format!("{question} [y/N] "));
     let mut answer = String::new();
     stdin().lock().read_line(&mut answer)?;
     Ok(matches!(answer.trim(), "y" | "Y" | "yes"))

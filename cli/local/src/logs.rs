@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use althing_cli::logs::LogsArgs;
 use althing_cli::terminal::output;
-use althing_cli::terminal::output::printable_lines;
 use althing_local_edge::LocalView;
 use anyhow::Context;
 
@@ -39,7 +38,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &LogsArgs) -> anyhow::Resu
             text = last_lines(&read, options.tail as usize);
         }
     }
-    while output::is_read(&printable_lines(&text))? && options.follow {
+    while output::is_read(&text)? && options.follow {
         tokio::time::sleep(POLL_INTERVAL).await;
         text = tails.iter_mut().map(Tail::read).collect::<anyhow::Result<_>>()?;
     }

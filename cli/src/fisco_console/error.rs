@@ -9,7 +9,6 @@ use super::contract::Function;
 use super::escape::plain;
 use super::parse::ParseError;
 use crate::outcome::describe_error;
-use crate::terminal::output::printable_lines;
 use crate::vote::Unverified;
 
 /// Returns whether a JSON-RPC error object says that the node lacks a block or a state, which another member may have
@@ -58,11 +57,11 @@ pub(super) enum Refusal {
 }
 
 impl Refusal {
-    /// Returns the message, escaped for a terminal. Only the instructions for verifying a key keep their line breaks,
+    /// Returns the message for a terminal. Only the instructions for verifying a key keep their line breaks,
     /// because other messages may quote a node or a contract.
     pub(super) fn printable(&self) -> String {
         match self {
-            Self::Other(error) if error.is::<Unverified>() => printable_lines(&self.to_string()),
+            Self::Other(error) if error.is::<Unverified>() => self.to_string(),
             _ => plain(&self.to_string()),
         }
     }

@@ -2,6 +2,17 @@
 
 use std::io::{IsTerminal, stdout};
 
+/// The ANSI escape sequence that ends a style.
+const RESET: &str = "\u{1b}[0m";
+/// The ANSI escape sequence that begins each style other than the plain one.
+const COLOURS: [(Style, &str); 5] = [
+    (Style::Good, "\u{1b}[32m"),
+    (Style::Waiting, "\u{1b}[33m"),
+    (Style::Bad, "\u{1b}[31m"),
+    (Style::Dim, "\u{1b}[2m"),
+    (Style::Strong, "\u{1b}[1m"),
+];
+
 /// Applies ANSI colours to text, or leaves it unchanged if colours are disabled.
 #[derive(Clone, Copy, Debug)]
 pub struct Painter {
@@ -28,6 +39,9 @@ pub enum Style {
 impl Painter {
     /// A painter that never adds colours.
     pub const OFF: Self = Self { is_on: false };
+    /// A painter that always adds colours.
+    #[cfg(test)]
+    pub(super) const ON: Self = Self { is_on: true };
 
     /// Returns a painter that uses colours if standard output is a terminal, unless `NO_COLOR` is set or `TERM` is
     /// `dumb`.
@@ -41,19 +55,15 @@ impl Painter {
 
     /// Wraps `text` in the ANSI escape codes for `style`, if colours are enabled.
     pub fn paint(self, style: Style, text: &str) -> String {
-        let code = match style {
-            Style::Plain => return text.to_owned(),
-            Style::Good => "32",
-            Style::Waiting => "33",
-            Style::Bad => "31",
-            Style::Dim => "2",
-            Style::Strong => "1",
-        };
-        if self.is_on && !text.is_empty() {
-            format!("\u{1b}[{code}m{text}\u{1b}[0m")
-        } else {
-            text.to_owned()
+        match COLOURS.iter().find(|(it, _)| *it == style) {
+            Some((_, colour)) if self.is_on && !text.is_empty() => format!("{colour}{text}{RESET}"),
+            _ => text.to_owned(),
         }
+    }
+
+    /// Returns whether `text` begins with an escape sequence that this painter writes.
+    pub(super) fn begins_with_colour(self, text: &str) -> bool {
+        self.is_on && (text.starts_with(RESET) || COLOURS.iter().any(|(_, it)| text.starts_with(it)))
     }
 }
 
@@ -64,7 +74,7 @@ mod tests {
     #[test]
     fn a_word_is_painted_only_when_colours_are_on() {
         assert_eq!(Painter::OFF.paint(Style::Bad, "stalled"), "stalled");
-        let on = Painter { is_on: true };
+        let on = Painter::ON;
         assert_eq!(on.paint(Style::Bad, "stalled"), "\u{1b}[31mstalled\u{1b}[0m");
         assert_eq!(on.paint(Style::Plain, "x"), "x");
     }

@@ -1,9 +1,12 @@
 //! Reports progress on standard error: an updating line on a terminal, plain lines elsewhere.
 
-use std::io::{IsTerminal, Write, stderr};
+use std::io::{IsTerminal, stderr};
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressStyle};
+
+use crate::terminal::output::{escaped, line_to_stderr};
+use crate::terminal::paint::Painter;
 
 /// The interval at which the spinner is redrawn.
 const TICK: Duration = Duration::from_millis(100);
@@ -43,15 +46,15 @@ impl Progress {
     /// Prints a permanent line that reports a completed step.
     pub fn done(&mut self, text: &str) {
         match &self.bar {
-            Some(bar) => bar.println(text),
-            None => plain(text),
+            Some(bar) => bar.println(escaped(text, Painter::OFF)),
+            None => line_to_stderr(text),
         }
     }
 
     /// Shows a short-lived step next to the spinner. Prints nothing if there is no spinner.
     pub fn step(&self, text: &str) {
         if let Some(bar) = &self.bar {
-            bar.set_message(text.to_owned());
+            bar.set_message(escaped(text, Painter::OFF));
         }
     }
 
@@ -63,8 +66,8 @@ impl Progress {
         }
         self.last = text.to_owned();
         match &self.bar {
-            Some(bar) => bar.set_message(text.to_owned()),
-            None => plain(text),
+            Some(bar) => bar.set_message(escaped(text, Painter::OFF)),
+            None => line_to_stderr(text),
         }
     }
 
@@ -84,9 +87,4 @@ impl Progress {
             bar.finish_and_clear();
         }
     }
-}
-
-fn plain(text: &str) {
-    // A closed standard error is no reason to stop.
-    let _ = writeln!(stderr(), "{text}");
 }

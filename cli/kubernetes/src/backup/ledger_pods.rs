@@ -3,7 +3,6 @@
 
 use althing_cli::describe_error;
 use althing_cli::terminal::output;
-use althing_cli::terminal::output::printable_lines;
 use althing_operator::backup_pod::{BackupPod, Scratch, in_place_of, is_applied};
 use althing_operator::lower::{CONTAINER, DATA_VOLUME};
 use althing_operator::names;
@@ -111,7 +110,7 @@ impl LedgerPods<'_> {
     /// Runs the pod. A failure is printed instead of returned, so that the command continues with the next node.
     async fn run(&self, manifest: Pod) -> (bool, String) {
         match Box::pin(pod::run(self.client, self.manifests.namespace.as_str(), manifest)).await {
-            Ok(finished) => (true, printable_lines(&finished.result)),
+            Ok(finished) => (true, finished.result),
             Err(error) => {
                 output::line_to_stderr(&format!("{}: {}", self.node, describe_error(&error)));
                 (false, String::new())

@@ -20,7 +20,6 @@ use std::io::Write;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use althing_cli::terminal::output::printable_lines;
 use althing_cli::terminal::output::{self, Format};
 use althing_operator::key_backup::archive::{Archive, CERTIFICATE_NAME, Item, Kind, has_genesis, is_rebuilding};
 use althing_operator::names::{MANAGER, label};
@@ -254,7 +253,7 @@ async fn restore(target: &Target, options: &RestoreArgs, format: Format) -> anyh
     let newer = archive.lacks(&live);
     let mut report = Box::pin(restore_objects(&store, &mut record, &archive, options)).await?;
     let print = |text: &str| match format {
-        Format::Table => output::text(&format!("{}\n", printable_lines(text))),
+        Format::Table => output::text(&format!("{text}\n")),
         Format::Json => Ok(()),
     };
     print(&report.summary())?;

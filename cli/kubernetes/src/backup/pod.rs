@@ -4,7 +4,6 @@
 use std::time::{Duration, Instant};
 
 use althing_cli::terminal::output;
-use althing_cli::terminal::output::printable_lines;
 use althing_operator::backup_pod::{NO_CLAIM, PodOutcome, leave_ids_to_platform, outcome};
 use althing_types::key_backup::BYTES_MAX;
 use anyhow::{Context, anyhow, bail, ensure};
@@ -117,7 +116,7 @@ impl Created {
                 } else {
                     None
                 };
-                let text = printable_lines(refusal.as_ref().unwrap_or(text));
+                let text = refusal.as_ref().unwrap_or(text);
                 output::line_to_stderr(&format!("pod {name} is waiting: {text}"));
             }
             shown = obstacle;

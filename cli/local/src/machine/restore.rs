@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use althing_cli::restore_groups::{self, RecoverArgs};
 use althing_cli::status::{Platform, StatusClient};
-use althing_cli::terminal::output::{self, Format, printable_lines};
+use althing_cli::terminal::output::{self, Format};
 use althing_key_backup::encryption;
 use althing_key_backup::provenance::{self, Provenance, parse_backup_name};
 use althing_key_backup::revocations::{LastRevocation, check_revocations, stale_revocations};
@@ -91,7 +91,7 @@ pub(super) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
     checked.context("nothing was restored")?;
 
     let print = |text: &str| match global.output {
-        Format::Table => output::text(&format!("{}\n", printable_lines(text))),
+        Format::Table => output::text(&format!("{text}\n")),
         Format::Json => Ok(()),
     };
     let written = comparison.written();
