@@ -4,10 +4,11 @@
 //! that its agency signed. This data comes from the objects' statuses. Only the genesis documents are passed in
 //! separately. Apart from `write`, the module performs no I/O.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use althing_crds::API_VERSION;
-use althing_crds::v1alpha1::{Agency, Group, MemberRole, Node, NodeSpec, SignedGenesis, SignedRequests};
+use althing_crds::v1alpha1::{Agency, Group, Node, NodeSpec, SignedGenesis, SignedRequests};
+use althing_planner::exchange::participants::takes_part;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{GroupName, NodeName};
 use anyhow::{Context, ensure};
@@ -101,36 +102,6 @@ pub fn own_nodes<'a>(
 ) -> impl Iterator<Item = (&'a NodeName, &'a Node)> + use<'a> {
     let own = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
     own.filter(move |(_, node)| own_agencies(manifests, args).any(|(name, _)| name == node.spec.agency))
-}
-
-/// Returns whether an agency takes part in a group: the genesis or the declared membership (`spec.agreed`) gives it a
-/// committee seat or a member node, or one of its nodes is currently a member on the chain.
-pub(super) fn takes_part(manifests: &NamespaceManifests, group: &Group, agency: &str) -> bool {
-    let genesis = &group.spec.genesis;
-    let agreed = group.spec.agreed.as_ref();
-    let seats = genesis.committee.iter().flat_map(|committee| &committee.seats);
-    let mut seats = seats.map(|seat| &seat.agency).chain(
-        agreed
-            .into_iter()
-            .flat_map(|agreed| &agreed.committee)
-            .filter(|seat| seat.weight > 0)
-            .map(|seat| &seat.agency),
-    );
-    let members = agreed.into_iter().flat_map(|agreed| &agreed.members);
-    let members = members.filter(|member| member.role != MemberRole::Free);
-    let named = genesis.sealers.iter().chain(members.map(|member| &member.node));
-    let named: BTreeSet<&str> = named.map(String::as_str).collect();
-    let status = group.status.iter();
-    let on_chain: BTreeSet<&str> = status
-        .flat_map(|status| status.sealers.iter().chain(&status.observers))
-        .map(String::as_str)
-        .collect();
-    let mut nodes = manifests.nodes.iter().filter(|(_, node)| node.spec.agency == agency);
-    seats.any(|seat| seat == agency)
-        || nodes.any(|(name, node)| {
-            let id = node.status.as_ref().and_then(|status| status.node_id.as_deref());
-            named.contains(name.as_str()) || id.is_some_and(|id| on_chain.contains(id))
-        })
 }
 
 /// Returns the groups whose signed genesis hashes are included in the export: those named with `--group`, and all in

@@ -20,17 +20,18 @@ pub(super) async fn exchange(
     nodes: Vec<NodeName>,
 ) -> Received {
     let before = client.context.reports.of(client.namespace).received.clone();
-    let Some(exchange) = &Exchange::new(manifests, &bundles(objects), &before) else {
+    let Some(exchange) = Exchange::new(manifests, &bundles(objects), &before) else {
         return Received::new();
     };
-    let ask = &exchange.ask();
+    let shared = &exchange;
     let requests = nodes.into_iter().map(|node| async move {
         let (tls, address) = client.ok_or_log(&node, client.resolve(&node).await)?;
-        let answer = client.ok_or_log(&node, exchange_bundles(tls.clone(), address, ask).await)?;
-        if let Some(request) = exchange.hand_over(&node, &answer) {
-            client.ok_or_log(&node, exchange_bundles(tls, address, &request).await);
+        let mut dialogue = shared.with(&node);
+        while let Some(request) = dialogue.next_request() {
+            dialogue.record(client.ok_or_log(&node, exchange_bundles(tls.clone(), address, &request).await)?);
         }
-        Some((node, answer))
+        Some((node, ()))
     });
-    exchange.received(collect_concurrently(requests).await.into_values().collect())
+    collect_concurrently(requests).await;
+    exchange.received()
 }

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use althing_local_edge::LocalView;
-use althing_planner::exchange::bundle_gossip::{Answer, Exchange, Received};
+use althing_planner::exchange::bundle_gossip::{Exchange, Received};
 use althing_planner::health::status::{ConditionType, ObjectRef, Reason};
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::plan::{NamespacePlan, Step};
@@ -29,29 +29,26 @@ pub(super) async fn exchange(
     let Some(exchange) = Exchange::new(manifests, &view.bundles(&manifests.namespace)?, before) else {
         return Ok(Received::new());
     };
-    let mut answers = vec![];
     for node in view
         .processes(&manifests.namespace)?
         .iter()
         .filter(|it| it.pid.is_some())
     {
         let client = NodeClient::reader(node)?;
-        let Ok::<Answer, _>(answer) = client.post("/", &exchange.ask()).await else {
-            continue;
-        };
-        if let Some(request) = exchange.hand_over(&node.process.node, &answer)
-            && let Ok(second) = client.post::<Answer>("/", &request).await
+        let mut dialogue = exchange.with(&node.process.node);
+        while let Some(request) = dialogue.next_request()
+            && let Ok(answer) = client.post("/", &request).await
         {
-            for why in second.refusals(&answer) {
-                let line = format!("Node/{} refuses a bundle: {why}", node.process.node);
-                if said.len() < REFUSALS_MAX && said.insert(line.clone()) {
-                    say(&line);
-                }
+            dialogue.record(answer);
+        }
+        for why in dialogue.refusals() {
+            let line = format!("Node/{} refuses a bundle: {why}", node.process.node);
+            if said.len() < REFUSALS_MAX && said.insert(line.clone()) {
+                say(&line);
             }
         }
-        answers.push(answer);
     }
-    Ok(exchange.received(answers))
+    Ok(exchange.received())
 }
 
 /// Returns the Groups that `plan` creates by recording their genesis.

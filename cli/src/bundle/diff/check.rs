@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Agency, Group, Node};
 use althing_planner::exchange::check::{AgencyData, Checker, known_account, refusal};
+use althing_planner::exchange::participants::takes_part;
 use althing_planner::health::status::{ObjectRef, StatusDetails};
 use althing_planner::kinds::certificate::Certificate;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, NodeName};
 use serde_json::json;
 
-use super::super::export::takes_part;
 use super::{ImportContext, differences, fields};
 
 /// The manifests to import from another agency, and the context in which they are validated.

@@ -426,6 +426,12 @@ impl AttestationPlanner {
         self.before.0.get(object)
     }
 
+    /// Returns the highest stored sequence number among the objects whose names begin with `prefix`, or 0.
+    pub fn highest_sequence(&self, prefix: &str) -> i64 {
+        let records = self.before.0.iter().filter(|(object, _)| object.starts_with(prefix));
+        records.map(|(_, it)| it.sequence).max().unwrap_or(0)
+    }
+
     /// Returns the stored attestation of `statement`. If there is none, orders one with the next sequence number and
     /// returns `None`.
     ///

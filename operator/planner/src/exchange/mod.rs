@@ -5,6 +5,7 @@
 //! - `signing` is the stage of planning that orders all signatures of a namespace.
 //! - `check` verifies the data of other agencies, however it arrives.
 //! - `claims` keeps an external agency from claiming another agency's account or node.
+//! - `participants` decides which agencies take part in a group, and so hear of it.
 //! - `bundle_gossip` distributes the signed data through the nodes, and applies what they receive.
 
 pub mod attestation;
@@ -13,4 +14,5 @@ pub mod bundle_gossip;
 pub mod check;
 pub mod claims;
 pub mod confirmed_keys;
+pub mod participants;
 pub(crate) mod signing;

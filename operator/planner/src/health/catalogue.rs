@@ -81,6 +81,11 @@ catalogue! {
         remedy: "wait, or act on the finding about the object that is named above",
             "请先让详细信息中指出的对象就绪。";
     }
+    PartnerDataRefused: Warning, Plan {
+        headline: "the data that a partner has sent cannot be used", "合作机构发来的数据无法使用";
+        remedy: "ask the agency that is named above to correct its data or to renew its certificate; your manifests need no change",
+            "请联系详细信息中指出的机构，请其修正数据或续期证书。您的清单无需修改。";
+    }
     ManifestsUnreadable: Warning, Platform {
         headline: "the manifest files cannot be read", "无法读取清单";
         remedy: "correct the files, or name their new location with althing up -f DIR; until then, changes that wait for \

@@ -38,6 +38,8 @@ impl Condition {
             return self.reason.entry().severity.filter(|it| *it == Severity::Warning);
         }
         match (self.kind, self.status) {
+            // Nothing in this namespace is wrong.
+            _ if self.reason == Reason::PartnerDataRefused => Some(Severity::Warning),
             (ConditionType::Ready | ConditionType::Stalled, _) => Some(Severity::Problem),
             (_, ConditionStatus::Unknown) => (!is_external).then_some(Severity::Warning),
             // Unless `Ready` is false too, `Reconciling` means only that votes are pending.

@@ -80,7 +80,7 @@ pub fn plan(
     let mut arrivals = received::admit(ctx, outcomes);
     let checkpoints = outcomes.checkpoints(ctx);
     let signed = outcomes.sign(ctx, &checkpoints, &arrivals.echoes, &mut orders);
-    arrivals.keep_own(outcomes, &signed.bundles);
+    arrivals.keep_own(outcomes, &signed.bundles, &signed.group_bundles);
     let revocations = revocations::by_consortium(ctx, outcomes);
     let runtimes = outcomes.runtimes(ctx, &revocations, &checkpoints);
     let mut desired = outcomes.desired(ctx, &runtimes);
@@ -108,6 +108,7 @@ pub fn plan(
         checkpoints: &checkpoints,
         revocations: &revocations,
         refused: &in_force.refused,
+        overlaid: &in_force.overlaid,
         runtimes: &runtimes,
         snapshot: &process_plan.snapshot,
         diagnosis: &report::problems::Diagnosis::of(ctx, outcomes, &process_plan.snapshot),

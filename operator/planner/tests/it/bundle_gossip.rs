@@ -5,7 +5,9 @@ use std::sync::Arc;
 use alloy_primitives::B512;
 use althing_crds::v1alpha1::{ExternalNode, PublicDataSource};
 use althing_planner::exchange::attestation::Statement;
-use althing_planner::exchange::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, Record, SignedBundle, manifests_of};
+use althing_planner::exchange::bundle_gossip::{
+    BUNDLE_BYTES_MAX, Contents, GroupContents, Record, SignedBundle, manifests_of,
+};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
@@ -23,7 +25,7 @@ use crate::support::{MemoryEdge, edition, encoded_attestation, manifests, node, 
 pub(crate) struct Home {
     pub(crate) edge: MemoryEdge,
     pub(crate) documents: Vec<Value>,
-    now: Timestamp,
+    pub(crate) now: Timestamp,
 }
 
 impl Home {
@@ -78,8 +80,20 @@ impl Home {
             .unwrap()
     }
 
+    /// Returns an agency's stored public bundle, followed by its group bundles.
+    pub(crate) fn bundles(&mut self, agency: &str) -> Vec<SignedBundle> {
+        self.settle();
+        let record = Record::read(&self.edge.observed.records.bundles[agency]).unwrap();
+        record.bundles().cloned().collect()
+    }
+
     pub(crate) fn hear(&mut self, bundle: SignedBundle) {
-        self.edge.observed.answers.received = [(bundle.digest(), Arc::new(bundle))].into();
+        self.hear_all(vec![bundle]);
+    }
+
+    pub(crate) fn hear_all(&mut self, bundles: Vec<SignedBundle>) {
+        let received = bundles.into_iter().map(|it| (it.digest(), Arc::new(it)));
+        self.edge.observed.answers.received = received.collect();
         self.settle();
     }
 
@@ -96,14 +110,14 @@ impl Home {
         self.put("Node", "b-0", json!({"agency": "b", "p2p": {"advertise": address}}));
     }
 
-    fn signed(&self, agency: &str, mut bundle: SignedBundle) -> SignedBundle {
+    pub(crate) fn signed(&self, agency: &str, mut bundle: SignedBundle) -> SignedBundle {
         let key = &self.edge.keys[&Identity::AgencyCa(AgencyName::new(agency).unwrap())];
         bundle.signature = B512::new(signature::sign(key, &bundle.signed()).unwrap());
         bundle
     }
 
     /// Declares a group that a-0 has founded, and that b-0 is to join. The nodes in `free` have left it.
-    fn add_joined_group(&mut self, free: &[&str], local: &Value) {
+    pub(crate) fn add_joined_group(&mut self, free: &[&str], local: &Value) {
         let mut members = vec![json!({"node": "b-0", "role": "Observer", "change": 1})];
         members.extend(
             free.iter()
@@ -115,7 +129,7 @@ impl Home {
     }
 
     /// Records that a node has reached a block whose only sealer is `sealer`.
-    fn reach(&mut self, name: &str, height: u64, sealer: &str) -> CheckpointFile {
+    pub(crate) fn reach(&mut self, name: &str, height: u64, sealer: &str) -> CheckpointFile {
         let sealers = vec![self.status(&format!("Node/{sealer}")).details.node_id.unwrap()].into();
         let mut file = CheckpointFile::new(self.status("Group/shared").details.genesis_hash.unwrap());
         file.refresh_from_own_node(&Checkpoint {
@@ -146,7 +160,7 @@ impl Home {
         )
     }
 
-    fn add_group(&mut self, timestamp: &str) {
+    pub(crate) fn add_group(&mut self, timestamp: &str) {
         let genesis = json!({"timestamp": timestamp, "sealers": ["a-0", "b-0"]});
         self.put(
             "Group",
@@ -202,10 +216,10 @@ fn address(home: &mut Home) -> (String, Option<PublicDataSource>) {
 }
 
 pub(crate) fn exchange(a: &mut Home, b: &mut Home) {
-    let of_a = a.bundle("a");
-    let of_b = b.bundle("b");
-    a.hear(of_b);
-    b.hear(of_a);
+    let of_a = a.bundles("a");
+    let of_b = b.bundles("b");
+    a.hear_all(of_b);
+    b.hear_all(of_a);
 }
 
 #[test]
@@ -256,14 +270,16 @@ fn new_group_is_confirmed_without_its_document() {
             .into_iter()
             .all(|home| home.status("Group/shared").is(ConditionType::Ready))
     );
-    let contents: Contents = serde_json::from_str(&b.bundle("b").body).unwrap();
-    assert!(!format!("{contents:?}").contains("private"), "{contents:?}");
-    assert!(contents.public_data.genesis.iter().all(|it| it.document.is_none()));
+    let bundles = b.bundles("b");
+    assert_eq!(Vec::from_iter(bundles.iter().map(|it| it.group)), [None, Some(2)]);
+    assert!(!bundles[0].body.contains("genesis"), "{bundles:?}");
+    let contents: GroupContents = serde_json::from_str(&bundles[1].body).unwrap();
+    assert_eq!(contents.genesis.unwrap().document, None);
 }
 
-fn has_checkpoint(bundle: &SignedBundle) -> bool {
-    let contents: Contents = serde_json::from_str(&bundle.body).unwrap();
-    contents.public_data.genesis.iter().any(|it| it.checkpoint.is_some())
+fn has_checkpoint(bundles: &[SignedBundle]) -> bool {
+    let contents: GroupContents = serde_json::from_str(&bundles[1].body).unwrap();
+    contents.genesis.unwrap().checkpoint.is_some()
 }
 
 #[test]
@@ -547,23 +563,23 @@ fn bundle_supplies_and_corrects_a_checkpoint_until_an_own_node_confirms_it() {
     a.add_joined_group(&[], &json!({}));
     b.add_joined_group(&[], &json!({}));
     a.reach("a-0", 100, "a-0");
-    let first = a.bundle("a");
-    b.hear(first.clone());
+    let first = a.bundles("a");
+    b.hear_all(first.clone());
     assert_eq!(b.trusted_height(), Some(100));
-    assert!(!has_checkpoint(&b.bundle("b")), "b has not confirmed it");
+    assert!(!has_checkpoint(&b.bundles("b")), "b has not confirmed it");
     let status = format!("{:?}", b.status("Group/shared"));
     assert!(
         status.contains("that a has signed") && status.contains("history.md"),
         "{status}"
     );
     a.reach("a-0", 900, "a-0");
-    assert_eq!(a.bundle("a"), first, "the sealers are the same");
+    assert_eq!(a.bundles("a"), first, "the sealers are the same");
     a.reach("a-0", 50, "b-0");
-    b.hear(a.bundle("a"));
+    b.hear_all(a.bundles("a"));
     assert_eq!(b.trusted_height(), Some(50));
     b.reach("b-0", 50, "b-0");
     a.reach("a-0", 900, "a-0");
-    b.hear(a.bundle("a"));
+    b.hear_all(a.bundles("a"));
     assert_eq!(b.trusted_height(), Some(50));
     assert!(b.status("Group/shared").details.checkpoints["b"].contains("\"height\":50"));
 }
@@ -573,9 +589,9 @@ fn founder_that_knows_of_no_block_accepts_the_checkpoint_of_a_single_partner() {
     let (mut a, mut b) = acquainted();
     a.add_joined_group(&[], &json!({}));
     b.add_joined_group(&[], &json!({}));
-    b.hear(a.bundle("a"));
+    b.hear_all(a.bundles("a"));
     b.reach("b-0", 50, "a-0");
-    a.hear(b.bundle("b"));
+    a.hear_all(b.bundles("b"));
     assert_eq!(a.trusted_height(), Some(50));
 }
 
@@ -594,7 +610,7 @@ fn agency_signs_the_checkpoint_that_all_agencies_have_in_common() {
     report.history.common_checkpoint = file.checkpoint.map(|it| Checkpoint { height: 7, ..it });
     let groups = [(GroupId::try_from(2_u32).unwrap(), report)].into();
     a.edge.observed.answers.reports.entry(node("a-0")).or_default().groups = groups;
-    b.hear(a.bundle("a"));
+    b.hear_all(a.bundles("a"));
     assert_eq!(b.trusted_height(), Some(7));
 }
 
@@ -611,7 +627,7 @@ fn new_member_waits_for_a_person_when_a_former_founder_contradicts_its_successor
         members.push(json!({"node": "c-0", "role": "Sealer", "change": 1}));
         a.reach("a-0", 900, "a-0");
         let honest = a.reach("c-0", 50, "c-0");
-        b.hear(a.bundle("a"));
+        b.hear_all(a.bundles("a"));
         b.import(&a.edge.observed.records.bundles["c"]);
         b.add_joined_group(&[], &json!({}));
         let status = b.status("Group/shared");
@@ -626,7 +642,7 @@ fn new_member_waits_for_a_person_when_a_former_founder_contradicts_its_successor
             b.add_joined_group(&["a-0"], &json!({}));
         }
         assert_eq!(b.trusted_height(), Some(50));
-        assert!(!has_checkpoint(&b.bundle("b")), "b has not confirmed it");
+        assert!(!has_checkpoint(&b.bundles("b")), "b has not confirmed it");
     }
 }
 

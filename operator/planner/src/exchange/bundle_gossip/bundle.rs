@@ -1,24 +1,37 @@
-//! The signed form in which an agency's bundle (its certificates, addresses and other public data) is gossiped between
-//! nodes. Nodes verify the signature, in `node/replication/src/bundles`, but do not parse the body.
+//! The signed form in which an agency's data is gossiped between nodes. Nodes verify the signature, in
+//! `node/replication/src/bundles`, but do not parse the body.
+//!
+//! An agency's *public bundle* has its certificates and addresses, and reaches every node. A *group bundle* has what the
+//! agency says about one group, and reaches only the nodes of its *audience*, the other agencies in that group.
 
+use std::borrow::Borrow;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{B512, keccak256};
-use althing_crds::v1alpha1::{ExternalAgency, ExternalNode};
+use althing_crds::v1alpha1::{ExternalAgency, ExternalNode, SignedGenesis, SignedRequests};
 use althing_types::B256;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::name::{AgencyName, ConsortiumName, NodeName};
-use crate::pki::signature;
+use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::pki::{inspect, signature};
 use crate::plan::PublicKey;
 
-/// The domain separator of bundle signatures, which distinguishes a bundle of public agency data from anything else
-/// that an agency's key signs.
-const DOMAIN: &[u8] = b"althing/bundle/v1";
-/// The maximum size of a bundle's certificate and body together, in bytes. Nodes enforce the same limit.
+/// The domain separators that distinguish the two kinds of bundle from each other, and from anything else that an
+/// agency's key signs.
+const PUBLIC_DOMAIN: &[u8] = b"althing/bundle/v1";
+const GROUP_DOMAIN: &[u8] = b"althing/group-bundle/v1";
+/// The maximum size of one bundle, as [`SignedBundle::bytes`] counts it. Nodes enforce this and the following limits too.
 pub const BUNDLE_BYTES_MAX: usize = 128 << 10;
+/// The maximum number of keys in the audience of a group bundle.
+pub(crate) const AUDIENCE_MAX: usize = 256;
+/// The maximum number of group bundles of one agency key. The Agency schema allows as many genesis hashes and requests.
+pub(crate) const GROUPS_MAX: usize = 64;
+/// The maximum combined size of the group bundles of one agency key.
+pub(crate) const GROUP_BYTES_MAX: usize = 256 << 10;
 
-/// An agency's public data with its signature, as sent in the RPC method `althing_exchangeBundles`.
+/// An agency's public bundle or group bundle with its signature, as sent in the RPC method `althing_exchangeBundles`.
 ///
 /// The strings are hex-encoded. The limits on JSON input count brackets even inside strings, and another agency
 /// controls the contents of these strings.
@@ -27,23 +40,28 @@ pub struct SignedBundle {
     /// The agency certificate in PEM.
     #[serde(with = "hex_text")]
     pub certificate: String,
-    /// The bundle's sequence number, which increases whenever the certificate or the body changes.
+    /// The bundle's sequence number, which increases whenever another of the signed fields changes.
     pub sequence: u64,
-    /// The bundle's [`Contents`], serialised as JSON.
+    /// The number of the group that a group bundle is about, or `None` in a public bundle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<u32>,
+    /// The hashes of the agency keys whose nodes may read a group bundle, in strictly ascending order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub audience: Vec<B256>,
+    /// The bundle's [`Contents`] or [`GroupContents`], serialised as JSON.
     #[serde(with = "hex_text")]
     pub body: String,
     /// The agency's signature over the bundle of public data: `r` followed by `s`.
     pub signature: B512,
 }
 
-/// The public data about an agency and its nodes that a gossiped bundle carries. Each object has its own attestation,
+/// The public data about an agency and its nodes that a public bundle carries. Each object has its own attestation,
 /// as in an exported bundle file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Contents {
     pub consortium: ConsortiumName,
     pub agency: AgencyName,
-    /// The agency's public data. Genesis documents are omitted, because every node of the consortium receives the
-    /// bundle.
+    /// The agency's public data. It has no `genesis` and no `requests`, because every node of the consortium receives it.
     #[serde(rename = "facts")]
     pub public_data: ExternalAgency,
     pub nodes: BTreeMap<NodeName, ExternalNode>,
@@ -57,6 +75,20 @@ pub struct Contents {
     pub known_keys: BTreeSet<String>,
 }
 
+/// What an agency says about one group in a group bundle. Both entries name that group.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GroupContents {
+    pub consortium: ConsortiumName,
+    pub agency: AgencyName,
+    pub group: GroupName,
+    /// The genesis hash and the checkpoint that the agency has signed, without the genesis document.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub genesis: Option<SignedGenesis>,
+    /// The agency's open requests for node roles or a committee seat.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requests: Option<SignedRequests>,
+}
+
 /// Why the contents of a signed bundle of public agency data cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub enum BundleError {
@@ -66,23 +98,25 @@ pub enum BundleError {
     WrongSignature,
     #[error("its contents cannot be read; if a newer Althing has signed it, upgrade")]
     Unreadable,
+    #[error("it is a public bundle and has data about groups, which belongs in group bundles")]
+    NamesGroups,
 }
 
 impl SignedBundle {
-    /// Returns the bytes that the agency signs: the domain separator, sequence number, length-prefixed certificate and
-    /// body.
+    /// Returns the bytes that the agency signs: a domain separator, the sequence number, the group and audience of a group
+    /// bundle, the length-prefixed certificate and the body.
     pub fn signed(&self) -> Vec<u8> {
-        let length = self.certificate.len() as u64;
-        let certificate = self.certificate.as_bytes();
-        let body = self.body.as_bytes();
-        [
-            DOMAIN,
-            &self.sequence.to_be_bytes(),
-            &length.to_be_bytes(),
-            certificate,
-            body,
-        ]
-        .concat()
+        let mut signed = self.group.map_or(PUBLIC_DOMAIN, |_| GROUP_DOMAIN).to_vec();
+        signed.extend(self.sequence.to_be_bytes());
+        if let Some(group) = self.group {
+            signed.extend(group.to_be_bytes());
+            signed.extend((self.audience.len() as u64).to_be_bytes());
+            signed.extend(self.audience.iter().flat_map(|key| key.0));
+        }
+        signed.extend((self.certificate.len() as u64).to_be_bytes());
+        signed.extend(self.certificate.as_bytes());
+        signed.extend(self.body.as_bytes());
+        signed
     }
 
     /// Returns the Keccak-256 hash of the signed bytes, by which nodes identify the bundle of public agency data.
@@ -96,24 +130,80 @@ impl SignedBundle {
         (self.sequence, self.digest())
     }
 
-    /// Returns the size of the certificate and the body together, in bytes.
+    /// Returns the size of the certificate, the audience and the body together, in bytes.
     pub const fn bytes(&self) -> usize {
-        self.certificate.len() + self.body.len()
+        self.certificate.len() + self.audience.len() * size_of::<B256>() + self.body.len()
     }
 
-    /// Verifies that `key` has signed the bundle of public agency data, and parses its contents.
-    pub fn open(&self, key: &PublicKey) -> Result<Contents, BundleError> {
+    /// Returns the key of the bundle's certificate. Nothing about that key is verified.
+    pub fn signer(&self) -> Option<PublicKey> {
+        inspect::first(&self.certificate).ok()?.key()
+    }
+
+    /// Verifies that the bundle is within the size limit, and that `key` has signed it.
+    pub fn verify(&self, key: &PublicKey) -> Result<(), BundleError> {
         if self.bytes() > BUNDLE_BYTES_MAX {
             return Err(BundleError::TooLarge { bytes: self.bytes() });
         }
-        if !signature::verify(key, &self.signed(), self.signature.as_slice()) {
-            return Err(BundleError::WrongSignature);
+        let is_signed = signature::verify(key, &self.signed(), self.signature.as_slice());
+        is_signed.then_some(()).ok_or(BundleError::WrongSignature)
+    }
+
+    /// Verifies that `key` has signed this public bundle, and parses its contents.
+    pub fn open(&self, key: &PublicKey) -> Result<Contents, BundleError> {
+        self.verify(key)?;
+        let contents: Contents = self.parse()?;
+        let data = &contents.public_data;
+        let is_public = self.group.is_none() && self.audience.is_empty();
+        if !is_public || !data.genesis.is_empty() || !data.requests.is_empty() {
+            return Err(BundleError::NamesGroups);
         }
+        Ok(contents)
+    }
+
+    /// Verifies that `key` has signed this group bundle, and parses its contents.
+    pub fn open_group(&self, key: &PublicKey) -> Result<GroupContents, BundleError> {
+        self.verify(key)?;
+        let contents: GroupContents = self.parse()?;
+        let group = contents.group.as_str();
+        let is_consistent = self.group.is_some()
+            && contents
+                .genesis
+                .iter()
+                .all(|it| it.group == group && it.document.is_none())
+            && contents.requests.iter().all(|it| it.group == group);
+        is_consistent.then_some(contents).ok_or(BundleError::Unreadable)
+    }
+
+    /// Parses the body without verifying the signature.
+    pub(super) fn parse<T: Serialize + DeserializeOwned>(&self) -> Result<T, BundleError> {
         // The parser's message is dropped, because it would quote the sender's text.
         let contents = serde_json::from_str(&self.body).map_err(|_| BundleError::Unreadable)?;
         // Accepting only the encoder's own output refuses padding, repeated keys and unknown fields.
         let is_canonical = serde_json::to_string(&contents).is_ok_and(|it| it == self.body);
         is_canonical.then_some(contents).ok_or(BundleError::Unreadable)
+    }
+}
+
+/// Removes the group bundles of one key that a node would not hold: those with the lowest sequence numbers, as far as the
+/// limits on their number and size require.
+pub(super) fn retain_newest<K, B: Borrow<SignedBundle>>(bundles: &mut BTreeMap<K, B>)
+where
+    K: Ord + Clone,
+{
+    let all = bundles.iter().map(|(name, it)| (name.clone(), it.borrow()));
+    let mut newest_first: Vec<_> = all.filter(|(_, it)| it.group.is_some()).collect();
+    newest_first.sort_by_key(|(_, it)| Reverse((it.sequence, it.group)));
+    let mut bytes = 0;
+    let excess = newest_first
+        .into_iter()
+        .enumerate()
+        .filter_map(|(position, (name, bundle))| {
+            bytes += bundle.bytes();
+            (position >= GROUPS_MAX || bytes > GROUP_BYTES_MAX).then_some(name)
+        });
+    for name in excess.collect::<Vec<_>>() {
+        bundles.remove(&name);
     }
 }
 

@@ -9,18 +9,24 @@ use althing_crds::v1alpha1::ExternalNode;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use super::SignedBundle;
-use crate::name::{ConsortiumName, NodeName};
-use crate::pki::inspect;
+use super::{GroupContents, SignedBundle};
+use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use crate::plan::PublicKey;
+
+/// The maximum size of a partner's record as JSON, in bytes. A ConfigMap holds 1 MiB.
+const RECORD_BYTES_MAX: usize = 960 << 10;
 
 /// The gossiped certificates, addresses and other public data that the operator stores about one agency. The signatures
 /// are verified on every use, because others may have write access to the record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Record {
     pub consortium: ConsortiumName,
-    /// The agency's newest bundle of public data, if any.
+    /// The agency's newest public bundle, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<SignedBundle>,
+    /// The agency's newest group bundle for each Group that has a manifest here.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub groups: BTreeMap<GroupName, SignedBundle>,
     /// The last gossiped data of Nodes that have a manifest here, but that the agency's newest gossiped bundle no
     /// longer lists. It is kept so that planning does not fall back to even older data in those manifests.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -32,11 +38,12 @@ pub struct Record {
 }
 
 impl Record {
-    /// Creates a record with no bundle of public agency data, nodes or certificate.
+    /// Creates a record with no bundles, nodes or certificate.
     pub const fn empty(consortium: ConsortiumName) -> Self {
         Self {
             consortium,
             bundle: None,
+            groups: BTreeMap::new(),
             nodes: BTreeMap::new(),
             certificate: None,
         }
@@ -48,6 +55,23 @@ impl Record {
         serde_json::from_str(text).ok()
     }
 
+    /// Returns the public bundle, followed by the group bundles.
+    pub fn bundles(&self) -> impl Iterator<Item = &SignedBundle> {
+        self.bundle.iter().chain(self.groups.values())
+    }
+
+    /// Returns the contents of the group bundles that `key` has signed for `agency`.
+    pub(super) fn group_contents(&self, agency: &AgencyName, key: &PublicKey) -> Vec<GroupContents> {
+        let all = self.groups.values().filter_map(|it| it.open_group(key).ok());
+        all.filter(|it| it.agency == *agency).collect()
+    }
+
+    /// Returns whether the record fits into a ConfigMap. The limits on bundles alone do not ensure that, because of
+    /// [`Self::nodes`].
+    pub(super) fn fits(&self) -> bool {
+        self.to_text().len() <= RECORD_BYTES_MAX
+    }
+
     /// Serialises the record as JSON.
     pub fn to_text(&self) -> String {
         // Serialising strings and numbers cannot fail.
@@ -55,14 +79,20 @@ impl Record {
     }
 }
 
-/// Renders the bundle in a stored record as YAML manifests: the Agency, then its Nodes. Returns `None` if there is no
-/// valid bundle.
+/// Renders the bundles in a stored record as YAML manifests: the Agency with the entries of its group bundles, then its
+/// Nodes. Returns `None` if there is no valid public bundle.
 ///
 /// The signature is checked only against the bundle's own certificate, so, as with a bundle file, it does not prove who
 /// sent it.
 pub fn manifests_of(record: &str) -> Option<String> {
-    let bundle = Record::read(record)?.bundle?;
-    let contents = bundle.open(&inspect::first(&bundle.certificate).ok()?.key()?).ok()?;
+    let record = Record::read(record)?;
+    let bundle = record.bundle.as_ref()?;
+    let key = bundle.signer()?;
+    let mut contents = bundle.open(&key).ok()?;
+    for of_group in record.group_contents(&contents.agency, &key) {
+        contents.public_data.genesis.extend(of_group.genesis);
+        contents.public_data.requests.extend(of_group.requests);
+    }
     let document = |kind: &str, name: &str, spec| {
         let manifest = json!({"apiVersion": API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec});
         serde_yaml::to_string(&manifest).ok()

@@ -5,7 +5,7 @@
 //!
 //! - `encoding` accepts only the canonical encoding of each field.
 //! - `agency` and `node` parse one object, and verify it against what the namespace has accepted before.
-//! - [`Checker::bundle`] does so for all objects of a gossiped bundle.
+//! - `Checker::bundle` does so for all objects of a public bundle, and `Checker::group_bundle` for a group bundle.
 //!
 //! The sender chooses all of the text, so an error quotes at most a short part of it.
 
@@ -26,10 +26,12 @@ pub use agency::{AgencyData, known_account, pinned_key, signed_statement};
 pub(crate) use node::check_node_name;
 pub use node::{NodeData, external_id};
 
-use super::bundle_gossip::Contents;
+use super::attestation::{check_genesis, check_requests};
+use super::bundle_gossip::{Contents, GroupContents};
 use crate::health::status::{ObjectRef, StatusDetails};
 use crate::kinds::{Context, Outcome, PlanError};
 use crate::manifest::{NamespaceManifests, read_spec};
+use crate::plan::PublicKey;
 
 /// Verifies other agencies' public data against what a namespace already knows: keys, accounts, nodeIDs and sequence
 /// numbers.
@@ -80,7 +82,7 @@ impl<'a> Checker<'a> {
         }
     }
 
-    /// Checks all objects of a gossiped bundle. `stored` is the last bundle that
+    /// Checks all objects of a public bundle. `stored` is the last bundle that
     /// the same key has signed, and `roots` are the trusted chain certificates in PEM.
     ///
     /// # Errors
@@ -116,6 +118,18 @@ impl<'a> Checker<'a> {
                 .map_err(|error| refusal(&ObjectRef::Node(node.clone()), error))?;
         }
         Ok(())
+    }
+
+    /// Checks the entries of a group bundle that `key` has signed, as [`Self::agency`] checks them in an Agency.
+    pub(crate) fn group_bundle(&self, contents: &GroupContents, key: PublicKey) -> Result<(), String> {
+        let name = &contents.agency;
+        check_genesis(contents.genesis.as_slice(), Some(key))
+            .and_then(|()| {
+                check_requests(name.as_str(), contents.requests.as_slice(), Some(key), |it| {
+                    self.owner(it)
+                })
+            })
+            .map_err(|error| refusal(&ObjectRef::Group(contents.group.clone()), error))
     }
 
     /// Returns the data in the last written status of an Agency or a Node.

@@ -1,65 +1,76 @@
-//! Builds and signs a local agency's bundle: the public data that its nodes gossip to other agencies. A bundle is made
+//! Builds and signs a local agency's public bundle: the data that its nodes gossip to all other agencies. Bundles are made
 //! only if the consortium has an external agency.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::B512;
-use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode, Group, SignedGenesis};
+use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode};
 
 use super::Signatures;
-use crate::exchange::attestation::{AttestationPlanner, Statement};
-use crate::exchange::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, GROUPS_MAX, SignedBundle};
-use crate::health::status::ObjectRef;
+use crate::exchange::attestation::AttestationPlanner;
+use crate::exchange::bundle_gossip::received::Echo;
+use crate::exchange::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, SignedBundle};
 use crate::kinds::Context;
 use crate::kinds::agency::PlannedAgency;
-use crate::name::{AgencyName, GroupName};
+use crate::kinds::certificate::Certificate;
+use crate::name::AgencyName;
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::Identity;
 
-fn object(agency: &AgencyName) -> String {
-    format!("Bundle/{agency}")
+/// The beginning of the names under which the signatures of group bundles are stored.
+pub(super) const GROUP_BUNDLE: &str = "GroupBundle/";
+
+/// Returns the name under which the signature of `bundle` is stored.
+fn object(agency: &AgencyName, bundle: &SignedBundle) -> String {
+    bundle
+        .group
+        .map_or_else(|| format!("Bundle/{agency}"), |group| format!("{GROUP_BUNDLE}{group}"))
 }
 
-/// Advances the sequence numbers of an agency's signatures past those in `echoes`, its own signed public data as
-/// received back from the network. Other agencies refuse lower numbers, which the agency could otherwise use after
-/// restoring a backup.
-pub(super) fn continue_after(
-    agency: &AgencyName,
-    echoes: &[(SignedBundle, Contents)],
-    signing: &mut AttestationPlanner,
-) {
-    for (bundle, contents) in echoes.iter().filter(|(_, it)| it.agency == *agency) {
+/// Advances the sequence numbers of an agency's signatures past those in `echoes`, its own bundles as received back from
+/// the network. Other agencies refuse lower numbers, which the agency could otherwise use after restoring a backup.
+pub(super) fn continue_after(agency: &AgencyName, echoes: &[Echo], signing: &mut AttestationPlanner) {
+    for echo in echoes.iter().filter(|it| it.agency == *agency) {
         let whole = Attestation {
-            sequence: i64::try_from(bundle.sequence).unwrap_or(i64::MAX),
-            signature: alloy_primitives::hex::encode(bundle.signature),
+            sequence: i64::try_from(echo.bundle.sequence).unwrap_or(i64::MAX),
+            signature: alloy_primitives::hex::encode(echo.bundle.signature),
             undecoded: None,
         };
-        let public_data = &contents.public_data;
-        let nodes = contents
-            .nodes
-            .iter()
-            .filter_map(|(name, it)| Some((format!("Node/{name}"), it.attestation.as_ref()?)));
-        let genesis = public_data
-            .genesis
-            .iter()
-            .map(|it| (format!("Group/{}", it.group), &it.attestation));
-        let requests = public_data
-            .requests
-            .iter()
-            .map(|it| (format!("Wishes/{}", it.group), &it.attestation));
-        let own = public_data
-            .attestation
-            .iter()
-            .map(|it| (format!("Agency/{agency}"), it));
-        for (object, attestation) in own
-            .chain(nodes)
-            .chain(genesis)
-            .chain(requests)
-            .chain([(object(agency), &whole)])
-        {
-            signing.continue_after(object, attestation);
+        signing.continue_after(object(agency, &echo.bundle), &whole);
+        for (object, attestation) in &echo.attestations {
+            signing.continue_after(object.clone(), attestation);
         }
+    }
+}
+
+/// Returns `bundle` with its sequence number and signature, or orders that signature and returns `None`. A bundle that has
+/// changed gets a number above its last one and above `floor`.
+pub(super) fn seal(
+    agency: &AgencyName,
+    mut bundle: SignedBundle,
+    floor: i64,
+    signing: &mut AttestationPlanner,
+) -> Option<SignedBundle> {
+    let object = object(agency, &bundle);
+    let last = signing.last(&object);
+    bundle.sequence = last.map_or(0, |it| it.sequence.max(0).unsigned_abs());
+    if last.is_none_or(|it| it.data_hash != bundle.digest()) {
+        bundle.sequence = bundle.sequence.max(floor.max(0).unsigned_abs()) + 1;
+    }
+    let sequence = i64::try_from(bundle.sequence).ok()?;
+    bundle.signature = signing.sign(object, sequence, bundle.signed())?.parse().ok()?;
+    Some(bundle)
+}
+
+/// Returns a public bundle of `agency` with this body, which has no sequence number or signature yet.
+pub(super) fn unsigned(agency: &PlannedAgency, body: String) -> SignedBundle {
+    SignedBundle {
+        certificate: agency.certificate.pem.clone(),
+        sequence: 0,
+        group: None,
+        audience: vec![],
+        body,
+        signature: B512::ZERO,
     }
 }
 
@@ -69,10 +80,8 @@ pub(super) fn has_partner(ctx: &Context<'_>, agency: &PlannedAgency) -> bool {
     agencies.any(|it| it.spec.external.is_some() && it.spec.consortium == agency.consortium.as_str())
 }
 
-/// Adds the agency's signed bundle of public data to `signed`, or adds its signature to the plan. Returns `None` if
-/// there is no signed bundle now.
-///
-/// Call this last. It waits until all parts of the bundle are signed, so that each change produces only one new bundle.
+/// Adds the agency's public bundle to `signed`, or adds its signature to the plan. Returns `None` if there is no signed
+/// bundle now.
 pub(super) fn sign(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
@@ -80,16 +89,10 @@ pub(super) fn sign(
     signing: &mut AttestationPlanner,
     signed: &mut Signatures,
 ) -> Option<()> {
-    if !has_partner(ctx, agency) || !signing.is_complete() {
-        return None;
-    }
-    let last = signing.last(&object(&agency.name));
-    let mut bundle = SignedBundle {
-        certificate: agency.certificate.pem.clone(),
-        sequence: last.map_or(0, |it| it.sequence.max(0).unsigned_abs()),
-        body: serde_json::to_string(&contents(ctx, outcomes, agency, signing, signed)?).ok()?,
-        signature: B512::ZERO,
-    };
+    let bundle = unsigned(
+        agency,
+        serde_json::to_string(&contents(ctx, outcomes, agency, signed)?).ok()?,
+    );
     if bundle.bytes() > BUNDLE_BYTES_MAX {
         let why = format!(
             "its bundle has {} bytes, but nodes forward bundles of at most {BUNDLE_BYTES_MAX} bytes; run bundle export and send the file to \
@@ -99,25 +102,12 @@ pub(super) fn sign(
         signed.gossip_faults.insert(agency.name.clone(), why);
         return None;
     }
-    if last.is_none_or(|it| it.data_hash != bundle.digest()) {
-        bundle.sequence += 1;
-    }
-    let sequence = i64::try_from(bundle.sequence).ok()?;
-    bundle.signature = signing
-        .sign(object(&agency.name), sequence, bundle.signed())?
-        .parse()
-        .ok()?;
+    let bundle = seal(&agency.name, bundle, 0, signing)?;
     signed.bundles.insert(agency.name.clone(), bundle);
     Some(())
 }
 
-fn contents(
-    ctx: &Context<'_>,
-    outcomes: &Outcomes,
-    agency: &PlannedAgency,
-    signing: &AttestationPlanner,
-    signed: &Signatures,
-) -> Option<Contents> {
+fn contents(ctx: &Context<'_>, outcomes: &Outcomes, agency: &PlannedAgency, signed: &Signatures) -> Option<Contents> {
     let name = &agency.name;
     let record = signed.agencies.get(name)?;
     let nodes = outcomes.nodes.values().flatten().filter(|node| node.agency == *name);
@@ -131,20 +121,6 @@ fn contents(
         };
         Some((node.name.clone(), external))
     });
-    let mut shared: Vec<_> = ctx
-        .manifests
-        .groups
-        .iter()
-        .filter(|(_, it)| is_shared(ctx, it))
-        .collect();
-    shared.sort_by_key(|(_, it)| Reverse(it.spec.group_id));
-    let genesis = shared
-        .iter()
-        .filter_map(|(group, _)| signed_genesis(ctx, outcomes, group, signing));
-    let requests = signed
-        .requests
-        .values()
-        .filter_map(|of_group| of_group.get(name).cloned());
     let public_data = ExternalAgency {
         certificate: Some(agency.certificate.pem.clone()),
         certificate_signing_request: ctx.agency_request(name).cloned(),
@@ -152,8 +128,8 @@ fn contents(
         governance_proof: record.governance_proof.clone(),
         trust: record.trust.clone(),
         attestation: Some(record.attestation()),
-        genesis: genesis.take(GROUPS_MAX).collect(),
-        requests: requests.take(GROUPS_MAX).collect(),
+        genesis: vec![],
+        requests: vec![],
     };
     Some(Contents {
         consortium: agency.consortium.clone(),
@@ -165,54 +141,18 @@ fn contents(
     })
 }
 
-/// Returns whether a Group names an external Node or Agency. Other groups are left out of bundles of public data, so
-/// that not even their names leave the namespace.
-fn is_shared(ctx: &Context<'_>, group: &Group) -> bool {
-    let genesis = &group.spec.genesis;
-    let agreed = group.spec.agreed.iter();
-    let members = agreed.clone().flat_map(|it| &it.members).map(|it| &it.node);
-    let seats = genesis.committee.iter().flat_map(|it| &it.seats).map(|it| &it.agency);
-    let mut seats = seats.chain(agreed.flat_map(|it| &it.committee).map(|it| &it.agency));
-    let nodes = &ctx.manifests.nodes;
-    let agencies = &ctx.manifests.agencies;
-    let mut members = genesis.sealers.iter().chain(members);
-    members.any(|it| nodes.get(it.as_str()).is_some_and(|it| it.spec.external.is_some()))
-        || seats.any(|it| agencies.get(it.as_str()).is_some_and(|it| it.spec.external.is_some()))
-}
-
-/// Returns a group's signed genesis hash for the data that the agency gossips, or `None` if it is not signed.
-///
-/// The hash stays published while the Group is stalled because another agency has signed a different one. If both
-/// agencies withdrew their hashes, each would see the conflict vanish, publish again and stall again, without end.
-fn signed_genesis(
-    ctx: &Context<'_>,
-    outcomes: &Outcomes,
-    group: &GroupName,
-    signing: &AttestationPlanner,
-) -> Option<SignedGenesis> {
-    let hash = match outcomes.groups.get(group)? {
-        Ok(known) => known.genesis.hash,
-        Err(_) => ctx.status_details(&ObjectRef::Group(group.clone()))?.genesis_hash?,
-    };
-    let hash = hash.to_string();
-    let statement = Statement::genesis(group.as_str(), &hash);
-    let record = signing.last(&statement.object())?;
-    let is_signed = record.data_hash == statement.with_checkpoint(record.checkpoint.as_deref()).fingerprint();
-    is_signed.then(|| SignedGenesis {
-        group: group.to_string(),
-        attestation: record.attestation(),
-        document: None,
-        checkpoint: record.checkpoint.clone(),
-        hash,
-    })
-}
-
 /// Returns the PEM certificates that this namespace's root CA key has issued to external agencies of the same
 /// consortium as `own`.
 fn issued(ctx: &Context<'_>, outcomes: &Outcomes, own: &PlannedAgency) -> BTreeMap<AgencyName, String> {
     let partners = outcomes.agencies.values().flatten();
     let partners = partners.filter(|it| !it.is_own && it.consortium == own.consortium);
-    let certificate = |it: &PlannedAgency| ctx.identity(&Identity::AgencyCa(it.name.clone()))?.certificate.clone();
+    let certificate = |it: &PlannedAgency| {
+        let stored = ctx
+            .identity(&Identity::AgencyCa(it.name.clone()))?
+            .certificate
+            .as_deref()?;
+        Some(Certificate::read(stored).ok()?.pem)
+    };
     partners
         .filter_map(|it| Some((it.name.clone(), certificate(it)?)))
         .collect()

@@ -1,12 +1,13 @@
 //! Plans the signatures with which other namespaces verify this namespace's public data.
 //!
 //! Each local agency signs its own data, its nodes, the genesis of its groups, its requests to those groups, and
-//! finally its bundle. Each node's key signs its agency's account, and the chain key signs the revocation list.
+//! finally its bundles. Each node's key signs its agency's account, and the chain key signs the revocation list.
 //! Planning has no private keys, so it orders missing
 //! signatures from the edge and finds them in the next observation.
 
 mod applicant;
 mod bundle;
+mod group_bundles;
 mod key_proofs;
 mod requests;
 mod trust;
@@ -19,7 +20,9 @@ use althing_types::config::PeerAddress;
 
 use crate::exchange::attestation::{AttestationPlanner, Statement};
 use crate::exchange::attestation_record::AttestationRecord;
-use crate::exchange::bundle_gossip::{Contents, SignedBundle};
+use crate::exchange::bundle_gossip::SignedBundle;
+use crate::exchange::bundle_gossip::received::Echo;
+use crate::exchange::participants;
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
 use crate::kinds::agency::{Orders, PlannedAgency};
@@ -31,8 +34,8 @@ use crate::pipeline::checkpoints::Checkpoints;
 use crate::pipeline::outcomes::Outcomes;
 use crate::plan::{Identity, ProcessState};
 
-/// The maximum total size of the checkpoints (trusted blocks) that one agency signs, so that its bundle of public data
-/// stays small enough to be gossiped. The schemas have the same bound.
+/// The maximum total size of the checkpoints (trusted blocks) that one agency signs, so that its group bundles
+/// stay small enough to be gossiped. The schemas have the same bound.
 const CHECKPOINT_BYTES_MAX: usize = 48 << 10;
 
 /// The up-to-date signatures of local agencies and the root CA over their public data. Signatures that are planned but
@@ -49,8 +52,10 @@ pub(crate) struct Signatures {
     pub(crate) groups: BTreeMap<GroupName, BTreeMap<AgencyName, (Attestation, Option<String>)>>,
     /// The signed requests for node roles or a committee seat, from local agencies that cannot vote in the group.
     pub(crate) requests: BTreeMap<GroupName, BTreeMap<AgencyName, SignedRequests>>,
-    /// The signed bundle of each local agency, which its nodes gossip to other agencies.
+    /// The public bundle of each local agency, which its nodes gossip to all other agencies.
     pub(crate) bundles: BTreeMap<AgencyName, SignedBundle>,
+    /// The group bundles of each local agency whose group bundles are all signed.
+    pub(crate) group_bundles: BTreeMap<AgencyName, BTreeMap<GroupName, SignedBundle>>,
     /// For each local agency whose bundle of public data cannot be gossiped, the reason.
     pub(crate) gossip_faults: BTreeMap<AgencyName, String>,
     /// The `host:port` at which other agencies connect to each local node.
@@ -105,7 +110,7 @@ impl Outcomes {
         &self,
         ctx: &Context<'_>,
         checkpoints: &Checkpoints<'_>,
-        echoes: &[(SignedBundle, Contents)],
+        echoes: &[Echo],
         orders: &mut Orders,
     ) -> Signatures {
         let mut signed = Signatures::default();
@@ -126,7 +131,11 @@ impl Outcomes {
             };
             let checkpoints = bundle::has_partner(ctx, agency).then_some(checkpoints);
             self.sign_groups(ctx, &signer, checkpoints, &mut signing, &mut signed);
-            bundle::sign(ctx, self, agency, &mut signing, &mut signed);
+            // The bundles wait until all their parts are signed, so that each change produces only one new bundle.
+            if bundle::has_partner(ctx, agency) && signing.is_complete() {
+                bundle::sign(ctx, self, agency, &mut signing, &mut signed);
+                group_bundles::sign(ctx, self, agency, &mut signing, &mut signed);
+            }
             let can_sign = agency.certificate.has_key(ctx, &ctx.agency_ca(&agency.name));
             if can_sign {
                 orders.attestations.extend(signing.order());
@@ -156,7 +165,7 @@ impl Outcomes {
             .groups
             .values()
             .flatten()
-            .filter(|group| self.takes_part(ctx, agency, group))
+            .filter(|group| participants::of_group(ctx, &group.group.name).contains(agency.name.as_str()))
         {
             let name = &group.group.name;
             let last = signing.last(&ObjectRef::Group(name.clone()).to_string());
@@ -169,26 +178,6 @@ impl Outcomes {
             let chain = chain.map(|(_, chain)| &chain.view.governance);
             requests::sign(ctx, agency, group, chain, signing, signed);
         }
-    }
-
-    /// Returns whether the agency has, or is declared to get, a committee seat or a node in the group. An agency signs
-    /// the genesis of such groups only.
-    fn takes_part(&self, ctx: &Context<'_>, agency: &Signer, group: &PlannedGroup) -> bool {
-        let Some(object) = ctx.manifests.groups.get(&group.group.name) else {
-            return false;
-        };
-        let genesis = &object.spec.genesis;
-        let agreed = object.spec.agreed.as_ref();
-        let seats = genesis.committee.iter().flat_map(|committee| &committee.seats);
-        let requested = agreed.into_iter().flat_map(|agreed| &agreed.committee);
-        let requested = requested.filter(|seat| seat.weight > 0).map(|seat| &seat.agency);
-        let mut seats = seats.map(|seat| &seat.agency).chain(requested);
-        let mut members = group.group.members.iter();
-        seats.any(|seat| seat == agency.name.as_str())
-            || members.any(|node| {
-                let node = ctx.manifests.nodes.get(node);
-                node.is_some_and(|node| node.spec.agency == agency.name.as_str())
-            })
     }
 }
 

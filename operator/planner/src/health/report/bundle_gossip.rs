@@ -1,11 +1,14 @@
 //! Adds the results of bundle gossip to statuses: whether an object's data came from its manifest or from peers, which
-//! unknown agencies have appeared, and why a bundle was refused.
+//! unknown agencies have appeared, why a bundle was refused, and which faults are a partner's.
 
 use althing_crds::v1alpha1::PublicDataSource;
 
 use crate::exchange::bundle_gossip::received::{Arrivals, Overlaid};
 use crate::exchange::signing::Signatures;
-use crate::health::status::{ObjectRef, ObjectStatus};
+use crate::health::status::{
+    ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
+    progress_conditions,
+};
 use crate::kinds::Context;
 
 pub(crate) fn describe(
@@ -58,6 +61,57 @@ pub(crate) fn describe(
         _ => {}
     }
     if let Some(why) = refusal {
-        status.add_note(&format!("a bundle from peers is refused: {why}; ask the agency"));
+        let sender = agency_of(ctx, &object).unwrap_or_else(|| object.name());
+        status.add_note(&format!(
+            "a bundle from {sender} is refused, and its last accepted data stays in force: {why}. Ask {sender} to correct it"
+        ));
+    }
+}
+
+/// Turns the `Stalled` condition of an external object into a wait, if its partner has caused the fault. The user's
+/// manifest is correct then, and only the partner can send better data.
+pub(super) fn blame_partner(
+    ctx: &Context<'_>,
+    overlaid: &Overlaid,
+    object: &ObjectRef,
+    found: &mut Vec<ConditionUpdate>,
+) {
+    let is_external = ctx.manifests.get(object).is_some_and(|it| it.is_external());
+    let stalled = found
+        .iter()
+        .find(|it| it.kind == ConditionType::Stalled && it.status == ConditionStatus::True);
+    let (true, Some(stalled), Some(partner)) = (is_external, stalled, agency_of(ctx, object)) else {
+        return;
+    };
+    // A new agency certificate with another subject invalidates the node certificates in older manifests.
+    let has_new_issuer = || {
+        overlaid
+            .replaced
+            .iter()
+            .any(|it| matches!(it, ObjectRef::Agency(name) if name.as_str() == partner))
+    };
+    let is_partners_fault = overlaid.replaced.contains(object)
+        || stalled.reason == Reason::CertificateExpired
+        || (stalled.reason == Reason::CertificateInvalid && has_new_issuer());
+    if is_partners_fault {
+        let text = format!(
+            "the data from {partner} cannot be used: {}. Ask {partner} for new data",
+            stalled.message
+        );
+        let waiting = progress_conditions(&Progress::Reconciling(NotReadyCause::new(
+            Reason::PartnerDataRefused,
+            text,
+        )));
+        found.retain(|old| waiting.iter().all(|new| new.kind != old.kind));
+        found.extend(waiting);
+    }
+}
+
+/// Returns the name of the agency that an Agency or a Node describes.
+fn agency_of<'a>(ctx: &Context<'a>, object: &'a ObjectRef) -> Option<&'a str> {
+    match object {
+        ObjectRef::Agency(name) => Some(name.as_str()),
+        ObjectRef::Node(name) => Some(&ctx.manifests.nodes.get(name)?.spec.agency),
+        _ => None,
     }
 }

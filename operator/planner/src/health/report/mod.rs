@@ -20,6 +20,7 @@ use std::iter;
 use jiff::Timestamp;
 
 use crate::backup::restore;
+use crate::exchange::bundle_gossip::received::Overlaid;
 use crate::exchange::confirmed_keys::{accepted_key, under_key};
 use crate::exchange::signing::Signatures;
 use crate::governance::VotePlan;
@@ -53,6 +54,8 @@ pub(crate) struct StatusContext<'a> {
     pub(crate) revocations: &'a RevocationsByConsortium,
     /// The objects whose edited spec was refused, each with the reason.
     pub(crate) refused: &'a Refusals,
+    /// What gossip has changed in the manifests.
+    pub(crate) overlaid: &'a Overlaid,
     pub(crate) runtimes: &'a NodeRuntimes,
     pub(crate) snapshot: &'a NamespaceSnapshot,
     pub(crate) diagnosis: &'a problems::Diagnosis,
@@ -119,6 +122,7 @@ impl StatusContext<'_> {
         details: StatusDetails,
     ) -> ObjectStatus {
         self.note_suspension(&object, &mut found);
+        bundle_gossip::blame_partner(self.ctx, self.overlaid, &object, &mut found);
         if let Some(error) = self.refused.get(&object) {
             let (PlanError::Pending(mut cause) | PlanError::Stalled(mut cause)) = error.clone();
             cause

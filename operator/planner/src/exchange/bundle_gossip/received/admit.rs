@@ -4,14 +4,15 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use super::renewals;
-use crate::exchange::bundle_gossip::{BundleError, Contents, Record, SignedBundle};
+use super::{Echo, renewals};
+use crate::exchange::bundle_gossip::bundle::retain_newest;
+use crate::exchange::bundle_gossip::{BundleError, GroupContents, Record, SignedBundle};
 use crate::exchange::check::{Checker, pinned_key};
 use crate::exchange::confirmed_keys::ConfirmedKeys;
 use crate::kinds::Context;
 use crate::kinds::agency::ca_keys;
 use crate::kinds::certificate::Certificate;
-use crate::name::{AgencyName, ConsortiumName};
+use crate::name::{AgencyName, ConsortiumName, GroupName};
 use crate::pipeline::outcomes::Outcomes;
 use crate::pki::inspect;
 use crate::plan::PublicKey;
@@ -29,20 +30,33 @@ pub(crate) struct Arrivals {
     pub(crate) refusals: BTreeMap<AgencyName, String>,
     /// For each local agency whose renewed certificate was refused, the reason.
     pub(crate) refused_renewals: BTreeMap<AgencyName, renewals::Refusal>,
-    /// Local agencies' signed bundles of public data that came back from peers and are not stored here. After a backup
-    /// is restored, their sequence numbers may be ahead of the local ones.
-    pub(crate) echoes: Vec<(SignedBundle, Contents)>,
+    /// Local agencies' bundles that came back from peers and are not stored here.
+    pub(crate) echoes: Vec<Echo>,
 }
 
 impl Arrivals {
-    /// Adds the bundles of public agency data that local agencies have signed to the records to be stored.
-    pub(crate) fn keep_own(&mut self, outcomes: &Outcomes, signed: &BTreeMap<AgencyName, SignedBundle>) {
+    /// Adds the `public` bundles and the `of_groups` bundles that local agencies have signed to the records to be stored.
+    pub(crate) fn keep_own(
+        &mut self,
+        outcomes: &Outcomes,
+        public: &BTreeMap<AgencyName, SignedBundle>,
+        of_groups: &BTreeMap<AgencyName, BTreeMap<GroupName, SignedBundle>>,
+    ) {
         for agency in outcomes.agencies.values().flatten() {
-            if let Some(bundle) = signed.get(&agency.name) {
-                let record = self.records.entry(agency.name.clone());
-                record
-                    .or_insert_with(|| Record::empty(agency.consortium.clone()))
-                    .bundle = Some(bundle.clone());
+            let name = &agency.name;
+            let empty = || Record::empty(agency.consortium.clone());
+            if let Some(bundle) = public.get(name) {
+                self.records.entry(name.clone()).or_insert_with(empty).bundle = Some(bundle.clone());
+            }
+            if let Some(bundles) = of_groups
+                .get(name)
+                .filter(|it| !it.is_empty() || self.records.contains_key(name))
+            {
+                self.records
+                    .entry(name.clone())
+                    .or_insert_with(empty)
+                    .groups
+                    .clone_from(bundles);
             }
         }
     }
@@ -56,10 +70,16 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
             .collect(),
         ..Arrivals::default()
     };
+    for record in arrivals.records.values_mut() {
+        record
+            .groups
+            .retain(|group, _| ctx.manifests.groups.contains_key(group));
+    }
     let received = ctx.observed.answers.received.values();
     let received = received.filter_map(|it| Some((&**it, Certificate::read(&it.certificate).ok()?)));
     let mut received: Vec<_> = received.collect();
-    received.sort_by_key(|(bundle, certificate)| Reverse((certificate.info.not_before, bundle.sequence)));
+    // Public bundles come first, because they establish the keys of unknown agencies.
+    received.sort_by_key(|(bundle, it)| (bundle.group.is_some(), Reverse((it.info.not_before, bundle.sequence))));
     let keys: Vec<_> = ctx
         .manifests
         .agencies
@@ -90,17 +110,26 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
             key,
         };
         let outcome = match ctx.manifests.agencies.get(&name) {
+            None if bundle.group.is_some() => {
+                let public = arrivals.records.get(&name).and_then(|it| it.bundle.as_ref());
+                if public.and_then(SignedBundle::signer) == Some(key) {
+                    // An agency without a manifest has no status in which a refusal could be reported.
+                    let _ = arrival.store_group(&mut arrivals.records);
+                }
+                continue;
+            }
             None if unknown == UNKNOWN_MAX => continue,
             None => {
-                unknown += usize::from(arrival.store(outcomes, &mut arrivals.records).is_ok());
+                unknown += usize::from(arrival.store_public(outcomes, &mut arrivals.records).is_ok());
                 continue;
             }
             Some(_) if declared.is_none() => Err(Rejection::OtherKey),
-            Some(agency) if agency.spec.external.is_some() => arrival.store(outcomes, &mut arrivals.records),
-            Some(_) => bundle
-                .open(&key)
-                .map_err(Rejection::Bundle)
-                .map(|contents| arrivals.echoes.push(((*bundle).clone(), contents))),
+            Some(agency) if agency.spec.external.is_none() => {
+                let echo = Echo::open(bundle, &key).map_err(Rejection::Bundle);
+                echo.map(|it| arrivals.echoes.push(it))
+            }
+            Some(_) if bundle.group.is_some() => arrival.store_group(&mut arrivals.records),
+            Some(_) => arrival.store_public(outcomes, &mut arrivals.records),
         };
         if let Err(why) = outcome {
             arrivals.refusals.entry(name).or_insert_with(|| why.to_string());
@@ -154,6 +183,10 @@ enum Rejection {
     },
     #[error("Consortium {0} is not ready")]
     ConsortiumNotReady(ConsortiumName),
+    #[error(
+        "it does not fit into the record beside the agency's other data; delete the Nodes that the agency no longer has"
+    )]
+    NoRoom,
     #[error("{0}")]
     InvalidPublicData(String),
 }
@@ -168,7 +201,7 @@ struct Arrival<'a> {
 }
 
 impl Arrival<'_> {
-    fn store(&self, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
+    fn store_public(&self, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
         let manifests = self.ctx.manifests;
         let record = records.get(self.name);
         // Ignore a stored bundle that this key has not signed, whatever its sequence number.
@@ -186,12 +219,7 @@ impl Arrival<'_> {
         }
         let contents = self.bundle.open(&self.key)?;
         let consortium = &contents.consortium;
-        if contents.agency != *self.name || declared.is_some_and(|it| it.spec.consortium != consortium.as_str()) {
-            return Err(Rejection::OtherAgency {
-                agency: contents.agency,
-                consortium: contents.consortium,
-            });
-        }
+        self.check_names(&contents.agency, consortium)?;
         let chain = outcomes.chains.get(consortium).and_then(|chain| chain.as_ref().ok());
         let chain = chain.ok_or_else(|| Rejection::ConsortiumNotReady(consortium.clone()))?;
         if contents.public_data.certificate.as_ref() != Some(&self.bundle.certificate) {
@@ -203,6 +231,8 @@ impl Arrival<'_> {
         let before = before.map(|(_, contents)| contents);
         Checker::bundle(self.ctx, &contents, before.as_ref(), &chain.roots()).map_err(Rejection::InvalidPublicData)?;
         // What another key has signed is not kept.
+        let mut groups = record.map(|it| it.groups.clone()).unwrap_or_default();
+        groups.retain(|_, it| it.signer() == Some(self.key));
         let record = record.filter(|_| before.is_some());
         let mut nodes = record.map(|it| it.nodes.clone()).unwrap_or_default();
         nodes.extend(before.into_iter().flat_map(|it| it.nodes));
@@ -215,9 +245,54 @@ impl Arrival<'_> {
         nodes.retain(|node, _| is_declared(node.as_str()) && !contents.nodes.contains_key(node));
         let record = Record {
             bundle: Some(self.bundle.clone()),
+            groups,
             nodes,
             ..Record::empty(contents.consortium)
         };
+        self.insert(record, records)
+    }
+
+    /// Stores a group bundle, if its Group has a manifest here. Any other stays among the received bundles, and is stored
+    /// when that manifest appears.
+    fn store_group(&self, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
+        let name = self.bundle.parse::<GroupContents>()?.group;
+        let Some(group) = self.ctx.manifests.groups.get(&name) else {
+            return Ok(());
+        };
+        let record = records.get(self.name);
+        let stored = record.and_then(|it| it.groups.get(&name));
+        if stored.is_some_and(|it| it.version() >= self.bundle.version() && it.verify(&self.key).is_ok()) {
+            return Ok(());
+        }
+        let contents = self.bundle.open_group(&self.key)?;
+        self.check_names(&contents.agency, &contents.consortium)?;
+        if group.spec.consortium != contents.consortium.as_str() {
+            return Ok(());
+        }
+        let checked = Checker::for_plan(self.ctx).group_bundle(&contents, self.key);
+        checked.map_err(Rejection::InvalidPublicData)?;
+        let mut record = record.cloned().unwrap_or_else(|| Record::empty(contents.consortium));
+        record.groups.insert(name, self.bundle.clone());
+        retain_newest(&mut record.groups);
+        self.insert(record, records)
+    }
+
+    /// Checks that a bundle describes the agency whose key has signed it.
+    fn check_names(&self, agency: &AgencyName, consortium: &ConsortiumName) -> Result<(), Rejection> {
+        let declared = self.ctx.manifests.agencies.get(self.name);
+        if agency != self.name || declared.is_some_and(|it| it.spec.consortium != consortium.as_str()) {
+            return Err(Rejection::OtherAgency {
+                agency: agency.clone(),
+                consortium: consortium.clone(),
+            });
+        }
+        Ok(())
+    }
+
+    fn insert(&self, record: Record, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
+        if !record.fits() {
+            return Err(Rejection::NoRoom);
+        }
         records.insert(self.name.clone(), record);
         Ok(())
     }

@@ -5,10 +5,12 @@
 //! have a manifest are updated.
 
 mod admit;
+mod echo;
 mod overlay;
 mod renewals;
 
 pub(crate) use admit::{Arrivals, admit};
+pub(crate) use echo::Echo;
 pub(crate) use overlay::{Overlaid, overlay};
 
 use crate::kinds::certificate::Certificate;

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_crds::v1alpha1::{Attestation, ExternalAgency, ExternalNode};
 use althing_types::NodeId;
 
-use crate::exchange::bundle_gossip::{GROUPS_MAX, Record};
+use crate::exchange::bundle_gossip::{GROUPS_MAX, GroupContents, Record, SignedBundle};
 use crate::exchange::check::{external_id, fits_agency_schema, fits_node_schema, pinned_key};
 use crate::exchange::claims::effective_account;
 use crate::exchange::confirmed_keys::ConfirmedKeys;
@@ -16,13 +16,16 @@ use crate::kinds::agency::ca_keys;
 use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, NodeName};
 use crate::pki::inspect;
-use crate::plan::{Identity, Observed};
+use crate::plan::{Identity, Observed, PublicKey};
 
 /// A summary of how gossiped bundles of public agency data changed the manifests, for the objects' statuses.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Overlaid {
     /// The objects whose manifest was updated with newer gossiped data.
     pub(crate) objects: BTreeSet<ObjectRef>,
+    /// The external objects for whose faults the partner answers, because it has replaced their data or the key that must
+    /// have signed it.
+    pub(crate) replaced: BTreeSet<ObjectRef>,
     /// For each object whose newer gossiped data was not applied, the reason.
     pub(crate) refusals: BTreeMap<ObjectRef, String>,
 }
@@ -72,21 +75,27 @@ impl Overlay<'_, '_> {
     }
 
     fn partner(&mut self, name: &AgencyName, written: &ExternalAgency, record: Record) -> Option<()> {
-        let bundle = record.bundle?;
         let pinned = pinned_key(written)?;
-        let signer = inspect::first(&bundle.certificate).ok()?.key()?;
         let confirmed = ConfirmedKeys::of(&self.manifests, name.as_str());
-        // The data of a confirmed new key replaces that of the old key, whatever the sequence numbers.
-        let has_new_key = confirmed.are_in_order(&pinned.node_id()?, &signer.node_id()?);
-        let contents = bundle.open(if has_new_key { &signer } else { &pinned }).ok()?;
-        if contents.agency != *name {
-            return None;
-        }
-        let newest = if has_new_key {
-            contents.public_data
-        } else {
-            merged(written, contents.public_data)
+        let is_new = |key: &PublicKey| {
+            let keys = pinned.node_id().zip(key.node_id());
+            keys.is_some_and(|(old, new)| confirmed.are_in_order(&old, &new))
         };
+        let new_key = record.bundle.as_ref().and_then(SignedBundle::signer).filter(is_new);
+        let key = new_key.unwrap_or(pinned);
+        let public = record.bundle.as_ref().and_then(|it| it.open(&key).ok());
+        let public = public.filter(|it| it.agency == *name);
+        let has_new_key = new_key.is_some();
+        let (mut newest, is_replaced) = match &public {
+            // The data of a confirmed new key replaces that of the old key, whatever the sequence numbers.
+            Some(public) if has_new_key => (public.public_data.clone(), true),
+            None if has_new_key => return None,
+            Some(public) => merged(written, &public.public_data),
+            None => (written.clone(), false),
+        };
+        for of_group in record.group_contents(name, &key) {
+            self.add_group(&mut newest, of_group);
+        }
         let object = ObjectRef::Agency(name.clone());
         if effective_account(written) != effective_account(&newest) {
             let why =
@@ -96,14 +105,48 @@ impl Overlay<'_, '_> {
         }
         if newest != *written && fits_agency_schema(&newest) {
             self.manifests.to_mut().agencies.get_mut(name)?.spec.external = Some(newest);
+            self.result.replaced.extend(is_replaced.then(|| object.clone()));
             self.result.objects.insert(object);
         }
+        let rekeyed = self.manifests.nodes.iter();
+        let rekeyed = rekeyed.filter(|(_, it)| has_new_key && it.spec.agency == name.as_str());
+        self.result
+            .replaced
+            .extend(rekeyed.map(|(node, _)| ObjectRef::Node(node.clone())));
+        let listed = public?.nodes;
         let mut nodes = record.nodes;
-        nodes.extend(contents.nodes);
+        nodes.extend(listed);
         for (node, external) in nodes {
             self.node(name, node, external, has_new_key);
         }
         Some(())
+    }
+
+    /// Adds the entries of a group bundle to an agency's data. For each entry, the higher sequence number wins. The
+    /// manifest wins a tie, because only it has genesis documents.
+    fn add_group(&mut self, data: &mut ExternalAgency, contents: GroupContents) {
+        if let Some(mut entry) = contents.genesis {
+            // A new checkpoint raises the number, and leaves the genesis document valid.
+            let same = data
+                .genesis
+                .iter()
+                .find(|it| it.group == entry.group && it.hash == entry.hash);
+            entry.document = same.and_then(|it| it.document.clone());
+            add_entry(&mut data.genesis, entry, |it| (&it.group, it.attestation.sequence));
+        }
+        let Some(entry) = contents.requests else { return };
+        // A Node of another agency may have been declared since the bundle was stored.
+        let owner = |node: &str| Some(self.manifests.nodes.get(node)?.spec.agency.as_str());
+        if entry
+            .members
+            .iter()
+            .any(|it| owner(&it.node).is_some_and(|it| it != contents.agency.as_str()))
+        {
+            let why = format!("its requests to Group {} name a Node of another agency", contents.group);
+            self.result.refusals.insert(ObjectRef::Agency(contents.agency), why);
+        } else {
+            add_entry(&mut data.requests, entry, |it| (&it.group, it.attestation.sequence));
+        }
     }
 
     fn node(&mut self, agency: &AgencyName, name: NodeName, stored: ExternalNode, has_new_key: bool) -> Option<()> {
@@ -138,6 +181,7 @@ impl Overlay<'_, '_> {
             Some(why) => drop(self.result.refusals.insert(object, why)),
             None => {
                 self.manifests.to_mut().nodes.get_mut(&name)?.spec.external = Some(stored);
+                self.result.replaced.insert(object.clone());
                 self.result.objects.insert(object);
             }
         }
@@ -178,40 +222,26 @@ fn sequence(attestation: Option<&Attestation>) -> i64 {
     attestation.map_or(0, |it| it.sequence)
 }
 
-/// Merges an agency's data from its manifest and from a stored bundle of public data. For each separately signed part,
-/// the higher sequence number wins. The manifest wins a tie, because only it has genesis documents.
-fn merged(written: &ExternalAgency, stored: ExternalAgency) -> ExternalAgency {
-    let mut genesis = newest(&written.genesis, &stored.genesis, |it| {
-        (&it.group, it.attestation.sequence)
-    });
-    // A new checkpoint raises the number, and leaves the genesis document valid.
-    for entry in genesis.iter_mut().filter(|it| it.document.is_none()) {
-        let same = written
-            .genesis
-            .iter()
-            .find(|it| it.group == entry.group && it.hash == entry.hash);
-        entry.document = same.and_then(|it| it.document.clone());
-    }
-    let requests = newest(&written.requests, &stored.requests, |it| {
-        (&it.group, it.attestation.sequence)
-    });
+/// Returns the newer of an agency's data in its manifest and in its public bundle, and whether that is the bundle's. The
+/// manifest's entries about groups stay.
+fn merged(written: &ExternalAgency, stored: &ExternalAgency) -> (ExternalAgency, bool) {
     let is_newer = sequence(stored.attestation.as_ref()) > sequence(written.attestation.as_ref());
-    ExternalAgency {
-        genesis,
-        requests,
-        ..if is_newer { stored } else { written.clone() }
-    }
+    let newest = ExternalAgency {
+        genesis: written.genesis.clone(),
+        requests: written.requests.clone(),
+        ..if is_newer { stored } else { written }.clone()
+    };
+    (newest, is_newer)
 }
 
-fn newest<T: Clone>(written: &[T], stored: &[T], key: impl Fn(&T) -> (&String, i64)) -> Vec<T> {
-    let mut all = written.to_vec();
-    for entry in stored {
-        match all.iter_mut().find(|it| key(it).0 == key(entry).0) {
-            Some(known) if key(known).1 < key(entry).1 => known.clone_from(entry),
-            Some(_) => {}
-            None => all.push(entry.clone()),
-        }
+/// Adds `entry` to a list of entries about groups, unless the list has one for that group with at least its sequence
+/// number. `key` returns the group and the number.
+fn add_entry<T>(all: &mut Vec<T>, entry: T, key: impl Fn(&T) -> (&String, i64)) {
+    match all.iter_mut().find(|it| key(it).0 == key(&entry).0) {
+        Some(known) if key(known).1 < key(&entry).1 => *known = entry,
+        Some(_) => {}
+        None => all.push(entry),
     }
     // Over the limit, drop the manifest's entries first, because their groups started long ago.
-    all.split_off(all.len().saturating_sub(GROUPS_MAX))
+    all.drain(..all.len().saturating_sub(GROUPS_MAX));
 }

@@ -1,0 +1,75 @@
+//! Decides which agencies take part in a group. Only they sign its genesis, and only they hear of it from each other.
+//!
+//! The answer depends on the Group's manifest and on its last status, and not on the nodes' reports. It therefore stays the
+//! same while nodes restart, and the command lines can compute it too.
+
+use std::collections::BTreeSet;
+
+use althing_crds::v1alpha1::{Group, MemberRole};
+use althing_types::NodeId;
+
+use crate::health::status::{ObjectRef, StatusDetails};
+use crate::kinds::Context;
+use crate::manifest::NamespaceManifests;
+use crate::name::{GroupName, NodeName};
+
+/// Returns whether an agency takes part in a group. The manifests must include their statuses.
+pub fn takes_part(manifests: &NamespaceManifests, group: &Group, agency: &str) -> bool {
+    let status = group.status.as_ref().map(StatusDetails::from);
+    let id_of = |node: &NodeName| {
+        manifests
+            .nodes
+            .get(node)?
+            .status
+            .as_ref()?
+            .node_id
+            .as_ref()?
+            .parse()
+            .ok()
+    };
+    participants(manifests, group, status.as_ref(), id_of).contains(agency)
+}
+
+/// Returns the names of the agencies that take part in a Group of a plan.
+pub(crate) fn of_group<'a>(ctx: &Context<'a>, name: &GroupName) -> BTreeSet<&'a str> {
+    let status = ctx.status_details(&ObjectRef::Group(name.clone()));
+    let id_of = |node: &NodeName| ctx.status_details(&ObjectRef::Node(node.clone()))?.node_id;
+    let group = ctx.manifests.groups.get(name);
+    group.map_or_else(BTreeSet::new, |group| participants(ctx.manifests, group, status, id_of))
+}
+
+/// Returns the agencies that have a committee seat or a node in the group, or are declared to get one.
+///
+/// A founder's seat counts until `spec.agreed` takes it away. A founding node counts until the status shows that it has
+/// left the chain or, if the status lists no members, until `spec.agreed` removes it.
+fn participants<'a>(
+    manifests: &'a NamespaceManifests,
+    group: &'a Group,
+    status: Option<&StatusDetails>,
+    id_of: impl Fn(&NodeName) -> Option<NodeId>,
+) -> BTreeSet<&'a str> {
+    let founding = group.spec.genesis.committee.iter().flat_map(|it| &it.seats);
+    let mut agencies: BTreeSet<_> = founding.map(|seat| seat.agency.as_str()).collect();
+    for seat in group.spec.agreed.iter().flat_map(|it| &it.committee) {
+        if seat.weight > 0 {
+            agencies.insert(&seat.agency);
+        } else {
+            agencies.remove(seat.agency.as_str());
+        }
+    }
+    let chain = status.filter(|it| !it.sealers.is_empty());
+    let is_member = |role: Option<MemberRole>| role.is_some_and(|it| it != MemberRole::Free);
+    let nodes = manifests
+        .nodes
+        .iter()
+        .filter(|(name, _)| match chain.and_then(|it| Some((it, id_of(name)?))) {
+            Some((chain, id)) => {
+                chain.sealers.contains(&id)
+                    || chain.observers.contains(&id)
+                    || is_member(group.spec.agreed_role(name.as_str()))
+            }
+            None => is_member(group.spec.declared_role(name.as_str())),
+        });
+    agencies.extend(nodes.map(|(_, node)| node.spec.agency.as_str()));
+    agencies
+}
