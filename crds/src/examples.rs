@@ -168,6 +168,7 @@ pub fn group() -> Group {
             ..Agreed::default()
         }),
         recovery: None,
+        invitation: None,
         local: Some(GroupLocal {
             settings: BTreeMap::from([("tx_pool.limit".to_owned(), "150000".to_owned())]),
             ..GroupLocal::default()

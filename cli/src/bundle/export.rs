@@ -225,6 +225,7 @@ fn pinned(group: &Group) -> Option<Value> {
     let mut spec = group.spec.clone();
     spec.genesis.hash = Some(hash);
     spec.agreed = None;
+    spec.invitation = None;
     spec.local = None;
     serde_json::to_value(spec).ok()
 }

@@ -78,6 +78,7 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
 #[x_kube(
     validation = Rule::new("self.consortium == oldSelf.consortium").message("spec.consortium is immutable"),
     validation = Rule::new("self.groupId == oldSelf.groupId").message("spec.groupId is immutable: it is part of the genesis"),
+    validation = Rule::new("!has(self.invitation) || has(self.genesis.hash)").message("spec.invitation requires spec.genesis.hash"),
 )]
 #[serde(rename_all = "camelCase")]
 pub struct GroupSpec {
@@ -100,6 +101,10 @@ pub struct GroupSpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 131_072))]
     pub recovery: Option<String>,
+    /// What this namespace's agency confirmed with the members when it joined the running group. `althing accept` writes
+    /// this field. It requires `genesis.hash`, and makes the manifests of the founders' Nodes and Agencies unnecessary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invitation: Option<GroupInvitation>,
     /// Settings that apply only to the nodes of this namespace. They need no vote and are not shared with other
     /// agencies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -124,6 +129,25 @@ impl GroupSpec {
     pub fn service(&self) -> Option<&GroupService> {
         self.local.as_ref()?.service.as_ref()
     }
+}
+
+/// The state of a running group at the time when an agency was invited to it.
+#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
+#[serde(rename_all = "camelCase")]
+pub struct GroupInvitation {
+    /// The canonical genesis document that the members have recorded.
+    #[schemars(length(min = 2, max = 524_288))]
+    pub genesis: String,
+    /// The first trusted block of this namespace's nodes, as the contents of a `group.N.checkpoint` file. It applies until
+    /// they are in sync, and need not be removed afterwards.
+    #[schemars(length(min = 2, max = 65536))]
+    pub checkpoint: String,
+    /// The names of the Agencies that had a node in the group. They count as its members until the chain's state is known.
+    #[schemars(
+        length(max = 256),
+        inner(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))
+    )]
+    pub members: Vec<String>,
 }
 
 /// The configuration of a group's block 0.

@@ -52,7 +52,7 @@ pub use genesis_account::GenesisAccount;
 pub use group::{
     AgencyRequests, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
     GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, GenesisSnapshot, Group, GroupGenesis,
-    GroupLocal, GroupService, GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
+    GroupInvitation, GroupLocal, GroupService, GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
 };
 pub use hsm::{Hsm, KEY_IN_FILE};
 pub use node::{ExternalNode, Node, NodeListener, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService, ServiceType};

@@ -106,6 +106,7 @@ impl Checks<'_> {
         self.consortium(&group.spec.consortium, &mut found);
         for (field, is_given) in [
             ("spec.agreed", group.spec.agreed.is_some()),
+            ("spec.invitation", group.spec.invitation.is_some()),
             ("spec.local", group.spec.local.is_some()),
         ] {
             if is_given {

@@ -41,7 +41,8 @@ pub(crate) fn of_group<'a>(ctx: &Context<'a>, name: &GroupName) -> BTreeSet<&'a 
 /// Returns the agencies that have a committee seat or a node in the group, or are declared to get one.
 ///
 /// A founder's seat counts until `spec.agreed` takes it away. A founding node counts until the status shows that it has
-/// left the chain or, if the status lists no members, until `spec.agreed` removes it.
+/// left the chain or, if the status lists no members, until `spec.agreed` removes it. The members in `spec.invitation`
+/// count until the chain's state is known.
 fn participants<'a>(
     manifests: &'a NamespaceManifests,
     group: &'a Group,
@@ -71,5 +72,9 @@ fn participants<'a>(
             None => is_member(group.spec.declared_role(name.as_str())),
         });
     agencies.extend(nodes.map(|(_, node)| node.spec.agency.as_str()));
+    if !status.is_some_and(StatusDetails::has_chain_state) {
+        let invited = group.spec.invitation.iter().flat_map(|it| &it.members);
+        agencies.extend(invited.map(String::as_str));
+    }
     agencies
 }

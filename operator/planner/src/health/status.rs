@@ -504,6 +504,14 @@ pub struct StatusDetails {
     pub signers: Vec<BridgeSignerStatus>,
 }
 
+impl StatusDetails {
+    /// Returns whether a Group's status has ever recorded the chain's state, from nodes that had reached their checkpoint.
+    /// Until then, its sealers are merely those of the genesis.
+    pub(crate) const fn has_chain_state(&self) -> bool {
+        self.protocol_version.is_some()
+    }
+}
+
 /// Returns how far a group is with its genesis snapshot, given each member's height and its own report of that. The member with
 /// the most blocks decides. Among those, the longest report is taken, because it also says what is wrong with a backup target.
 pub fn snapshot_progress<'a>(members: impl Iterator<Item = (Option<u64>, Option<&'a str>)>) -> Option<&'a str> {

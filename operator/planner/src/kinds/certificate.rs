@@ -122,7 +122,10 @@ pub fn ensure(
     // If the key was legitimately replaced, ignore the certificate of the old key.
     let is_replaceable = desired.subject.kind().is_replaceable()
         || ctx.is_rekeyed_elsewhere(&desired.subject)
-        || is_confirmed_partner_key(ctx, desired);
+        || is_confirmed_partner_key(ctx, desired)
+        || found
+            .as_ref()
+            .is_some_and(|it| is_of_revoked_partner(ctx, &desired.subject, it));
     let found = found.filter(|certificate| certifies_key(certificate) || !is_replaceable);
     if let Some(certificate) = &found
         && !certifies_key(certificate)
@@ -176,6 +179,19 @@ pub fn ensure(
             Err(PlanError::pending(Reason::Progressing, text))
         }
     }
+}
+
+/// Returns whether `stored` was issued to an external agency whose account has been revoked since. Its name is then free
+/// for another agency, such as the true owner of the name after a forged application.
+fn is_of_revoked_partner(ctx: &Context<'_>, subject: &Identity, stored: &Certificate) -> bool {
+    let Identity::AgencyCa(name) = subject else {
+        return false;
+    };
+    let agency = ctx.manifests.agencies.get(name).filter(|it| it.spec.external.is_some());
+    let consortium = agency.and_then(|it| ctx.manifests.consortiums.get(it.spec.consortium.as_str()));
+    let lists = consortium.iter().flat_map(|it| &it.spec.revocations);
+    let mut revoked = lists.flat_map(|it| &it.accounts).filter_map(|it| it.parse().ok());
+    revoked.any(|it| Some(it) == stored.info.governance_account)
 }
 
 /// Returns whether the certificate is for the key that a person has confirmed as an external agency's new one.

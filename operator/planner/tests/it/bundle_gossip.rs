@@ -145,7 +145,7 @@ impl Home {
     }
 
     /// Returns the height of the checkpoint of the company's first node.
-    fn trusted_height(&mut self) -> Option<u64> {
+    pub(crate) fn trusted_height(&mut self) -> Option<u64> {
         self.settle();
         Some(
             self.edge

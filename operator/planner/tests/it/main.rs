@@ -26,6 +26,7 @@ mod histories;
 mod hsm;
 mod in_force;
 mod inherited_backups;
+mod invited;
 mod key_backups;
 mod leases;
 mod manifests;

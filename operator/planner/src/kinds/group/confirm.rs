@@ -15,21 +15,24 @@ use crate::name::{AgencyName, NodeName};
 
 type Agencies = BTreeMap<AgencyName, Outcome<PlannedAgency>>;
 
-/// Checks whether another agency has signed a different genesis hash for the group. If no local node runs the group
-/// yet, a difference is an error. Afterwards block 0 is fixed, and the difference is returned as a warning.
-pub(super) fn conflicting_hash(
+/// Fails if another founding agency has signed a different genesis hash for a group that is not confirmed yet. Once the
+/// hash is pinned or a local node runs the group, no claim counts, or one founder could stall the Group at any time.
+pub(super) fn check_signed_hashes(
     ctx: &Context<'_>,
     group: &ValidatedGroup,
     genesis: &GenesisDocument,
     agencies: &Agencies,
-) -> Outcome<Option<NotReadyCause>> {
+) -> Outcome<()> {
+    if group.pin.is_some() || runs(ctx, group) {
+        return Ok(());
+    }
     let hash = genesis.hash.to_string();
     let others = others(ctx, group);
     let signed = others
         .iter()
         .filter_map(|agency| Some((*agency, signed(agencies, group, agency)?)));
     let Some((agency, other)) = signed.into_iter().find(|(_, signed)| signed.hash != hash) else {
-        return Ok(None);
+        return Ok(());
     };
     let document = other.document.as_deref().map(GenesisDocument::recorded);
     let is_other_chain = matches!(&document, Some(Ok(theirs)) if theirs.genesis.chain_id != genesis.genesis.chain_id);
@@ -60,12 +63,7 @@ pub(super) fn conflicting_hash(
          whoever has the other one must correct their manifest{if_recorded}",
         other.hash
     );
-    let cause = NotReadyCause::new(Reason::GenesisHashDiffers, text);
-    if runs(ctx, group) {
-        Ok(Some(cause))
-    } else {
-        Err(PlanError::Stalled(cause))
-    }
+    Err(PlanError::stalled(Reason::GenesisHashDiffers, text))
 }
 
 /// Returns why the group must wait for other agencies to confirm its genesis, or `None` if it may start.
@@ -99,7 +97,7 @@ pub(super) fn unconfirmed(
     };
     let text = format!(
         "the genesis of Group {}, which includes another agency's Node {external}, is not confirmed yet. It waits for {unsigned} to \
-         apply the same Group manifest. If your nodes cannot reach theirs, check with them that they also have the hash {}, and put \
+         run `accept` or to apply the same Group manifest. If your nodes cannot reach theirs, check with them that they also have the hash {}, and put \
          it into spec.genesis.hash",
         group.name, genesis.hash
     );

@@ -1,17 +1,18 @@
 //! Determines a group's genesis, and resolves the changes that `spec.agreed` declares.
 //!
 //! The genesis is rendered from the manifest once and then recorded. From then on the record takes precedence, and
-//! edits of `spec.genesis` are only reported.
+//! edits of `spec.genesis` are only reported. An agency that has joined by invitation records the members' document
+//! instead, because the founders' Nodes may no longer exist.
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{Agreed, MemberRole};
+use althing_crds::v1alpha1::{Agreed, GroupInvitation, MemberRole};
 use althing_types::genesis::{PROTOCOL_VERSION_DEFAULT, render_genesis};
-use althing_types::{Address, CheckpointFile, NodeId};
+use althing_types::{Address, Checkpoint, CheckpointFile, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use super::ValidatedGroup;
-use super::confirm::{conflicting_hash, unconfirmed};
+use super::confirm::{check_signed_hashes, unconfirmed};
 use super::inventory::groups_run;
 use crate::genesis::{self, GenesisDocument, GenesisInputs};
 use crate::governance::{Entry, Unresolved, entries};
@@ -33,7 +34,7 @@ pub struct PlannedGroup {
     pub genesis: GenesisDocument,
     /// Whether the genesis was just rendered from the manifest and has not been recorded yet.
     pub is_new: bool,
-    /// A warning that the recorded genesis differs from the manifest, or from the hash that another agency has signed.
+    /// A warning that the recorded genesis differs from the manifest.
     pub difference: Option<NotReadyCause>,
     /// The entries of `spec.agreed` (the desired on-chain state), with names resolved to nodeIDs and accounts.
     pub entries: Vec<Entry>,
@@ -46,6 +47,8 @@ pub struct PlannedGroup {
     pub unconfirmed: Option<NotReadyCause>,
     /// The checkpoint (trusted block) that a person has set in `spec.local.checkpoint`.
     pub pinned_checkpoint: Option<CheckpointFile>,
+    /// The checkpoint in `spec.invitation`.
+    pub invited_checkpoint: Option<Checkpoint>,
 }
 
 /// The planning results for the consortia, agencies and nodes that a group refers to.
@@ -76,9 +79,12 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         .genesis
         .get(&group.name)
         .map(|document| GenesisDocument::recorded(document));
-    let (genesis, is_new) = match recorded.transpose()? {
-        Some(recorded) => (recorded, false),
-        None => (GenesisDocument::of(rendered.clone()?)?, true),
+    let object = ctx.manifests.groups.get(&group.name);
+    let invitation = object.and_then(|it| it.spec.invitation.as_ref());
+    let (genesis, is_new) = match (recorded.transpose()?, invitation) {
+        (Some(recorded), _) => (recorded, false),
+        (None, Some(invitation)) => (invited_genesis(&group, invitation, known)?, true),
+        (None, None) => (GenesisDocument::of(rendered.clone()?)?, true),
     };
     let latest = ctx.now.checked_add(CLOCK_SKEW_MAX).unwrap_or(Timestamp::MAX);
     if is_new && group.genesis.timestamp.0 > latest {
@@ -105,24 +111,21 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     if !is_new && !is_proven(ctx, &group, &genesis) {
         check_record(&group, &genesis, &rendered.clone().map_err(with_pin_advice)?)?;
     }
-    let conflicting_hash = conflicting_hash(ctx, &group, &genesis, known.agencies)?;
+    check_signed_hashes(ctx, &group, &genesis, known.agencies)?;
     let difference = match &rendered {
         _ if is_new => None,
         Ok(manifest) => genesis.difference(manifest),
         Err(_) => sealer_difference(&group, &genesis, known.nodes),
     };
     let difference = difference.map(|difference| edited_genesis(difference, known.nodes));
-    let difference = difference.or(conflicting_hash);
     let unconfirmed = unconfirmed(ctx, &group, &genesis, known.agencies);
-    let agreed = ctx
-        .manifests
-        .groups
-        .get(&group.name)
-        .and_then(|object| object.spec.agreed.clone());
+    let agreed = object.and_then(|it| it.spec.agreed.clone());
+    let invited = invitation.map(|it| parse_checkpoint("spec.invitation.checkpoint", &it.checkpoint, genesis.hash));
     let (agreed, gone) = without_deleted_nodes(ctx, &group.name, known, agreed);
     let (entries, lacking) = entries(agreed.as_ref(), known.nodes, known.accounts);
     Ok(PlannedGroup {
         pinned_checkpoint: pinned_checkpoint(ctx, &group.name, &genesis)?,
+        invited_checkpoint: invited.transpose()?.and_then(|it| it.checkpoint),
         group,
         genesis,
         is_new,
@@ -132,6 +135,35 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         gone,
         unconfirmed,
     })
+}
+
+/// Parses the genesis in `spec.invitation`, which must have the pinned hash and belong to the Group's consortium.
+fn invited_genesis(
+    group: &ValidatedGroup,
+    invitation: &GroupInvitation,
+    known: &GroupDependencies<'_>,
+) -> Outcome<GenesisDocument> {
+    const FIELD: &str = "spec.invitation.genesis";
+    let document = GenesisDocument::recorded(&invitation.genesis).ok();
+    let document = document.filter(|it| Some(it.hash) == group.pin).ok_or_else(|| {
+        let accepted = "the genesis document whose hash is spec.genesis.hash, as `althing accept` wrote it";
+        PlanError::field(FIELD, "another text", accepted)
+    })?;
+    let chain = known.chains.get(&group.consortium).and_then(|it| it.as_ref().ok());
+    let chain = chain.ok_or_else(|| PlanError::not_ready("spec.consortium", "Consortium", &group.consortium))?;
+    let genesis = &document.genesis;
+    if (genesis.chain_id, genesis.cryptography) != (chain.consortium.chain_id, chain.consortium.cryptography) {
+        let found = format!(
+            "a genesis of chain {} in the edition {}",
+            genesis.chain_id, genesis.cryptography
+        );
+        let accepted = format!(
+            "one with the chainId and cryptography of Consortium {}",
+            group.consortium
+        );
+        return Err(PlanError::field(FIELD, found, &accepted));
+    }
+    Ok(document)
 }
 
 fn pinned_checkpoint(

@@ -7,8 +7,8 @@
 //! 2. the checkpoint that the node itself reports while it is in sync;
 //! 3. the newest checkpoint of its own agency. If the agency has more sealers than may lie, they get only one on which
 //!    enough of them agree;
-//! 4. a checkpoint on which enough nodes of other agencies in this namespace agree, or else one that a partner (an
-//!    external agency) has signed.
+//! 4. a checkpoint on which enough nodes of other agencies in this namespace agree, or else the one in
+//!    `spec.invitation` or one that a partner (an external agency) has signed.
 //!
 //! The first and last kinds are *provisional* until a node of the agency is in sync with them: they can be replaced by
 //! any other, and are not passed on. `group.N.checkpoint-origin` identifies them, and `group.N.checkpoint-former` keeps
@@ -48,7 +48,7 @@ pub(crate) struct GroupCheckpoints<'a> {
     of_namespace: Option<&'a Checkpoint>,
     /// The checkpoint (trusted block) chosen from those that external agencies have signed, or an error if they
     /// disagree. `Ok(None)` means that none is needed or offered.
-    of_partners: Result<Option<partners::Offer>, partners::Disagreement>,
+    of_partners: Result<Option<partners::FirstCheckpoint>, partners::Disagreement>,
     /// The local agencies of which a node has been in sync with the checkpoint (trusted block) in
     /// `spec.local.checkpoint`.
     pin_confirmed_by: BTreeSet<&'a AgencyName>,
@@ -280,8 +280,14 @@ impl<'a> GroupCheckpoints<'a> {
         if let Ok(Some(offer)) = &self.of_partners {
             let height = offer.checkpoint.height;
             let waits = |it: &Member<'_>| it.is_provisional && it.report.is_none_or(|report| report.height < height);
-            return self.members.values().any(waits).then(|| format!(
-"your nodes have yet to reach block {height}, the checkpoint that {} has signed; if they do not, see docs/guides/history.md", offer.agency));
+            let source = match &offer.signer {
+                Some(agency) => format!("that {agency} has signed"),
+                None => "in spec.invitation".to_owned(),
+            };
+            let text = format!(
+                "your nodes have yet to reach block {height}, the checkpoint {source}; if they do not, see docs/guides/history.md"
+            );
+            return self.members.values().any(waits).then_some(text);
         }
         if self.of_partners.is_ok() && !self.members.is_empty() {
             return self.histories.values().find_map(|it| it.note(ctx));

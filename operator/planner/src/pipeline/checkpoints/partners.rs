@@ -1,5 +1,5 @@
-//! Chooses a new member's first checkpoint from the *offers*, the checkpoints that partners (external agencies) have
-//! signed.
+//! Chooses a new member's first checkpoint: the one that was confirmed with its invitation, or else one of the *offers*,
+//! the checkpoints that the group's other members have signed.
 //!
 //! Any partner, even one that was voted out, can sign any height and any sealers, and can claim any nodeID. A greater
 //! height is therefore no advantage. An offer needs either a majority, or sealers that its authors do not control. If
@@ -8,7 +8,8 @@
 use althing_crds::v1alpha1::MemberRole;
 use althing_types::{Checkpoint, CheckpointFile, FaultModel, NodeId};
 
-use crate::health::status::{NotReadyCause, Reason, abridge_list};
+use crate::exchange::participants;
+use crate::health::status::{NotReadyCause, ObjectRef, Reason, StatusDetails, abridge_list};
 use crate::kinds::Context;
 use crate::kinds::agency::PlannedAgency;
 use crate::kinds::group::{PlannedGroup, inventory};
@@ -17,11 +18,18 @@ use crate::pipeline::outcomes::Outcomes;
 
 /// A checkpoint (trusted block) of a group that an external agency has signed, for new members to start from.
 #[derive(Clone)]
-pub(super) struct Offer {
-    pub(super) agency: AgencyName,
+struct Offer {
+    agency: AgencyName,
     /// The nodeIDs that the offering agency claims as its own, except those that the local manifest removes from the
     /// group.
     nodes: Vec<NodeId>,
+    checkpoint: Checkpoint,
+}
+
+/// The checkpoint with which an agency begins that has none of its own.
+pub(super) struct FirstCheckpoint {
+    /// The agency whose offer was chosen, or `None` for the checkpoint in `spec.invitation`.
+    pub(super) signer: Option<AgencyName>,
     pub(super) checkpoint: Checkpoint,
 }
 
@@ -51,8 +59,8 @@ impl Outcomes {
     }
 }
 
-/// Chooses a group's checkpoint (trusted block) from those that external agencies have signed. Returns `None` if they
-/// offer none, and an error if their offers contradict each other.
+/// Chooses a group's first checkpoint (trusted block). Returns `None` if there is neither an invitation nor an offer, and
+/// an error if the offers contradict each other.
 ///
 /// A single offer counts even for a founder that knows of no block. A false one only delays a group that has nothing to
 /// lose, whereas ignoring a true one would let a founder that has lost its state fork the group.
@@ -60,16 +68,44 @@ pub(super) fn first_checkpoint(
     ctx: &Context<'_>,
     outcomes: &Outcomes,
     group: &PlannedGroup,
-) -> Result<Option<Offer>, Disagreement> {
+) -> Result<Option<FirstCheckpoint>, Disagreement> {
+    let invited = group.invited_checkpoint.clone().map(|checkpoint| FirstCheckpoint {
+        signer: None,
+        checkpoint,
+    });
+    // An agency that has been a member before needs a newer checkpoint, because the invitation's sealers may have left.
+    let is_newcomer = !knows_chain(ctx, group) && ctx.observed.keys.restore.is_none();
+    if invited.is_some() && is_newcomer {
+        return Ok(invited);
+    }
     let agencies = outcomes.agencies.values().flatten();
+    let members = participants::of_group(ctx, &group.group.name);
+    let hears_all = knows_only_founders(ctx, group);
     let offers: Vec<_> = agencies
+        .filter(|agency| hears_all || members.contains(agency.name.as_str()))
         .filter_map(|agency| offer(ctx, outcomes, group, agency))
         .collect();
-    let chosen = choose(&offers, group.genesis.genesis.consensus.kind.fault_model());
-    if chosen.is_some() || offers.is_empty() {
-        return Ok(chosen.cloned());
+    match choose(&offers, group.genesis.genesis.consensus.kind.fault_model()) {
+        Some(offer) => Ok(Some(FirstCheckpoint {
+            signer: Some(offer.agency.clone()),
+            checkpoint: offer.checkpoint.clone(),
+        })),
+        None if offers.is_empty() => Ok(invited),
+        None => Err(Disagreement { offers }),
     }
-    Err(Disagreement { offers })
+}
+
+/// Returns whether the Group's status has ever recorded the chain's state.
+fn knows_chain(ctx: &Context<'_>, group: &PlannedGroup) -> bool {
+    let status = ctx.status_details(&ObjectRef::Group(group.group.name.clone()));
+    status.is_some_and(StatusDetails::has_chain_state)
+}
+
+/// Returns whether this namespace cannot tell who the group's members are, because it is joining without an invitation. It must
+/// then hear all agencies, or a founder that has left could give it a false checkpoint without being contradicted.
+fn knows_only_founders(ctx: &Context<'_>, group: &PlannedGroup) -> bool {
+    let is_founder = group.group.sealers.iter().any(|it| ctx.placement.contains_key(it));
+    !is_founder && group.invited_checkpoint.is_none() && !knows_chain(ctx, group)
 }
 
 /// The error for external agencies that have signed contradictory checkpoints (trusted blocks) of a group.
