@@ -173,6 +173,12 @@ pub trait Backend: Send + Sync {
         Box::pin(async { anyhow::bail!("this command cannot apply manifests") })
     }
 
+    /// Deletes applied objects that are no longer in the folder of manifests, and the recorded genesis of each Group among them.
+    /// It overrides their protection from deletion, so no node may ever have had such a group.
+    fn discard<'a>(&'a self, _objects: &'a [ObjectRef]) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async { anyhow::bail!("this command cannot apply manifests") })
+    }
+
     /// Applies the manifests in `folder`, which `objects` holds in parsed form.
     /// With `until_blocks`, a platform without a running operator also waits for the groups' first blocks.
     fn apply<'a>(

@@ -530,6 +530,13 @@ impl Backend for ClusterBackend {
         Box::pin(crate::apply::apply(&self.client, self.namespace(), objects))
     }
 
+    fn discard<'a>(
+        &'a self,
+        objects: &'a [althing_planner::health::status::ObjectRef],
+    ) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(crate::apply::discard(&self.client, self.namespace(), objects))
+    }
+
     fn patch_agency<'a>(&'a self, agency: &'a AgencyName, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(crate::apply::patch_agency(
             &self.client,

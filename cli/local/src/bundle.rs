@@ -268,7 +268,7 @@ mod tests {
         ImportArgs {
             file: file.to_owned(),
             joins: vec![],
-            phrases: vec![Phrase::of("agency-a", &agency, &[]).unwrap()],
+            phrases: vec![Phrase::of("agency-a", &agency).unwrap()],
             new_keys: vec![],
         }
     }

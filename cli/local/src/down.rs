@@ -1,7 +1,7 @@
 //! `althing down`: stops every node of the state directory, and keeps them stopped until the next `up`.
 
 use std::collections::BTreeSet;
-use std::io::{BufRead, IsTerminal, stdin};
+use std::io::{IsTerminal, stdin};
 use std::num::NonZeroUsize;
 use std::path::Path;
 
@@ -183,8 +183,5 @@ fn ask(question: &str, risk: &str) -> anyhow::Result<bool> {
     if !stdin().is_terminal() {
         bail!("{risk}, and there is no terminal to confirm it; add --yes");
     }
-    output::to_stderr(&format!("{question} [y/N] "));
-    let mut answer = String::new();
-    stdin().lock().read_line(&mut answer)?;
-    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+    output::ask(question)
 }

@@ -145,11 +145,8 @@ fn confirm() -> anyhow::Result<()> {
     if !std::io::stdin().is_terminal() {
         return Ok(());
     }
-    let terminal = ::console::Term::stderr();
-    terminal.write_str("Sign this? A signature cannot be withdrawn. [y/N] ")?;
-    let mut answer = String::new();
-    std::io::stdin().read_line(&mut answer)?;
-    ensure!(matches!(answer.trim(), "y" | "Y" | "yes"), "you have declined");
+    let is_agreed = crate::terminal::output::ask("Sign this? A signature cannot be withdrawn.")?;
+    ensure!(is_agreed, "you have declined");
     Ok(())
 }
 

@@ -84,14 +84,7 @@ fn phrase_refusal(known: &NamespaceManifests, name: &str, agency: &Agency, given
     if key.is_some_and(|key| ConfirmedKeys::of(known, name).is_newest(&key)) {
         return None;
     }
-    // The phrase that the registrar keeps from the founding also covers the root certificates.
-    let consortium = known.consortiums.get(agency.spec.consortium.as_str());
-    let trust = consortium.and_then(|it| it.spec.trust.as_ref());
-    let with_roots = trust.and_then(|it| Phrase::of(name, agency, &it.certificates).ok());
-    if with_roots.is_some_and(|phrase| given.contains(&phrase)) {
-        return None;
-    }
-    match Phrase::of(name, agency, &[]) {
+    match Phrase::of(name, agency) {
         Ok(phrase) if given.contains(&phrase) || phrase.is_known(name, known) => None,
         Ok(_) => Some(format!(
             "Agency/{name}: its key is new to you, and no --phrase matches it. Have {name} read out the phrase that `bundle inspect` \

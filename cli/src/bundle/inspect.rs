@@ -120,7 +120,7 @@ fn of_agency(name: &str, agency: &Agency, manifests: &NamespaceManifests, now: T
             &format!("{:?} of {:?}", found.common_name, found.organization),
         );
     }
-    if let Ok(phrase) = Phrase::of(name, agency, &[]) {
+    if let Ok(phrase) = Phrase::of(name, agency) {
         report.add_detail("phrase", &phrase.to_string());
         report.add_detail("", "The signature does not show who sent this. At a first contact, have the agency read out the phrase of its own file by telephone, and give what you hear to bundle import --phrase.");
     }

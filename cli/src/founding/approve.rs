@@ -21,19 +21,6 @@ pub(super) struct Requests {
     pub(super) seat: Option<RequestedSeat>,
 }
 
-impl Requests {
-    /// Returns the requests for `group` in the manifest of an external `agency`, if there are any.
-    pub(super) fn declared(view: &View, agency: &str, group: &str) -> Option<Self> {
-        let external = view.known.agencies.get(agency)?.spec.external.as_ref()?;
-        let signed = external.requests.iter().find(|it| it.group == group)?;
-        Some(Self {
-            group: signed.group.clone(),
-            members: signed.members.clone(),
-            seat: signed.seat,
-        })
-    }
-}
-
 /// A new agency and its requests to join groups. `bundle` holds the agency's manifests as relayed by peer nodes, or is
 /// `None` if the requests were found in this namespace's manifests.
 pub(super) struct Asked {
@@ -98,13 +85,12 @@ pub(super) fn asked(view: &View, args: &ApproveArgs) -> anyhow::Result<Asked> {
 /// request itself.
 pub(super) fn approve(view: &View, asked: &Asked, args: &ApproveArgs) -> anyhow::Result<(Folder, Requests)> {
     let name = &args.agency;
-    let expected = Phrase::of(name.as_str(), &asked.agency, &[])?;
+    let expected = Phrase::of(name.as_str(), &asked.agency)?;
     match &args.phrase {
         Some(phrase) => ensure!(
             expected == *phrase,
-            "the phrase is not that of the {name} that asks to join. Check that it is not your own phrase, or the application phrase of \
-             {name}, which is only for `admit`. If {name} read it out from its phrase.txt, the request comes from somebody else who uses \
-             that name"
+            "the phrase is not that of the {name} that asks to join. Check that it is not your own phrase. If {name} read it out from \
+             its phrase.txt, the request comes from somebody else who uses that name"
         ),
         // The registrar's signature is not enough: it could certify a key of its own under any name.
         None => ensure!(

@@ -1,4 +1,4 @@
-//! The command-line arguments of `init`, `invite`, `join`, `admit`, `accept` and `approve`.
+//! The command-line arguments of `init`, `invite`, `join`, `admit`, `accept`, `phrase` and `approve`.
 //!
 //! The type parameter `P` holds the options that differ between `althing` and `kubectl althing`.
 
@@ -8,7 +8,10 @@ use std::str::FromStr;
 use althing_planner::name::{AgencyName, ConsortiumName, NameError, NodeName};
 use clap::{Args, Subcommand};
 
-use crate::phrase::Phrase;
+use crate::phrase::{GroupPhrase, Phrase};
+
+/// How long an invitation is valid by default.
+pub(super) const INVITATION_LIFETIME: &str = "7d";
 
 // A doc comment here would replace the description of the program in its help.
 #[derive(Debug, Subcommand)]
@@ -16,8 +19,8 @@ use crate::phrase::Phrase;
 pub enum Command<P: Args> {
     /// Write and apply the manifests of a new consortium
     ///
-    /// With one agency, the group stays a draft until a second agency, which you invite, has joined. With several agencies, they
-    /// all run here and the group starts at once.
+    /// With one agency or with --invite, the group stays a draft until all founders have accepted it. Otherwise all agencies
+    /// run here, and the group starts at once.
     #[command(mut_arg("manifests", new_folder))]
     Init {
         #[command(flatten)]
@@ -25,7 +28,7 @@ pub enum Command<P: Args> {
         #[command(flatten)]
         common: Common<P>,
     },
-    /// Write an invitation for another agency (only the registrar can)
+    /// Write invitations for other agencies (only the registrar can)
     Invite {
         #[command(flatten)]
         args: InviteArgs,
@@ -40,17 +43,28 @@ pub enum Command<P: Args> {
         #[command(flatten)]
         common: Common<P>,
     },
-    /// Certify an agency that answered your invitation, and write its welcome file
+    /// Certify the agencies that have answered your invitations, and write their welcome file
     Admit {
         #[command(flatten)]
         args: AdmitArgs,
         #[command(flatten)]
         common: Common<P>,
     },
-    /// Install the certificate from your welcome file, and start your nodes
+    /// Confirm the group in a welcome file by its phrase, and start your nodes
+    ///
+    /// Every founder runs this command, including the registrar. Without --phrase, it shows a new group's terms and phrase, and
+    /// on a terminal asks whether all founders have the same one.
     Accept {
         #[command(flatten)]
         args: AcceptArgs,
+        #[command(flatten)]
+        common: Common<P>,
+    },
+    /// Show the phrase of a running group, which you read out to a new agency
+    Phrase {
+        /// The group, by name or number [default: the only one]
+        #[arg(long, value_name = "GROUP")]
+        group: Option<String>,
         #[command(flatten)]
         common: Common<P>,
     },
@@ -72,6 +86,7 @@ impl<P: Args> Command<P> {
             | Self::Join { common, .. }
             | Self::Admit { common, .. }
             | Self::Accept { common, .. }
+            | Self::Phrase { common, .. }
             | Self::Approve { common, .. } => common,
         }
     }
@@ -109,6 +124,9 @@ pub(super) struct InitArgs {
     #[arg(long = "agency", value_name = "AGENCY", value_delimiter = ',', value_parser = name::<AgencyName>,
           default_value = "agency-a,agency-b,agency-c,agency-d")]
     pub(super) agencies: Vec<AgencyName>,
+    /// Also write invitations for the other founders, named with commas
+    #[arg(long, value_name = "AGENCY", value_delimiter = ',', value_parser = name::<AgencyName>, conflicts_with = "alone")]
+    pub(super) invite: Vec<AgencyName>,
     /// The chain id [default: a random one]
     #[arg(long, value_name = "N")]
     pub(super) chain_id: Option<i64>,
@@ -124,8 +142,8 @@ pub(super) struct InitArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct NodeArgs {
-    /// The number of an agency's nodes, or their names with commas [default: 2, but 1 if the group has three or more other
-    /// sealers, or if an existing member has only one node]
+    /// The number of an agency's nodes, or their names with commas [default: for init, 2 with fewer than four founders
+    /// and otherwise 1; for join, the number that the invitation suggests]
     #[arg(long, value_name = "N")]
     pub(super) nodes: Option<Nodes>,
     /// HOST or HOST:PORT at which other agencies reach a node; {node} stands for its name [default: the nodes are reachable
@@ -161,16 +179,16 @@ impl FromStr for Nodes {
 
 #[derive(Debug, Args)]
 pub(super) struct InviteArgs {
-    /// The name that the invited agency will have
-    #[arg(value_name = "AGENCY", value_parser = name::<AgencyName>)]
-    pub(super) agency: AgencyName,
+    /// The names that the invited agencies will have
+    #[arg(value_name = "AGENCY", required = true, value_delimiter = ',', value_parser = name::<AgencyName>)]
+    pub(super) agencies: Vec<AgencyName>,
     /// The group that the invited agency is to join, by name or number [default: the only one]
     #[arg(long, value_name = "GROUP")]
     pub(super) group: Option<String>,
     /// How long the invitation is valid, such as 12h or 14d; at most 366d
-    #[arg(long, value_name = "DURATION", default_value = "7d", value_parser = crate::lifetime::parse)]
+    #[arg(long, value_name = "DURATION", default_value = INVITATION_LIFETIME, value_parser = crate::lifetime::parse)]
     pub(super) expires_in: jiff::SignedDuration,
-    /// The file to write [default: AGENCY-invitation.yaml]
+    /// The file to write, if you invite one agency [default: AGENCY-invitation.yaml]
     #[arg(long, value_name = "FILE")]
     pub(super) out: Option<PathBuf>,
 }
@@ -182,9 +200,6 @@ pub(super) struct JoinArgs {
     /// Refuse an invitation for another agency than this one
     #[arg(long, value_name = "AGENCY", value_parser = name::<AgencyName>)]
     pub(super) agency: Option<AgencyName>,
-    /// The 35-digit phrase that a member read out to you, if you have called already; may be given several times
-    #[arg(long = "phrase", value_name = "DIGITS")]
-    pub(super) phrases: Vec<Phrase>,
     #[command(flatten)]
     pub(super) nodes: NodeArgs,
     /// The file to write [default: AGENCY-application.yaml]
@@ -194,15 +209,16 @@ pub(super) struct JoinArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct AdmitArgs {
-    #[arg(value_name = "APPLICATION", help = "The file that the invited agency sent")]
-    pub(super) file: PathBuf,
-    /// The 35-digit phrase that the applying agency read out to you
+    /// The files that the invited agencies sent: those of all founders, or that of one agency that joins a running group
+    #[arg(value_name = "APPLICATION", required_unless_present = "without")]
+    pub(super) files: Vec<PathBuf>,
+    /// The 35-digit phrase that the agency read out to you; only for a running group
     #[arg(long, value_name = "DIGITS")]
-    pub(super) phrase: Phrase,
-    /// Let the co-founding agency have more sealers than you have nodes
-    #[arg(long)]
-    pub(super) allow_more: bool,
-    /// The file to write [default: AGENCY-welcome.yaml]
+    pub(super) phrase: Option<Phrase>,
+    /// Found the group without these invited agencies, named with commas; a certificate that they have is revoked
+    #[arg(long, value_name = "AGENCY", value_delimiter = ',', value_parser = name::<AgencyName>)]
+    pub(super) without: Vec<AgencyName>,
+    /// The file to write [default: GROUP-welcome.yaml for founders, otherwise AGENCY-welcome.yaml]
     #[arg(long, value_name = "FILE")]
     pub(super) out: Option<PathBuf>,
 }
@@ -211,9 +227,12 @@ pub(super) struct AdmitArgs {
 pub(super) struct AcceptArgs {
     #[arg(value_name = "WELCOME", help = "The file that the registrar sent")]
     pub(super) file: PathBuf,
-    /// The 35-digit phrase that a member read out to you; give one for each member
-    #[arg(long = "phrase", value_name = "DIGITS", required = true)]
-    pub(super) phrases: Vec<Phrase>,
+    /// The group's 70-digit phrase, which all founders have confirmed, or which the members of a running group read out to you
+    #[arg(long, value_name = "DIGITS")]
+    pub(super) phrase: Option<GroupPhrase>,
+    /// Do not wait until the other founders have accepted too; the group starts by itself when they have
+    #[arg(long)]
+    pub(super) no_wait: bool,
 }
 
 #[derive(Debug, Args)]

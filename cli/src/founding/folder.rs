@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use crate::bundle::export::document;
 use crate::yaml_text::{self, documents, to_yaml};
 
-/// The file extension of a draft Group, which waits for its second founding agency. Tools that apply the folder ignore
+/// The file extension of a draft Group, which waits for its other founders. Tools that apply the folder ignore
 /// files with this extension.
 pub(super) const DRAFT: &str = "draft";
 /// The file extension of the copy that an agency keeps of each invitation that it sends. Tools that apply the folder
@@ -181,12 +181,8 @@ impl Folder {
     ) -> anyhow::Result<()> {
         let mut object = document(kind, name, spec);
         object["metadata"]["namespace"] = json!(self.namespace);
-        let text = self.files.entry(file.to_owned()).or_default();
-        if !text.is_empty() {
-            *text += if text.ends_with('\n') { "---\n" } else { "\n---\n" };
-        }
-        text.extend(comment.lines().map(|line| format!("# {line}\n")));
-        *text += &to_yaml(&object)?;
+        let comment = comment.lines().flat_map(|line| ["# ", line, "\n"]);
+        self.append(file, &(comment.collect::<String>() + &to_yaml(&object)?));
         Ok(())
     }
 
@@ -196,6 +192,33 @@ impl Folder {
         let edited = yaml_text::set(&text[at.clone()], path, value)?;
         text.replace_range(at, &edited);
         Ok(())
+    }
+
+    /// Removes a manifest with its comments, and its file if nothing else is in it. Returns the removed text, or `None` if
+    /// the folder has no such object.
+    pub(super) fn remove(&mut self, kind: &str, name: &str) -> Option<String> {
+        let (file, at, _) = self.find(kind, name).ok()?;
+        let text = self.files.remove(&file)?;
+        let before = &text[..at.start];
+        let after = &text[at.end..];
+        // One separator goes with the document: the following one, or else the preceding one.
+        let rest = match after.split_once('\n') {
+            Some((_, after)) => format!("{before}{after}"),
+            None => before.rsplit_once("---").map_or("", |(before, _)| before).to_owned(),
+        };
+        if !rest.trim().is_empty() {
+            self.files.insert(file, rest);
+        }
+        Some(text[at].to_owned())
+    }
+
+    /// Appends the YAML document `text` to `file`, which is created if necessary.
+    pub(super) fn append(&mut self, file: &str, text: &str) {
+        let all = self.files.entry(file.to_owned()).or_default();
+        if !all.is_empty() {
+            *all += if all.ends_with('\n') { "---\n" } else { "\n---\n" };
+        }
+        *all += text;
     }
 
     /// Merges `items` into the list at `path` in a manifest, which `object` identifies by kind and name. An item

@@ -10,7 +10,7 @@ use super::args::{JoinArgs, NodeArgs};
 use super::folder::Folder;
 use super::letter::{CHECKSUM, Letter};
 use super::view::View;
-use super::{applicant, registrar};
+use super::{admit, join, members};
 use crate::status::Platform;
 
 /// 3 January 2027, a day on which the invitation in `fuzz/corpus/invitation` and its certificates are valid.
@@ -28,7 +28,6 @@ pub(crate) fn letter(text: &str) -> anyhow::Result<()> {
             let args = JoinArgs {
                 file: Default::default(),
                 agency: None,
-                phrases: Vec::new(),
                 nodes: NodeArgs {
                     nodes: None,
                     advertise: None,
@@ -37,19 +36,29 @@ pub(crate) fn letter(text: &str) -> anyhow::Result<()> {
                 },
                 out: None,
             };
-            applicant::join(&view_of(folder)?, &invitation, &args, (Platform::Machine, 30_300))?;
+            join::join(&view_of(folder)?, &invitation, &args, (Platform::Machine, 30_300))?;
             Ok(())
         }
         Letter::Application(application) => {
             add_consortium(&mut folder)?;
-            let (public_data, _) = registrar::verified(&view_of(folder.clone())?, &application)?;
+            let (public_data, _) = admit::verified(&view_of(folder.clone())?, &application)?;
             folder.take(&public_data)
         }
         // `accept` needs the statuses that an operator writes, so only its checks of the file's own content run here.
         Letter::Welcome(welcome) => {
             add_consortium(&mut folder)?;
-            inspect::first(&welcome.certificate)?;
-            let public_data = view_of(folder.clone())?.checked_public_data(&welcome.objects)?;
+            let view = view_of(folder.clone())?;
+            let terms = &welcome.terms;
+            view.group_spec(terms)?;
+            if let Some(running) = &terms.running {
+                running.phrase(terms.consortium.as_str(), &terms.trust.certificates, &terms.group)?;
+                members::check_spec(&view, terms, &running.document()?)?;
+            }
+            for certificate in welcome.certificates.values() {
+                inspect::first(certificate)?;
+            }
+            let public_data = view.parse_public_data(&welcome.objects)?;
+            view.check_import(&public_data)?;
             folder.take(&public_data)
         }
     }

@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use althing_planner::name::{AgencyName, NodeName};
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use serde_json::{Value, json};
 
 use super::args::{InitArgs, NodeArgs, Nodes};
@@ -36,6 +36,9 @@ pub(super) type Ground = (Platform, u16);
 ///
 /// A folder that already has the consortium is returned unchanged, provided that it matches `args`.
 pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) -> anyhow::Result<Folder> {
+    if let Some(own) = args.invite.iter().find(|it| args.agencies.contains(it)) {
+        bail!("--invite names {own}, which is one of your own agencies; name only your own with --agency");
+    }
     let mut folder = view.folder.clone();
     if !view.known.consortiums.is_empty() {
         let (name, found) = view.consortium()?;
@@ -57,7 +60,7 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
         );
         ensure!(
             !args.alone || !folder.files.contains_key(&format!("{FIRST_GROUP}.{DRAFT}")),
-            "--alone differs from the folder, whose group is a draft that waits for a second founder; rename {FIRST_GROUP}.{DRAFT} to \
+            "--alone differs from the folder, whose group is a draft that waits for other founders; rename {FIRST_GROUP}.{DRAFT} to \
              {FIRST_GROUP}.yaml, and repeat this command"
         );
         check_node_options(&folder, &args.agencies, &args.nodes, ground)?;
@@ -74,8 +77,8 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
         ("Consortium", args.consortium.as_str()),
         spec,
     )?;
-    let is_draft = args.agencies.len() == 1 && !args.alone;
-    let founders = args.agencies.len() + usize::from(is_draft);
+    let is_draft = !args.invite.is_empty() || (args.agencies.len() == 1 && !args.alone);
+    let founders = args.agencies.len() + args.invite.len();
     let count = if founders < SEALERS_WANTED { 2 } else { 1 };
     let mut sealers = vec![];
     for agency in &args.agencies {

@@ -4,10 +4,12 @@
 //! Each file has a checksum, which detects only damage and accidental edits. Forgeries are detected by the verification
 //! phrases, by the signatures on the objects, and by the registrar's own copy of the invitation.
 
-use alloy_primitives::{B256, keccak256};
+use std::collections::BTreeMap;
+
+use alloy_primitives::{Address, B256, keccak256};
 use althing_crds::v1alpha1::{Cryptography, Revocations, Trust};
 use althing_planner::manifest::FILE_BYTES_MAX;
-use althing_planner::name::{AgencyName, ConsortiumName, GroupName, NodeName};
+use althing_planner::name::{AgencyName, ConsortiumName, GroupName};
 use anyhow::{Context, anyhow, ensure};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -25,7 +27,7 @@ pub(super) const CHECKSUM: &str = "checksum";
 pub enum Letter {
     Invitation(Box<Invitation>),
     Application(Application),
-    Welcome(Welcome),
+    Welcome(Box<Welcome>),
 }
 
 /// The file with which the agency that runs the consortium's root CA invites another agency to a group. `invite` writes
@@ -36,12 +38,12 @@ pub struct Invitation {
     pub from: AgencyName,
     pub to: AgencyName,
     pub expires: Timestamp,
+    /// The number of nodes with which the agency gets the same share as the other members.
+    pub nodes: u8,
     pub terms: Terms,
-    /// The public Agency and Node manifests of the consortium's existing members.
-    pub objects: Vec<Value>,
 }
 
-/// The settings of the consortium and the group that an invitation offers.
+/// The settings of the consortium and the group that an invitation offers, and that a welcome brings up to date.
 ///
 /// This is deliberately not a whole Consortium manifest, because that would let the inviting agency choose the metadata
 /// of Kubernetes objects in the invited agency's cluster.
@@ -55,16 +57,33 @@ pub struct Terms {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revocations: Option<Revocations>,
     pub group: GroupName,
-    /// The Group's spec. For an existing group it includes the genesis hash. For a new group it is a draft, to which
-    /// the invited agency has yet to be added.
+    /// The Group's spec. For a running group it includes the genesis hash. In an invitation to a new group it is a draft,
+    /// which lacks the invited founders.
     pub spec: Value,
+    /// The state of the group, or `None` if it has yet to be founded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub running: Option<RunningGroup>,
+}
+
+/// What an agency must know to join a running group. Its members confirm all of it with the group's phrase.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RunningGroup {
+    /// The recorded genesis document.
+    pub genesis: String,
+    /// A block that the ledger must contain, in the format of `group.N.checkpoint`. An invitation lacks it if the registrar
+    /// has never had a partner, because only then does it sign one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checkpoint: Option<String>,
+    /// The governance account of each agency that has a node in the group.
+    pub members: BTreeMap<AgencyName, Address>,
 }
 
 impl Terms {
     /// Returns whether the invited agency becomes a founder, named in the group's genesis, instead of joining an
     /// existing group by vote.
-    pub fn is_founding(&self) -> bool {
-        self.spec["genesis"]["hash"].is_null()
+    pub const fn is_founding(&self) -> bool {
+        self.running.is_none()
     }
 }
 
@@ -74,28 +93,23 @@ impl Terms {
 #[serde(deny_unknown_fields)]
 pub struct Application {
     pub from: AgencyName,
-    /// The [`Invitation::id`] of the invitation that is being answered. This field is unsigned and serves only to give
-    /// a clear error message. The id is authenticated by the fingerprint that the applicant reads out by telephone,
-    /// which covers it.
+    /// The [`Invitation::id`] of the invitation that is being answered. This field is unsigned, and only reveals mistakes
+    /// early. An altered invitation changes nothing that counts, because the terms of the welcome are confirmed.
     pub invitation: B256,
-    /// The applicant's nodes that are sealers in the genesis. The list is empty unless the applicant is a founder of
-    /// the group.
-    pub sealers: Vec<NodeName>,
     /// The applicant's public Agency and Node manifests, signed with the key of its certificate signing request.
     pub objects: Vec<Value>,
 }
 
-/// The file with which the agency that runs the consortium's root CA sends an admitted agency its certificate. `admit`
-/// writes it and `accept` reads it.
+/// The file with which the registrar sends admitted agencies their certificates and the group's terms. `admit` writes it
+/// and `accept` reads it. All founders of a group get the same file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Welcome {
     pub from: AgencyName,
-    pub to: AgencyName,
-    pub group: GroupName,
-    pub certificate: String,
-    /// The inviting organisation's public Agency and Node manifests. The Agencies include signed genesis hashes and
-    /// checkpoints (trusted blocks for new nodes to sync to).
+    /// The certificate of each admitted agency, in PEM.
+    pub certificates: BTreeMap<AgencyName, String>,
+    pub terms: Terms,
+    /// The public Agency and Node manifests of the founders, or of the members of a running group.
     pub objects: Vec<Value>,
 }
 
@@ -129,7 +143,10 @@ impl Letter {
         match self {
             Self::Invitation(it) => ("an invitation", it.to.as_str(), "join"),
             Self::Application(_) => ("an application", "the registrar", "admit"),
-            Self::Welcome(it) => ("a welcome", it.to.as_str(), "accept"),
+            Self::Welcome(it) => match it.certificates.first_key_value() {
+                Some((to, _)) if !it.terms.is_founding() => ("a welcome", to.as_str(), "accept"),
+                _ => ("a welcome", "every founder", "accept"),
+            },
         }
     }
 

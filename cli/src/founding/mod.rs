@@ -1,31 +1,39 @@
 //! The commands that found a consortium and add agencies to it (ADR 0089).
 //!
-//! The registrar, which holds the chain key, and an invited agency exchange three files over any channel. They
-//! authenticate the files in one telephone call, by reading out verification phrases. If the group is already running,
-//! the members of its committee then vote the agency in with `approve`.
+//! The registrar, which holds the chain key, and each invited agency exchange three files over any channel.
 //!
 //! ```text
-//! registrar   init ─▶ invite ─┐                 ┌─▶ admit ─┐              each seat, for a later member
+//! registrar   init ─▶ invite ─┐                 ┌─▶ admit ─┐
 //!                        invitation        application   welcome
-//! applicant                   └─▶ join ─────────┘          └─▶ accept ─▶ approve
+//! applicant                   └─▶ join ─────────┘          └─▶ accept
 //! ```
 //!
-//! Each command checks a `View` of the namespace and computes an edited `Folder` of manifests, without I/O. The module
-//! `run` then writes the folder, applies it, waits for the operator's signatures, and writes the file for the other
+//! The files are authenticated by telephone. Founders all get the same welcome, and compare its phrase in one call before
+//! each of them, including the registrar, runs `accept`. A later member hears the group's phrase from the members, who get it
+//! from `phrase`, and then vote the agency in with `approve`.
+//!
+//! Each command checks a `View` of the namespace and computes an edited `Folder` of manifests, without I/O. The modules
+//! `run` and `session` then write the folder, apply it, wait for the operator's signatures, and write the file for the other
 //! agency. The only private key that these commands read is the one with which `approve` signs its votes.
 
-mod applicant;
+mod accept;
+mod admit;
 mod approve;
 mod args;
 pub(crate) mod folder;
+mod founders;
 #[cfg(feature = "fuzzing")]
 pub(crate) mod fuzzing;
 mod init;
+mod invite;
+mod join;
 pub mod letter;
-mod registrar;
+mod members;
 mod run;
+mod session;
 mod tolerance;
 mod view;
 
 pub use args::{Command, Common};
-pub use run::{Report, carry_out, run};
+pub use run::{carry_out, run};
+pub use session::Report;

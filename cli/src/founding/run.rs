@@ -1,11 +1,11 @@
-//! Runs the founding commands and performs their input and output.
+//! Runs the founding commands, and prints their reports.
 //!
 //! A command first runs its checks. It then writes the folder of manifests, applies it through the backend, waits for
 //! the operator, and writes the file to send to the other agency.
 
-use std::fs::{self, File};
-use std::io::Read;
-use std::path::{Path, PathBuf};
+use std::fs::File;
+use std::io::{IsTerminal, Read, stdin};
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -13,92 +13,81 @@ use althing_planner::manifest::FILE_BYTES_MAX;
 use althing_planner::name::{AgencyName, GroupName};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
-use jiff::Timestamp;
-use serde::Serialize;
 
-use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, InitArgs, InviteArgs, JoinArgs};
-use super::folder::{DRAFT, Folder, INVITED, name_of};
+use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, INVITATION_LIFETIME, InitArgs, InviteArgs, JoinArgs};
+use super::folder::{DRAFT, INVITED, name_of};
 use super::init::{self, FIRST_GROUP};
-use super::letter::{Invitation, Letter};
+use super::letter::{Invitation, Letter, Welcome};
+use super::session::{NotApplied, POLL_INTERVAL, Report, Session};
 use super::view::View;
-use super::{applicant, approve, registrar, tolerance};
+use super::{accept, admit, approve, invite, join, members, tolerance};
 use crate::backend::Backend;
-use crate::phrase::Phrase;
-use crate::status::{Approval, Platform, StatusClient, render};
+use crate::phrase::{GroupPhrase, Phrase};
+use crate::status::{Approval, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
-use crate::terminal::progress::Progress;
 use crate::terminal::wrap::{WIDTH, wrap};
-use crate::yaml_text::documents;
 use crate::{describe_error, vote};
 
-const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// The name of the file in the manifest folder that keeps the agency's verification phrase (key fingerprint), for
-/// telephone calls with agencies that join later.
+/// The name of the file in the manifest folder that keeps an invited agency's own phrase.
 const PHRASE_FILE: &str = "phrase.txt";
-
-/// The result of a consortium set-up command (such as `init` or `join`): the files that it wrote, and what the user
-/// should do next.
-#[derive(Debug, Default, Serialize)]
-pub struct Report {
-    /// The files in the manifest folder that the command created or changed.
-    written: Vec<PathBuf>,
-    notes: Vec<String>,
-    /// The URL and chain id of each group, once the command has started the groups.
-    groups: Vec<render::Endpoint>,
-    /// The file that the user must send to the other agency, if the command wrote one.
-    send: Option<PathBuf>,
-    /// The verification phrase (key fingerprint) that the user must read out to the other agency, if any.
-    phrase: Option<String>,
-    /// The next steps, each with the agency that takes it.
-    next: Vec<String>,
-}
-
-/// The error that ends a command run with `--no-apply` when it cannot continue until somebody else has applied the
-/// manifests. The text says what is pending.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-struct NotApplied(String);
-
-struct Session<'a> {
-    backend: &'a Arc<dyn Backend>,
-    dir: &'a Path,
-    applies: bool,
-    timeout: Duration,
-    /// The agencies whose public manifests, relayed by peer nodes, the command needs to read.
-    senders: Vec<AgencyName>,
-    report: Report,
-}
+/// The name of the file in the registrar's manifest folder that keeps the phrase of the group that is being founded.
+const FOUNDING_PHRASE_FILE: &str = "founding-phrase.txt";
 
 /// Runs a consortium set-up command (such as `init` or `join`), and prints its report with the next steps. Returns true
 /// on success; every failure is an error.
 pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, format: Format) -> anyhow::Result<bool> {
-    let report = Box::pin(carry_out(backend, command)).await?;
+    let mut report = Box::pin(carry_out(backend, command, None)).await?;
     if format == Format::Json {
         return output::json(&report).map(|()| true);
     }
+    if report.unconfirmed && stdin().is_terminal() {
+        report.next.clear();
+        print(command, &report)?;
+        ensure!(
+            output::ask("Has every founder in this list confirmed on the call that it sees this same phrase?")?,
+            "you have not accepted the group, and nothing was changed. If a founder sees another phrase or none, a file was forged, and \
+             nobody must accept; docs/guides/found.md says how to go on"
+        );
+        let phrase = report.phrase.as_deref().map(str::parse).transpose()?;
+        report = Box::pin(carry_out(backend, command, phrase)).await?;
+    }
+    print(command, &report).map(|()| true)
+}
+
+fn print<P: Args>(command: &Command<P>, report: &Report) -> anyhow::Result<()> {
+    let label = match command {
+        // The digits alone go to standard output, for scripts.
+        Command::Phrase { .. } => {
+            report.notes.iter().for_each(output::note);
+            return output::text(&format!("{}\n", report.phrase.as_deref().unwrap_or_default()));
+        }
+        Command::Join { .. } => "Your agency's phrase",
+        _ => "The group's phrase",
+    };
     let written: Vec<_> = report.written.iter().map(|it| it.display().to_string()).collect();
     let written = (!written.is_empty()).then(|| format!("Written, for Git: {}", written.join(", ")));
     let notes = written.iter().chain(&report.notes).flat_map(|note| wrap(note, WIDTH));
-    let label = match command {
-        Command::Join { .. } => "Your application phrase, for the registrar only",
-        _ => "Your phrase",
-    };
-    let phrase = report.phrase.iter().map(|it| format!("{label}: {it}"));
+    let phrase = report.phrase.iter().map(|it| format!("{label}:\n  {it}"));
     // Not wrapped, so that a command can be copied.
     let next = report.next.iter().map(|it| format!("Next, {it}"));
     let groups = render::endpoint_table(&report.groups, Painter::for_stdout());
     let groups = (!groups.is_empty()).then(|| format!("\n{}", groups.trim_end()));
     let lines = notes.chain(phrase).chain(groups).chain([String::new()]).chain(next);
-    output::text(&lines.map(|line| line + "\n").collect::<String>()).map(|()| true)
+    output::text(&lines.map(|line| line + "\n").collect::<String>())
 }
 
-/// Runs a consortium set-up command (such as `init` or `join`), and returns its report without printing it.
+/// Runs a consortium set-up command (such as `init` or `join`), and returns its report without printing it. `confirmed`
+/// is the phrase that the user of `accept` has confirmed at its prompt.
 ///
 /// # Errors
 ///
 /// Fails if a check refuses the input, if the manifests cannot be written or applied, or if a wait exceeds `--timeout`.
-pub async fn carry_out<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>) -> anyhow::Result<Report> {
+pub async fn carry_out<P: Args>(
+    backend: &Arc<dyn Backend>,
+    command: &Command<P>,
+    confirmed: Option<GroupPhrase>,
+) -> anyhow::Result<Report> {
     let common = command.common();
     let dir = common.folder(backend.source());
     let mut session = Session {
@@ -114,7 +103,8 @@ pub async fn carry_out<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>
         Command::Invite { args, .. } => Box::pin(session.invite(args)).await,
         Command::Join { args, .. } => Box::pin(session.join(args)).await,
         Command::Admit { args, .. } => Box::pin(session.admit(args)).await,
-        Command::Accept { args, .. } => Box::pin(session.accept(args)).await,
+        Command::Accept { args, .. } => Box::pin(session.accept(args, confirmed)).await,
+        Command::Phrase { group, .. } => Box::pin(session.phrase(group.as_deref())).await,
         Command::Approve { args, .. } => Box::pin(session.approve(args)).await,
     };
     if let Err(error) = done {
@@ -136,14 +126,6 @@ fn read_letter(path: &Path) -> anyhow::Result<Letter> {
 }
 
 impl Session<'_> {
-    fn note(&mut self, text: String) {
-        self.report.notes.push(text);
-    }
-
-    fn next(&mut self, who: impl std::fmt::Display, what: impl std::fmt::Display) {
-        self.report.next.push(format!("{who}: {what}"));
-    }
-
     /// Adds a note on how the `requests` of a new `agency` change what single agencies can do to a running group.
     async fn note_tolerance(&mut self, view: &View, agency: &AgencyName, requests: &approve::Requests) {
         let client = StatusClient::new(Arc::clone(self.backend));
@@ -151,132 +133,6 @@ impl Session<'_> {
         self.report
             .notes
             .extend(tolerance::after_joining(view, status.as_ref(), agency, requests));
-    }
-
-    async fn view(&self) -> anyhow::Result<View> {
-        let applied = self.backend.applied().await?;
-        let folder = Folder::load(self.dir, applied.namespace.clone())?;
-        let mut received = vec![];
-        for agency in &self.senders {
-            let text = self.backend.received(agency).await?.unwrap_or_default();
-            received.extend(documents(&text).into_iter().map(|(_, object)| object));
-        }
-        View::new(folder, applied, received, Timestamp::now())
-    }
-
-    /// Validates the edited manifest folder, writes it to disk, and applies it unless `--no-apply` was given. With
-    /// `until_blocks`, applying on this machine also waits for the groups' first blocks.
-    async fn commit(&mut self, view: &View, folder: Folder, until_blocks: bool) -> anyhow::Result<()> {
-        let edited = view.with(folder)?;
-        self.report.written.extend(edited.folder.save(&view.folder, self.dir)?);
-        if self.applies {
-            self.backend
-                .apply(self.dir, &edited.objects_to_apply(), until_blocks)
-                .await?;
-        }
-        Ok(())
-    }
-
-    /// Polls the namespace until `ready` succeeds, and returns the last view with the result. The error from `ready` is
-    /// shown as the reason for waiting.
-    ///
-    /// Fails after the timeout, or with `NotApplied` after the first attempt if `--no-apply` was given.
-    async fn until<T>(&self, ready: impl Fn(&View) -> anyhow::Result<T>) -> anyhow::Result<(View, T)> {
-        let started = Instant::now();
-        let mut progress = Progress::new();
-        let found = loop {
-            let view = self.view().await?;
-            let why = match ready(&view) {
-                Ok(found) => break Ok((view, found)),
-                Err(error) => [vec![describe_error(&error)], view.stalled()].concat().join("; "),
-            };
-            if !self.applies {
-                break Err(NotApplied(why).into());
-            }
-            if started.elapsed() >= self.timeout {
-                let seconds = self.timeout.as_secs();
-                let program = self.backend.platform().program();
-                break Err(anyhow::anyhow!(
-                    "timed out after {seconds} s: {why}. `{program} doctor` may say why; repeat this command to continue"
-                ));
-            }
-            progress.waiting_since(started, &format!("waiting: {why}"));
-            tokio::time::sleep(POLL_INTERVAL).await;
-            self.backend.catch_up().await?;
-        };
-        progress.finish();
-        found
-    }
-
-    /// Waits until this namespace's Agency is `Ready`. On a cluster, also waits for the local Nodes, and for `group` to
-    /// have a quorum if one is given.
-    async fn until_running(&self, group: Option<&str>) -> anyhow::Result<View> {
-        let is_cluster = self.backend.platform() == Platform::Cluster;
-        let running = self.until(|view| {
-            view.check_ready("Agency", view.own_agency()?.0.as_str())?;
-            if is_cluster {
-                view.own_nodes()
-                    .iter()
-                    .try_for_each(|it| view.check_ready("Node", it.as_str()))?;
-                group.iter().try_for_each(|it| view.check_ready("Group", it))?;
-            }
-            Ok(())
-        });
-        Ok(running.await?.0)
-    }
-
-    /// Returns the path for the file to send to the other agency: `given`, or else `AGENCY-KIND.yaml`. Fails if the
-    /// path is in the manifest folder, where the file would be mistaken for a manifest.
-    fn outbox(&self, given: Option<&Path>, agency: &AgencyName, kind: &str) -> anyhow::Result<PathBuf> {
-        let path = given.map_or_else(|| format!("{agency}-{kind}.yaml").into(), Path::to_owned);
-        let full = |path: &Path| path.canonicalize().or_else(|_| std::path::absolute(path));
-        ensure!(
-            std::path::absolute(&path)?.parent().map(full).transpose()? != Some(full(self.dir)?),
-            "{} would be written into the folder of manifests; give --out a file outside {}",
-            path.display(),
-            self.dir.display()
-        );
-        Ok(path)
-    }
-
-    /// Writes `letter` to `path`, and adds sending it to the user's next steps. Returns the file name, for use in the
-    /// command suggested to the recipient.
-    fn send(&mut self, letter: &Letter, path: PathBuf) -> anyhow::Result<String> {
-        fs::write(&path, letter.to_text()?).with_context(|| format!("write {}", path.display()))?;
-        let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-        self.next(
-            "you",
-            format!("send {} to {}, by any channel", path.display(), letter.route().1),
-        );
-        self.report.send = Some(path);
-        Ok(name)
-    }
-
-    /// Adds the agency's verification phrase (key fingerprint) to the report and to `folder`, and saves the folder with
-    /// all its changes.
-    fn keep_phrase(&mut self, view: &View, mut folder: Folder, phrase: &Phrase) -> anyhow::Result<()> {
-        folder.files.insert(PHRASE_FILE.to_owned(), format!("{phrase}\n"));
-        self.report.written.extend(folder.save(&view.folder, self.dir)?);
-        self.report.phrase = Some(phrase.to_string());
-        Ok(())
-    }
-
-    /// Formats a command line to suggest to the user: the program's name, `words`, and the options for this namespace
-    /// and folder.
-    fn command(&self, view: &View, words: &str) -> String {
-        let words = format!("{words} -f {}", self.dir.display());
-        self.backend.platform().command(&view.known.namespace, &words)
-    }
-
-    fn status_command(&self, view: &View) -> String {
-        self.backend.platform().command(&view.known.namespace, "status")
-    }
-
-    /// Adds the URL and chain id of each running group to the report. They are left out if the nodes cannot be queried.
-    async fn note_endpoints(&mut self) {
-        let client = StatusClient::new(Arc::clone(self.backend));
-        let statuses = Vec::from_iter(Box::pin(client.fetch()).await);
-        self.report.groups = render::endpoints(&statuses);
     }
 
     async fn init(&mut self, args: &InitArgs) -> anyhow::Result<()> {
@@ -301,32 +157,56 @@ impl Session<'_> {
             self.next("you, to add another company", self.command(&view, "invite AGENCY"));
         } else {
             self.note(format!(
-                "{FIRST_GROUP} waits for a second founder. Until you invite one, you can edit its terms in {FIRST_GROUP}.{DRAFT}. \
-                 With equal shares, either founder alone will be able to stop the group."
+                "{FIRST_GROUP} waits for its other founders. Until you admit them, you can edit its terms in {FIRST_GROUP}.{DRAFT}."
             ));
-            self.next("you", self.command(&view, "invite AGENCY"));
+            if args.invite.is_empty() {
+                self.next("you", self.command(&view, "invite AGENCY..."));
+                return Ok(());
+            }
+            let invite = InviteArgs {
+                agencies: args.invite.clone(),
+                group: None,
+                expires_in: crate::lifetime::parse(INVITATION_LIFETIME).map_err(anyhow::Error::msg)?,
+                out: None,
+            };
+            Box::pin(self.invite(&invite)).await?;
         }
         Ok(())
     }
 
     async fn invite(&mut self, args: &InviteArgs) -> anyhow::Result<()> {
-        let out = self.outbox(args.out.as_deref(), &args.agency, "invitation")?;
+        ensure!(
+            args.out.is_none() || args.agencies.len() == 1,
+            "--out names one file, so invite one agency at a time, or leave it out"
+        );
+        let outbox = |it: &AgencyName| self.outbox(args.out.as_deref(), it.as_str(), "invitation");
+        let paths = args.agencies.iter().map(outbox).collect::<anyhow::Result<Vec<_>>>()?;
         // The invitation must name a member that has joined a moment ago.
         self.backend.catch_up().await?;
         let view = self.view().await?;
-        let group = registrar::check_invite(&view, args)?;
-        self.senders = view.known.agencies.into_keys().collect();
-        let (view, invitation) = self.until(|view| registrar::invitation(view, args, &group)).await?;
-        self.note(terms(&invitation));
+        invite::registrar(&view)?;
+        let group = invite::chosen_group(&view, args.group.as_deref())?;
+        invite::check(&view, &args.agencies, &group)?;
+        let mut recorded = None;
+        if view.may_have_started(&group) {
+            self.until(|view| view.genesis_hash(group.as_str()).map(drop)).await?;
+            recorded = Some(self.recorded(&group).await?);
+        }
+        let (view, terms) = self
+            .until(|view| invite::terms(view, &group, recorded.as_ref()))
+            .await?;
+        if let Some(recorded) = &recorded {
+            members::check_spec(&view, &terms, recorded)?;
+        }
+        for (agency, path) in args.agencies.iter().zip(paths) {
+            let invitation = invite::invitation(&view, agency, &terms, args.expires_in)?;
+            self.note(describe(&invitation));
+            let letter = Letter::Invitation(Box::new(invitation));
+            self.keep(&view, format!("{agency}.{INVITED}"), letter.to_text()?)?;
+            let file = self.send(&letter, path)?;
+            self.next(agency, format!("[kubectl] althing join {file} --advertise HOST"));
+        }
         self.report.notes.extend(view.address_notes());
-        let letter = Letter::Invitation(Box::new(invitation));
-        let mut folder = view.folder.clone();
-        folder
-            .files
-            .insert(format!("{}.{INVITED}", args.agency), letter.to_text()?);
-        self.keep_phrase(&view, folder, &registrar::phrase(&view)?)?;
-        let file = self.send(&letter, out)?;
-        self.next(&args.agency, format!("[kubectl] althing join {file} --advertise HOST"));
         Ok(())
     }
 
@@ -335,123 +215,197 @@ impl Session<'_> {
             Letter::Invitation(it) => it,
             other => return Err(other.misplaced()),
         };
-        let out = self.outbox(args.out.as_deref(), &invitation.to, "application")?;
+        let out = self.outbox(args.out.as_deref(), invitation.to.as_str(), "application")?;
         let view = self.view().await?;
-        let folder = applicant::join(
-            &view,
-            &invitation,
-            args,
-            (self.backend.platform(), self.backend.first_port()),
-        )?;
-        self.note(terms(&invitation));
-        if invitation.terms.is_founding() {
-            let group = invitation.terms.group.as_str();
-            self.report
-                .notes
-                .extend(tolerance::founding_terms(&view.with(folder.clone())?, group));
-            self.note(format!(
-                "Your application signs this genesis, which is in {group}.yaml. Send it only if you agree. An address that you \
-                 do not know could belong to anybody."
-            ));
-        }
+        let ground = (self.backend.platform(), self.backend.first_port());
+        let folder = join::join(&view, &invitation, args, ground)?;
+        self.note(describe(&invitation));
         self.commit(&view, folder, false).await?;
-        let (view, application) = self.until(|view| applicant::application(view, &invitation)).await?;
+        let (view, application) = self.until(|view| join::application(view, &invitation)).await?;
         self.report.notes.extend(view.address_notes());
         let asked = view.own_nodes().len();
-        let allowed = applicant::nodes_allowed(&invitation);
-        if asked > allowed {
+        if asked > usize::from(invitation.nodes) {
             self.note(format!(
-                "warning: you have {asked} nodes, and a member has only {allowed}. That member may have to pass --allow-more to admit or \
-                 approve you."
+                "warning: you have {asked} nodes, and the invitation suggests {}. The other agencies may not agree to so many sealers.",
+                invitation.nodes
             ));
         }
         let (name, agency) = view.own_agency()?;
-        let own = Phrase::of(name.as_str(), agency, &[])?;
-        let answer = own.answering(application.invitation);
-        let mut folder = view.folder.clone();
-        folder
-            .files
-            .insert(registrar::APPLICATION_PHRASE_FILE.to_owned(), format!("{answer}\n"));
-        self.keep_phrase(&view, folder, &own)?;
-        // Report the application's phrase instead, because that is the one that `admit` expects.
-        self.report.phrase = Some(answer.to_string());
+        let phrase = Phrase::of(name.as_str(), agency)?;
+        self.keep(&view, PHRASE_FILE.to_owned(), format!("{phrase}\n"))?;
         let file = self.send(&Letter::Application(application), out)?;
-        // The members' phrases are not shown, because giving `accept` a copy of them would verify nothing.
-        for (member, _) in applicant::phrases_of_members(&view, &invitation.from)? {
-            let yours = if member == invitation.from { &answer } else { &own };
-            self.next(
-                format!("you and {member}"),
-                format!(
-                    "read out your phrases by telephone; yours for them is {yours}, and you need theirs for `accept`"
-                ),
-            );
-        }
-        self.next(
-            &invitation.from,
-            format!("[kubectl] althing admit {file} --phrase \"APPLICATION PHRASE OF {name}\""),
-        );
+        let admit = if invitation.terms.is_founding() {
+            format!("[kubectl] althing admit {file}, with the other founders' applications")
+        } else {
+            self.report.phrase = Some(phrase.to_string());
+            self.next("you", format!("call {}, and read out your phrase", invitation.from));
+            format!("[kubectl] althing admit {file} --phrase \"PHRASE OF {name}\"")
+        };
+        self.next(&invitation.from, admit);
         Ok(())
     }
 
     async fn admit(&mut self, args: &AdmitArgs) -> anyhow::Result<()> {
-        let application = match read_letter(&args.file)? {
-            Letter::Application(it) => it,
-            other => return Err(other.misplaced()),
+        let read = |path| match read_letter(path)? {
+            Letter::Application(it) => Ok(it),
+            other => Err(other.misplaced().context(path.display().to_string())),
         };
-        let name = &application.from;
-        let out = self.outbox(args.out.as_deref(), name, "welcome")?;
+        let applications = args
+            .files
+            .iter()
+            .map(|it| read(it))
+            .collect::<anyhow::Result<Vec<_>>>()?;
+        self.backend.catch_up().await?;
         let view = self.view().await?;
-        let (folder, invitation) = registrar::admit(&view, &application, args)?;
-        self.commit(&view, folder, false).await?;
-        let (view, welcome) = self.until(|view| registrar::welcome(view, &invitation)).await?;
+        let admission = admit::admit(&view, &applications, args)?;
+        let group = &admission.group;
+        let newcomer = args.phrase.as_ref().and(admission.agencies.first());
+        let subject = newcomer.map_or(group.as_str(), AgencyName::as_str);
+        let out = self.outbox(args.out.as_deref(), subject, "welcome")?;
+        self.replace(&view, &admission.obsolete, admission.folder).await?;
+        if admission.agencies.is_empty() {
+            self.note(format!("{group} has no other founder now."));
+            self.next("you", self.command(&view, "invite AGENCY..."));
+            return Ok(());
+        }
+        let certificates = |view: &View| admit::certificates(view, &admission.agencies);
+        let Some(name) = newcomer else {
+            let ready = |view: &View| admit::founding_welcome(view, group, certificates(view)?);
+            let (view, (welcome, phrase)) = self.until(ready).await?;
+            self.keep(&view, FOUNDING_PHRASE_FILE.to_owned(), format!("{phrase}\n"))?;
+            self.report.phrase = Some(phrase.to_string());
+            self.note(describe_founders(&welcome));
+            let file = self.send(&Letter::Welcome(Box::new(welcome)), out)?;
+            self.next(
+                "every founder, including you, during one conference call",
+                format!("[kubectl] althing accept {file}"),
+            );
+            return Ok(());
+        };
+        self.senders = view.known.agencies.keys().cloned().collect();
+        let recorded = self.recorded(group).await?;
+        let ready = |view: &View| admit::joining_welcome(view, group, &recorded, certificates(view)?);
+        let (view, (welcome, notes)) = self.until(ready).await?;
         self.note(format!("{name} has its certificate."));
-        let group = invitation.terms.group.as_str();
-        if invitation.terms.is_founding() {
-            self.report.notes.extend(tolerance::at_start(&view, group));
-        } else if let Some(requests) = approve::Requests::declared(&view, name.as_str(), group) {
-            self.note_tolerance(&view, name, &requests).await;
-        }
-        self.report.phrase = Some(registrar::phrase(&view)?.to_string());
-        let file = self.send(&Letter::Welcome(welcome), out)?;
-        let members = invitation.objects.iter().filter(|it| it["kind"] == "Agency");
-        let phrases = applicant::phrase_options(members.map(name_of));
-        self.next(name, format!("[kubectl] althing accept {file} {phrases}"));
-        if !invitation.terms.is_founding() {
-            self.next("you, after that", self.command(&view, &format!("approve {name}")));
-        }
+        self.report.notes.extend(notes);
+        let file = self.send(&Letter::Welcome(Box::new(welcome)), out)?;
+        self.next(
+            format!("the other members, when {name} calls"),
+            format!("read out what `[kubectl] althing phrase --group {group}` shows"),
+        );
+        self.next(
+            name,
+            format!("[kubectl] althing accept {file} --phrase \"PHRASE OF {group}\""),
+        );
+        self.next("you, after that", self.command(&view, &format!("approve {name}")));
         Ok(())
     }
 
-    async fn accept(&mut self, args: &AcceptArgs) -> anyhow::Result<()> {
+    async fn accept(&mut self, args: &AcceptArgs, confirmed: Option<GroupPhrase>) -> anyhow::Result<()> {
         let welcome = match read_letter(&args.file)? {
             Letter::Welcome(it) => it,
             other => return Err(other.misplaced()),
         };
         let view = self.view().await?;
-        let group = &welcome.group;
-        let folder = applicant::accept(&view, &welcome, &args.phrases)?;
-        let is_founder = is_founder(&view, group);
-        self.commit(&view, folder, is_founder).await?;
-        let view = self.until_running(is_founder.then_some(group.as_str())).await?;
-        if is_founder {
-            self.note(format!("{group} runs."));
-            self.note_endpoints().await;
-            self.report
-                .notes
-                .extend(tolerance::founding_terms(&view, group.as_str()));
-        } else {
-            self.note(format!("Your nodes run, and wait to be voted into {group}."));
-            self.report.phrase = Some(Phrase::of(welcome.to.as_str(), view.own_agency()?.1, &[])?.to_string());
-            let approve = format!("[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"", welcome.to);
-            self.next("each agency with a seat", approve);
+        let group = &welcome.terms.group;
+        match accept::accept(&view, &welcome)? {
+            None => self.commit(&view, view.folder.clone(), false).await?,
+            Some(acceptance) => {
+                let given = args.phrase.clone().or(confirmed);
+                if given.is_none() && welcome.terms.is_founding() {
+                    let accepted = view.without(&acceptance.obsolete)?.with(acceptance.folder)?;
+                    self.note(describe_founders(&welcome));
+                    self.report
+                        .notes
+                        .extend(tolerance::founding_terms(&accepted, group.as_str()));
+                    self.report.phrase = Some(acceptance.phrase.to_string());
+                    self.report.unconfirmed = true;
+                    self.next(
+                        "all founders",
+                        "compare this phrase in one conference call; nothing has been changed yet",
+                    );
+                    let words = format!("accept {} --phrase \"PHRASE OF {group}\"", args.file.display());
+                    self.next("you, when every founder has confirmed it", self.command(&view, &words));
+                    return Ok(());
+                }
+                check_phrase(&welcome, given.as_ref(), &acceptance.phrase)?;
+                self.replace(&view, &acceptance.obsolete, acceptance.folder).await?;
+            }
         }
-        self.next(
-            "you",
-            format!(
-                "commit the folder, back up your keys, and see {}",
-                self.status_command(&view)
-            ),
+        let view = if welcome.terms.is_founding() {
+            Box::pin(self.await_founders(group, args.no_wait)).await?
+        } else {
+            let view = self.until_running(None).await?;
+            self.note(format!("Your nodes run, and wait to be voted into {group}."));
+            let approve = format!(
+                "[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"",
+                view.own_agency()?.0
+            );
+            self.next(
+                format!("each agency with a seat, after you have read out {PHRASE_FILE}"),
+                approve,
+            );
+            view
+        };
+        let status = self.status_command(&view);
+        self.next("you", format!("commit the folder, back up your keys, and see {status}"));
+        Ok(())
+    }
+
+    /// Waits until this namespace has signed the genesis of `group`. Unless `no_wait` is set, then waits until the other
+    /// founders have signed it too and the group runs.
+    async fn await_founders(&mut self, group: &GroupName, no_wait: bool) -> anyhow::Result<View> {
+        self.until_running(None).await?;
+        let (view, ()) = self.until(|view| view.genesis_hash(group.as_str()).map(drop)).await?;
+        if no_wait {
+            self.note(format!("You have accepted {group}. It starts when all founders have."));
+            return Ok(view);
+        }
+        let confirmed = self.until(|view| {
+            if view.awaits_founders(group) {
+                view.check_ready("Group", group.as_str())?;
+            }
+            Ok(())
+        });
+        let (view, ()) = confirmed.await.map_err(|error| {
+            if error.is::<NotApplied>() {
+                return error;
+            }
+            error.context(format!(
+                "you have accepted {group}, which starts by itself when all founders have. If one never does, the registrar drops it \
+                 with `admit --without AGENCY`"
+            ))
+        })?;
+        self.commit(&view, view.folder.clone(), true).await?;
+        let view = self.until_running(Some(group.as_str())).await?;
+        self.note(format!("{group} runs."));
+        self.note_endpoints().await;
+        self.report.notes.extend(tolerance::at_start(&view, group.as_str()));
+        Ok(view)
+    }
+
+    async fn phrase(&mut self, group: Option<&str>) -> anyhow::Result<()> {
+        self.backend.catch_up().await?;
+        let view = self.view().await?;
+        let group = invite::chosen_group(&view, group)?;
+        ensure!(
+            view.may_have_started(&group),
+            "{group} has not started; its founders see its phrase when they run `accept`"
         );
+        let recorded = self.recorded(&group).await?;
+        let (view, (phrase, summary)) = self.until(|view| members::own_phrase(view, &group, &recorded)).await?;
+        self.note(format!("the phrase of {group} covers: {summary}"));
+        let unnamed = members::nodes(&view, &group)
+            .into_values()
+            .filter(Option::is_none)
+            .count();
+        if unnamed > 0 {
+            self.note(format!(
+                "{unnamed} nodes of {group} have no manifest here. If they belong to an agency that is not listed, `approve` it first, \
+                 or your phrase will differ from that of the other members"
+            ));
+        }
+        self.report.phrase = Some(phrase.to_string());
         Ok(())
     }
 
@@ -527,17 +481,39 @@ impl Session<'_> {
     }
 }
 
-fn is_founder(view: &View, group: &GroupName) -> bool {
-    let mut sealers = view
-        .known
-        .groups
-        .get(group)
-        .into_iter()
-        .flat_map(|it| &it.spec.genesis.sealers);
-    sealers.any(|sealer| view.own_nodes().iter().any(|it| it.as_str() == sealer))
+/// Fails unless the phrase that the user has `given` is the `expected` one of the welcome. The message does not show the
+/// phrase of a running group, because a copy of it would verify nothing.
+fn check_phrase(welcome: &Welcome, given: Option<&GroupPhrase>, expected: &GroupPhrase) -> anyhow::Result<()> {
+    if given == Some(expected) {
+        return Ok(());
+    }
+    let Welcome { from, terms, .. } = welcome;
+    let Some(running) = &terms.running else {
+        bail!(
+            "the welcome does not have this phrase, so the founders have different files. Tell them all not to accept. Check that \
+             everybody has the newest file of {from}; if so, one was forged"
+        );
+    };
+    let summary = running.summary(&terms.trust.certificates)?;
+    ensure!(
+        given.is_some(),
+        "call the members other than {from}, have them read out what `althing phrase --group {}` shows, and give that to --phrase. The \
+         welcome has: {summary}",
+        terms.group
+    );
+    bail!(
+        "the welcome does not have this phrase. Compare with what the member sees: {summary}. If the group has changed since, {from} \
+         runs `admit` again; otherwise the welcome is forged, or that member is wrong, and another member can tell you which"
+    )
 }
 
-fn terms(invitation: &Invitation) -> String {
+fn describe_founders(welcome: &Welcome) -> String {
+    let agencies = welcome.objects.iter().filter(|it| it["kind"] == "Agency");
+    let names: Vec<_> = agencies.map(name_of).collect();
+    format!("The founders of {} are {}.", welcome.terms.group, names.join(", "))
+}
+
+fn describe(invitation: &Invitation) -> String {
     let Invitation { from, to, expires, .. } = invitation;
     let terms = &invitation.terms;
     let verb = if terms.is_founding() { "found" } else { "join" };

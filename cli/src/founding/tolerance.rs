@@ -21,7 +21,7 @@ pub(super) fn at_start(view: &View, group: &str) -> Option<String> {
 }
 
 /// Describes who gets the sealers, seats, permissions and coins in the genesis of `group`, and the resulting tolerance.
-/// The invited founder needs this, because the registrar alone has drafted the genesis.
+/// The invited founders need this, because the registrar alone has drafted the genesis.
 pub(super) fn founding_terms(view: &View, group: &str) -> Vec<String> {
     let Some(object) = view.known.groups.get(group) else {
         return vec![];

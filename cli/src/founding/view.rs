@@ -4,17 +4,21 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
-use althing_crds::v1alpha1::{Agency, Attestation, Consortium};
+use althing_crds::Kind;
+use althing_crds::v1alpha1::{Agency, Attestation, Consortium, GroupSpec};
 use althing_planner::exchange::claims::effective_account;
+use althing_planner::health::status::{ObjectRef, Reason};
 use althing_planner::kinds::PlanError;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
-use althing_planner::name::{AgencyName, ConsortiumName, NodeName};
+use althing_planner::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use althing_types::{Address, NodeId};
 use anyhow::{Context, anyhow, bail, ensure};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::folder::{Folder, name_of, parse};
+use super::letter::Terms;
+use crate::bundle::export::document;
 use crate::bundle::import::refusals;
 
 /// The state on which a consortium set-up command (such as `init` or `join`) bases its decisions: the manifest folder,
@@ -81,6 +85,22 @@ impl View {
         Self::new(folder, self.applied.clone(), self.received.clone(), self.now)
     }
 
+    /// Returns a copy of this view in which `objects` are neither in the folder nor applied.
+    pub(super) fn without(&self, objects: &[ObjectRef]) -> anyhow::Result<Self> {
+        let mut folder = self.folder.clone();
+        let mut applied = self.applied.clone();
+        for object in objects {
+            folder.remove(&Kind::from(object).to_string(), object.name());
+            match object {
+                ObjectRef::Agency(name) => drop(applied.agencies.remove(name)),
+                ObjectRef::Node(name) => drop(applied.nodes.remove(name)),
+                ObjectRef::Group(name) => drop(applied.groups.remove(name)),
+                ObjectRef::Consortium(_) | ObjectRef::Bridge(_) => bail!("{object} cannot be removed by this command"),
+            }
+        }
+        Self::new(folder, applied, self.received.clone(), self.now)
+    }
+
     fn applied_objects(&self) -> impl Iterator<Item = Value> {
         let all = &self.applied;
         let consortiums = all.consortiums.values().map(|it| json!(it));
@@ -124,6 +144,36 @@ impl View {
         let message = ready["message"].as_str().unwrap_or_default();
         ensure!(ready["status"] == "True", "{kind}/{name}: {message}");
         Ok(())
+    }
+
+    /// Returns whether `group` is applied, and waits for other founders to sign the same genesis. No local node has it then.
+    pub(super) fn awaits_founders(&self, group: &GroupName) -> bool {
+        let reasons = [Reason::GenesisUnconfirmed, Reason::GenesisHashDiffers].map(Reason::as_str);
+        let object = json!(self.applied.groups.get(group));
+        let is_waiting = |ready: &Value| reasons.iter().any(|it| ready["reason"] == *it);
+        object["spec"]["genesis"]["hash"].is_null() && condition(&object, "Ready").is_some_and(is_waiting)
+    }
+
+    /// Returns whether `group` has been applied and may have started.
+    pub(super) fn may_have_started(&self, group: &GroupName) -> bool {
+        self.applied.groups.contains_key(group) && !self.awaits_founders(group)
+    }
+
+    /// Validates the Group's spec in `terms`, and returns it. Fails if it has a field that only this namespace may write.
+    pub(super) fn group_spec(&self, terms: &Terms) -> anyhow::Result<GroupSpec> {
+        let object = document("Group", terms.group.as_str(), terms.spec.clone());
+        let mut found = parse(&[object], "the Group in the file", &self.known.namespace)?;
+        let spec = found.groups.remove(&terms.group).context("the file has no Group")?.spec;
+        // Entries of `agreed` would become this agency's votes.
+        ensure!(
+            spec.agreed.is_none()
+                && spec.local.is_none()
+                && spec.invitation.is_none()
+                && spec.consortium == terms.consortium.as_str(),
+            "the Group in the file has spec.agreed, spec.local, spec.invitation or another consortium; the registrar must not set these \
+             for you, so ask it for a new file"
+        );
+        Ok(spec)
     }
 
     /// Returns the namespace's only Consortium, and fails if there are none or several.
@@ -176,6 +226,12 @@ impl View {
             Some((name.clone(), account))
         });
         accounts.collect()
+    }
+
+    /// Returns the names of an agency's Nodes.
+    pub(super) fn nodes_of<'a>(&'a self, agency: &'a AgencyName) -> impl Iterator<Item = &'a NodeName> {
+        let nodes = self.known.nodes.iter();
+        nodes.filter_map(move |(name, it)| (it.spec.agency == agency.as_str()).then_some(name))
     }
 
     pub(super) fn own_nodes(&self) -> Vec<&NodeName> {
@@ -241,13 +297,19 @@ impl View {
             let certificate = agency.spec.external.as_ref().and_then(|it| it.certificate.as_ref());
             ensure!(certificate.is_some(), "Agency/{name} comes without a certificate");
         }
+        self.check_import(&public_data)?;
+        Ok(public_data)
+    }
+
+    /// Fails unless `public_data` passes every check of `bundle import`.
+    pub(super) fn check_import(&self, public_data: &NamespaceManifests) -> anyhow::Result<()> {
         let bundle = Manifests {
             namespaces: BTreeMap::from([(public_data.namespace.clone(), public_data.clone())]),
             ..Manifests::default()
         };
         let refused = refusals(&self.known, &bundle, self.now);
         ensure!(refused.is_empty(), "{}", refused.join("; "));
-        Ok(public_data)
+        Ok(())
     }
 
     /// Returns the manifests of `agency` that peers have relayed, or an empty list if none have arrived.

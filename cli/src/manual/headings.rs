@@ -10,7 +10,7 @@ const HEADINGS: [(&str, &[&str]); 7] = [
     ),
     (
         "Found or join a consortium",
-        &["init", "invite", "join", "admit", "accept", "approve"],
+        &["init", "invite", "join", "admit", "accept", "phrase", "approve"],
     ),
     ("Change a consortium", &["approvals", "vote", "bundle"]),
     ("Connect applications", &["token", "sdk", "console"]),

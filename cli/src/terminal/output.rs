@@ -60,6 +60,14 @@ pub fn to_stderr(text: &str) {
     let _ = io::stderr().write_all(escaped(text, Painter::OFF).as_bytes());
 }
 
+/// Asks a yes-or-no `question` on standard error, and returns whether the line on standard input agrees.
+pub fn ask(question: &str) -> anyhow::Result<bool> {
+    to_stderr(&format!("{question} [y/N] "));
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+}
+
 /// Reports on standard error why a command has failed, as `error: MESSAGE`.
 pub fn error(message: impl Display) {
     labelled("error", message);

@@ -1,13 +1,14 @@
 //! A backend whose behaviour a test provides.
 
 use std::collections::BTreeMap;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::Duration;
 
 use althing_cli::backend::{AbiFile, Access, Backend, Inventory, Pending, RunningNode};
 use althing_cli::doctor::Finding;
 use althing_cli::status::{NamespaceIndex, NamespaceStatus, Observation, Platform};
+use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_planner::pki::PrivateKey;
@@ -29,8 +30,10 @@ pub(crate) struct FakeBackend {
     /// Computes the objects that result from applying a folder.
     pub apply: Box<Apply>,
     pub applied: Mutex<NamespaceManifests>,
-    /// The one bundle that the nodes have received.
-    pub received: Mutex<Option<String>>,
+    /// The folder with the recorded genesis documents, as `GROUP.json`.
+    pub records: PathBuf,
+    /// The bundles that the nodes have received, by agency.
+    pub received: Mutex<BTreeMap<String, String>>,
     /// The requests so far, each with its recipient.
     pub requests: Mutex<Vec<(NodeName, Value)>>,
 }
@@ -42,6 +45,7 @@ impl Default for FakeBackend {
             respond: Box::new(|_, _| bail!("connection refused")),
             apply: Box::new(|_| bail!("nothing can be applied")),
             applied: Mutex::new(NamespaceManifests::new(Namespace::new("default").unwrap())),
+            records: PathBuf::new(),
             received: Mutex::default(),
             requests: Mutex::default(),
         }
@@ -125,8 +129,11 @@ impl Backend for FakeBackend {
         unreachable!("no test uses this")
     }
 
-    fn genesis<'a>(&'a self, _: &'a GroupName) -> Pending<'a, Genesis> {
-        unreachable!("no test uses this")
+    fn genesis<'a>(&'a self, group: &'a GroupName) -> Pending<'a, Genesis> {
+        Box::pin(async move {
+            let document = std::fs::read(self.records.join(format!("{group}.json")))?;
+            Ok(althing_types::genesis::parse_canonical(&document)?)
+        })
     }
 
     fn abi_files(&self) -> Pending<'_, Vec<AbiFile>> {
@@ -134,14 +141,20 @@ impl Backend for FakeBackend {
     }
 
     fn received<'a>(&'a self, agency: &'a AgencyName) -> Pending<'a, Option<String>> {
-        Box::pin(async move {
-            let bundle = self.received.lock().unwrap().clone();
-            Ok(bundle.filter(|it| it.contains(&format!("name: {agency}\n"))))
-        })
+        Box::pin(async move { Ok(self.received.lock().unwrap().get(agency.as_str()).cloned()) })
     }
 
     fn applied(&self) -> Pending<'_, NamespaceManifests> {
         Box::pin(async move { Ok(self.applied.lock().unwrap().clone()) })
+    }
+
+    fn discard<'a>(&'a self, objects: &'a [ObjectRef]) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async move {
+            for group in objects.iter().filter(|it| matches!(it, ObjectRef::Group(_))) {
+                std::fs::remove_file(self.records.join(format!("{}.json", group.name())))?;
+            }
+            Ok(())
+        })
     }
 
     fn apply<'a>(&'a self, folder: &'a Path, _: &'a [Value], _: bool) -> LocalBoxFuture<'a, anyhow::Result<()>> {

@@ -73,7 +73,7 @@ wait $container
 async fn member_joins_and_keeps_its_ledger_in_the_volume() {
     let [start, join, accept] = commands("## Run a member").try_into().unwrap();
     let join = join.replace("ledger.mill.example", "198.51.100.1");
-    let accept = accept.replace("PHRASE", "$(cat farm/phrase.txt)");
+    let accept = accept.replace("PHRASE", "$(cat farm/founding-phrase.txt)");
     run(&format!(
         r#"
 cp deploy/compose/compose.yaml .
@@ -82,7 +82,8 @@ install -d -o 65532 work
 althing init grain --agency farm --advertise 198.51.100.1 -f farm
 althing invite mill -f farm --out work/mill-invitation.yaml
 {join}
-althing admit work/mill-application.yaml --phrase "$(cat work/ours/application-phrase.txt)" -f farm --out work/mill-welcome.yaml
+althing admit work/mill-application.yaml -f farm --out work/group-1-welcome.yaml
+althing accept work/group-1-welcome.yaml --phrase "$(cat farm/founding-phrase.txt)" --no-wait -f farm
 {accept}
 eventually 'status | grep -E "^1 .* 4 of 4"'
 docker compose down

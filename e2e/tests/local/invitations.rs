@@ -16,11 +16,11 @@ pub(crate) async fn founded(options_of_init: &str) -> Shell {
         desk.add_machine(company).unwrap();
     }
     let commands = format!(
-        r#"a init trade --agency agency-a --nodes node-0,node-1 -f agency-a {options_of_init}
-        a invite agency-b -f agency-a
+        r#"a init trade --agency agency-a --invite agency-b --nodes node-0,node-1 -f agency-a {options_of_init}
         b join agency-b-invitation.yaml --nodes node-2,node-3 -f agency-b
-        a admit agency-b-application.yaml --phrase "$(cat agency-b/application-phrase.txt)" -f agency-a
-        b accept agency-b-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" -f agency-b
+        a admit agency-b-application.yaml -f agency-a
+        a accept group-1-welcome.yaml --phrase "$(cat agency-a/founding-phrase.txt)" --no-wait -f agency-a
+        b accept group-1-welcome.yaml --phrase "$(cat agency-a/founding-phrase.txt)" -f agency-b
         "#
     );
     desk.run_commands(&commands, PATIENCE).await.unwrap();
@@ -52,20 +52,46 @@ async fn two_companies_found_a_group_with_five_commands() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn four_companies_found_a_group_without_a_fifth_that_stops_after_the_call() {
+    let _room = room::enter().await;
+    let mut desk = Shell::new().unwrap();
+    for company in ["a", "b", "c", "d", "e"] {
+        desk.add_machine(company).unwrap();
+    }
+    // `script` gives `accept` a terminal, on which it asks its question.
+    let commands = r#"a init trade --agency a --invite b,c,d,e -f a
+        for x in b c d e; do $x join $x-invitation.yaml -f $x; done
+        a admit ?-application.yaml -f a
+        if echo n | script -qec 'b accept group-1-welcome.yaml -f b' /dev/null; then exit 1; fi
+        [ ! -e b/group-1.yaml ]
+        for x in a b c; do echo y | script -qec "$x accept group-1-welcome.yaml --no-wait -f $x" /dev/null; done
+        if d accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --timeout 10 -f d 2>waited; then exit 1; fi
+        grep 'admit --without' waited
+        a admit --without e -f a
+        for x in a b c; do $x accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f $x; done
+        d accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" -f d
+        "#;
+    desk.run_commands(commands, PATIENCE).await.unwrap();
+    for company in ["a", "d"] {
+        has_sealers(&desk, company, 4).await;
+    }
+    has_tolerance_without_a_warning(&desk, "d", "no agency alone can stop").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn third_company_joins_a_group_of_the_sm_edition() {
     let _room = room::enter().await;
     let desk = founded("--sm").await;
     let commands = r#"a invite agency-c -f agency-a
         c join agency-c-invitation.yaml -f agency-c
-        a admit agency-c-application.yaml --phrase "$(cat agency-c/application-phrase.txt)" -f agency-a
-        c accept agency-c-welcome.yaml --phrase "$(cat agency-a/phrase.txt)" --phrase "$(cat agency-b/phrase.txt)" -f agency-c
+        a admit agency-c-application.yaml --phrase "$(cat agency-c/phrase.txt)" -f agency-a
+        c accept agency-c-welcome.yaml --phrase "$(b phrase)" -f agency-c
         a approve agency-c -f agency-a | tee approved
         grep 'Next, agency-b' approved
         "#;
     let said = desk.run_commands(commands, PATIENCE).await.unwrap();
-    // Both `admit` and `approve` say that the founders lose their veto.
     let change = "Once agency-c has joined group-1: agency-a or agency-b alone will no longer";
-    assert_eq!(said.matches(change).count(), 2, "{said}");
+    assert!(said.contains(change), "{said}");
 
     // Until B has heard the phrase, C could be the registrar's invention.
     let commands = r#"until b approvals >shown && [ $(grep -c 'unverified key' shown) = 2 ]; do sleep 0.5; done

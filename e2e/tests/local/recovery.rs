@@ -323,12 +323,13 @@ async fn two_companies_start_a_new_group_without_its_third_founder() {
 a init trade --agency a --nodes 3 -f a
 a invite b -f a
 b join b-invitation.yaml --nodes 1 -f b
-a admit b-application.yaml --phrase "$(cat b/application-phrase.txt)" -f a
-b accept b-welcome.yaml --phrase "$(cat a/phrase.txt)" -f b
+a admit b-application.yaml -f a
+a accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f a
+b accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" -f b
 a invite c -f a
 c join c-invitation.yaml --nodes 1 -f c
-a admit c-application.yaml --phrase "$(cat c/application-phrase.txt)" -f a
-c accept c-welcome.yaml --phrase "$(cat a/phrase.txt)" --phrase "$(cat b/phrase.txt)" -f c
+a admit c-application.yaml --phrase "$(cat c/phrase.txt)" -f a
+c accept c-welcome.yaml --phrase "$(b phrase)" -f c
 a approve c -f a
 b approve c --phrase "$(cat c/phrase.txt)" -f b
 eventually 'b status | grep -E "^c-0 .*connected .*sealer"'

@@ -149,8 +149,9 @@ async fn two_companies_get_a_second_group_and_down_asks_before_it_stalls_the_oth
 a init trade --agency a --nodes 1 -f a
 a invite b -f a
 b join b-invitation.yaml -f b
-a admit b-application.yaml --phrase "$(cat b/application-phrase.txt)" -f a
-b accept b-welcome.yaml --phrase "$(cat a/phrase.txt)" -f b
+a admit b-application.yaml -f a
+a accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f a
+b accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" -f b
 tee a/rates.yaml >b/rates.yaml <<END
 apiVersion: althing.dev/v1alpha1
 kind: Group
@@ -225,12 +226,13 @@ a init grain --agency farm -f farm
 a invite mill -f farm
 b join mill-invitation.yaml -f mill
 a down --yes
-a admit mill-application.yaml --phrase "$(cat mill/application-phrase.txt)" -f farm
+a admit mill-application.yaml -f farm
+a accept group-1-welcome.yaml --phrase "$(cat farm/founding-phrase.txt)" --no-wait -f farm
 (a status || true) 2>&1 | grep 'no node runs'
 # Waiting for the welcome file is one finding.
 [ $(b doctor | grep -c '^warning') = 1 ]
 a up --timeout 1 || true
-b accept mill-welcome.yaml --phrase "$(cat farm/phrase.txt)" -f mill
+b accept group-1-welcome.yaml --phrase "$(cat farm/founding-phrase.txt)" -f mill
 "#)
     .await;
 }

@@ -1,5 +1,8 @@
 //! Tests of the commands that create or join a consortium. They are in this crate because they need a real state
 //! directory.
 
+mod founders;
+#[path = "../../../../operator/planner/tests/it/mutations.rs"]
+mod mutations;
+mod newcomers;
 mod testing;
-mod tests;

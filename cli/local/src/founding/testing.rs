@@ -6,17 +6,17 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use althing_cli::backend::Backend;
-use althing_cli::bundle::{ExportArgs, export};
 use althing_cli::describe_error;
 use althing_cli::founding::letter::Letter;
 use althing_cli::founding::{Command, carry_out};
-use althing_cli::yaml_text::to_yaml;
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 use althing_planner::edge::Apply;
 use althing_planner::edge::WriteStatus;
 use althing_planner::edge::plan_once;
+use althing_planner::exchange::bundle_gossip::manifests_of;
 use althing_planner::manifest::{NamespaceManifests, status};
 use althing_planner::plan::Step;
+use althing_types::{B256, Checkpoint, CheckpointFile, SealerSet};
 use clap::Parser;
 use jiff::Timestamp;
 use serde_json::Value;
@@ -25,6 +25,8 @@ use tempfile::TempDir;
 use crate::program::StartOptions;
 use crate::testing::backend::FakeBackend;
 use crate::up;
+
+const BUNDLES: &str = "state/default/bundles.json";
 
 #[derive(Parser)]
 struct Line {
@@ -43,14 +45,69 @@ impl Company {
         let path = root.path().to_owned();
         let backend = Arc::new(FakeBackend {
             apply: Box::new(move |folder| apply(&path, folder)),
+            records: root.path().join("state/default/genesis"),
             ..FakeBackend::default()
         });
         Self { root, backend }
     }
 
-    /// Gives the company's nodes a bundle, in place of the previous one.
-    pub(super) fn receive(&self, bundle: String) {
-        *self.backend.received.lock().unwrap() = Some(bundle);
+    /// Applies the folder again, as the operator would after any change.
+    pub(super) async fn reconcile(&self) {
+        self.backend.apply(&self.path("git"), &[], false).await.unwrap();
+    }
+
+    pub(super) fn name(&self) -> String {
+        let applied = self.backend.applied.lock().unwrap();
+        let mut own = applied.agencies.iter().filter(|(_, it)| it.spec.external.is_none());
+        own.next().unwrap().0.to_string()
+    }
+
+    /// Returns the stored bundles, by agency.
+    pub(super) fn records(&self) -> BTreeMap<String, String> {
+        serde_json::from_str(&fs::read_to_string(self.path(BUNDLES)).unwrap_or_else(|_| "{}".to_owned())).unwrap()
+    }
+
+    /// Stores another agency's bundles, as if the company's nodes had received them.
+    pub(super) async fn receive(&self, agency: &str, record: &str) {
+        let mut records = self.records();
+        records.insert(agency.to_owned(), record.to_owned());
+        fs::write(self.path(BUNDLES), serde_json::to_string(&records).unwrap()).unwrap();
+        let manifests = manifests_of(record).unwrap_or_default();
+        self.backend
+            .received
+            .lock()
+            .unwrap()
+            .insert(agency.to_owned(), manifests);
+        self.reconcile().await;
+    }
+
+    /// Records that the company's nodes have reached a block whose sealers are those in the Group's status.
+    pub(super) async fn reach(&self, height: u64) {
+        let applied = self.backend.applied.lock().unwrap().clone();
+        let status = applied.groups["group-1"].status.clone().unwrap();
+        let mut file = CheckpointFile::new(status.genesis_hash.unwrap().parse().unwrap());
+        file.refresh_from_own_node(&Checkpoint {
+            height,
+            hash: B256::repeat_byte(7),
+            unix_ms: 1,
+            sealers: SealerSet::new(status.sealers.iter().map(|it| it.parse().unwrap()).collect()),
+            recoveries: vec![],
+        });
+        for (node, _) in applied.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
+            let path = self.path(&format!("state/default/nodes/{node}/conf/group.1.checkpoint"));
+            fs::write(path, file.render()).unwrap();
+        }
+        self.reconcile().await;
+    }
+
+    /// Returns a field of the last command's report.
+    pub(super) fn reported(&self, field: &str) -> Value {
+        serde_json::from_str::<Value>(&self.read("report")).unwrap()[field].take()
+    }
+
+    /// Returns the option with the phrase that the last command has shown.
+    pub(super) fn shown_phrase(&self) -> String {
+        format!("--phrase '{}'", self.reported("phrase").as_str().unwrap())
     }
 
     pub(super) fn path(&self, name: &str) -> PathBuf {
@@ -87,15 +144,16 @@ impl Company {
         self.files().keys().any(|path| path.ends_with("group.1.genesis"))
     }
 
-    /// Runs a command, in which `FILE` stands for a file with the text `given`. Returns the file that it sends, if any.
-    pub(super) async fn tries(&self, line: &str, given: &str) -> anyhow::Result<String> {
-        fs::write(self.path("in"), given)?;
+    /// Runs a command, in which `FILE` stands for files with the texts `given`. Returns the file that it sends, if any.
+    pub(super) async fn tries(&self, line: &str, given: &[&str]) -> anyhow::Result<String> {
         let shown = |name: &str| self.path(name).display().to_string();
-        let mut line = format!(
-            "althing {} --timeout 0 -f {}",
-            line.replace("FILE", &shown("in")),
-            shown("git")
-        );
+        let mut files = vec![];
+        for (index, text) in given.iter().enumerate() {
+            files.push(shown(&format!("in-{index}")));
+            fs::write(&files[index], text)?;
+        }
+        let line = line.replace("FILE", &files.join(" "));
+        let mut line = format!("althing {line} --timeout 0 -f {}", shown("git"));
         if ["invite", "join", "admit"]
             .iter()
             .any(|it| line.starts_with(&format!("althing {it}")))
@@ -104,40 +162,111 @@ impl Company {
         }
         let line = Line::try_parse_from(shlex::split(&line).unwrap())?;
         let backend: Arc<dyn Backend> = self.backend.clone();
-        let report = Box::pin(carry_out(&backend, &line.command)).await?;
+        let report = Box::pin(carry_out(&backend, &line.command, None)).await?;
         fs::write(self.path("report"), serde_json::to_string(&report)?)?;
         Ok(fs::read_to_string(self.path("out")).unwrap_or_default())
     }
 
-    pub(super) async fn runs(&self, line: &str, given: &str) -> String {
+    pub(super) async fn runs(&self, line: &str, given: &[&str]) -> String {
         self.tries(line, given).await.unwrap()
     }
 
     /// The command must fail with these words, and change nothing.
-    pub(super) async fn refuses(&self, line: &str, given: &str, words: &str) {
+    pub(super) async fn refuses(&self, line: &str, given: &[&str], words: &str) {
         let before = self.files();
         let said = describe_error(&self.tries(line, given).await.unwrap_err());
         assert!(said.contains(words), "{line}: {said}");
         assert_eq!(self.files(), before, "{line}");
     }
+}
 
-    /// Its bundle, as its nodes would pass it on.
-    pub(super) fn bundle(&self) -> String {
-        let args = ExportArgs::of_group("group-1");
-        let all = export::documents(
-            &self.backend.applied.lock().unwrap(),
-            &args,
-            &BTreeMap::new(),
-            &mut vec![],
-        );
-        let public_data = all.iter().filter(|it| it["kind"] != "Group");
-        public_data.map(|it| format!("---\n{}", to_yaml(it).unwrap())).collect()
+/// Gives each company the bundles of all the others.
+pub(super) async fn gossip(companies: &[&Company]) {
+    for sender in companies {
+        let name = sender.name();
+        let Some(record) = sender.records().remove(&name) else {
+            continue;
+        };
+        for receiver in companies.iter().filter(|it| it.name() != name) {
+            receiver.receive(&name, &record).await;
+        }
+    }
+}
+
+/// Returns the contents of an invitation, an application or a welcome.
+pub(super) fn contents(text: &str) -> Value {
+    serde_json::to_value(Letter::read(text).unwrap()).unwrap()
+}
+
+/// Removes the manifests of `agency` from the contents of a welcome.
+pub(super) fn leave_out(welcome: &mut Value, agency: &str) {
+    let objects = welcome["objects"].as_array_mut().unwrap();
+    objects.retain(|it| !it["metadata"]["name"].as_str().unwrap().starts_with(agency));
+}
+
+/// Answers an invitation as a new company, and returns it with its application.
+pub(super) async fn applicant(invitation: &str, options: &str) -> (Company, String) {
+    let company = Company::new();
+    let application = company.runs(&format!("join FILE {options}"), &[invitation]).await;
+    (company, application)
+}
+
+/// Companies that are founding a group. The first is the registrar.
+pub(super) struct Founders {
+    pub(super) all: Vec<Company>,
+    pub(super) invitations: Vec<String>,
+    pub(super) applications: Vec<String>,
+}
+
+impl Founders {
+    /// Lets agency-a invite `count - 1` further companies, which apply.
+    pub(super) async fn new(count: usize, options: &str) -> Self {
+        let registrar = Company::new();
+        let init = format!("init trade --agency agency-a --chain-id 7 --nodes 1 {options}");
+        registrar.runs(&init, &[]).await;
+        let mut it = Self {
+            all: vec![registrar],
+            invitations: vec![],
+            applications: vec![],
+        };
+        for letter in ('b'..='z').take(count - 1) {
+            let invitation = it.all[0].runs(&format!("invite agency-{letter}"), &[]).await;
+            let (company, application) = applicant(&invitation, "").await;
+            it.all.push(company);
+            it.invitations.push(invitation);
+            it.applications.push(application);
+        }
+        it
+    }
+
+    /// Admits all applicants, and returns the welcome and the command that accepts it.
+    pub(super) async fn admit(&self) -> (String, String) {
+        let applications: Vec<_> = self.applications.iter().map(String::as_str).collect();
+        self.admit_with("admit FILE", &applications).await
+    }
+
+    pub(super) async fn admit_with(&self, line: &str, applications: &[&str]) -> (String, String) {
+        let welcome = self.all[0].runs(line, applications).await;
+        (welcome, format!("accept FILE --no-wait {}", self.all[0].shown_phrase()))
+    }
+
+    /// Founds the group, lets it reach a block, and returns the welcome.
+    pub(super) async fn finish(&self) -> String {
+        let (welcome, accept) = self.admit().await;
+        for company in &self.all {
+            company.runs(&accept, &[&welcome]).await;
+        }
+        gossip(&Vec::from_iter(&self.all)).await;
+        for company in &self.all {
+            company.reach(5).await;
+        }
+        welcome
     }
 }
 
 /// A file as a forger would write it, with a right checksum.
 pub(super) fn forged(text: &str, change: impl FnOnce(&mut Value)) -> String {
-    let mut value = serde_json::to_value(Letter::read(text).unwrap()).unwrap();
+    let mut value = contents(text);
     change(&mut value);
     serde_json::from_value::<Letter>(value).unwrap().to_text().unwrap()
 }
@@ -153,6 +282,12 @@ fn apply(root: &Path, folder: &Path) -> anyhow::Result<NamespaceManifests> {
     for _ in 0..20 {
         let mut plan = plan_once(&mut edge, &all, &manifests, Timestamp::now())?;
         plan.steps.retain(|step| !matches!(step, Step::StartProcess(_)));
+        let records = plan
+            .desired
+            .bundles
+            .iter()
+            .map(|(agency, it)| (agency.clone(), it.to_text()));
+        edge.keep_bundles(&namespace, records.collect())?;
         for step in &plan.steps {
             edge.apply(&namespace, step, Timestamp::now())?;
         }

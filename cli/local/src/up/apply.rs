@@ -111,7 +111,15 @@ async fn apply_declaration(
         if view.is_down() {
             edge.restrict_to([]);
         }
-        converge::converge(&mut edge, manifests, false, timeout, &mut progress, &mut remaining).await?;
+        converge::converge(
+            &mut edge,
+            manifests,
+            converge::Until::Applied,
+            timeout,
+            &mut progress,
+            &mut remaining,
+        )
+        .await?;
         drop(edge);
         if let Scope::Everything { until_blocks: true } = scope {
             wait::for_first_blocks(&view, manifests, timeout, &mut progress).await?;

@@ -93,16 +93,26 @@ impl Remaining {
     }
 }
 
-/// Reconciles every namespace repeatedly until no step is left and no vote is pending. With `until_agreed`, also waits
-/// until approved changes have taken effect on the chains, restart leases (on-chain permissions to take a node down)
-/// are released, and certificate rollovers are complete.
+/// What [`converge`] waits for when no step is left. Each value includes the earlier ones.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Until {
+    /// No vote of a local agency is pending.
+    Applied,
+    /// The other founders have confirmed the groups that this run has created.
+    Confirmed,
+    /// Approved changes have taken effect on the chains, restart leases (on-chain permissions to take a node down) are
+    /// released, and certificate rollovers are complete.
+    Agreed,
+}
+
+/// Reconciles every namespace repeatedly until no step is left and the state `until` is reached.
 ///
 /// Fails if a node keeps crashing, if a restart needs the user's intervention, or if nothing progresses for `timeout`.
 /// `remaining` describes the last complete round, even after an error.
 pub(super) async fn converge(
     edge: &mut LocalEdge,
     manifests: &Manifests,
-    until_agreed: bool,
+    until: Until,
     timeout: Duration,
     progress: &mut Progress,
     remaining: &mut Remaining,
@@ -231,7 +241,7 @@ pub(super) async fn converge(
         let changes = in_progress(&plans);
         // A pending change on the chain may yet give the group enough sealers to restart one without a pause.
         let needs_person = needs_pause && changes.is_empty();
-        let in_progress = if until_agreed {
+        let in_progress = if until == Until::Agreed {
             [changes, held_leases(&plans), rollovers(&plans)].concat()
         } else {
             vec![]
@@ -267,7 +277,7 @@ pub(super) async fn converge(
         if passing.is_empty() && blocked.is_empty() {
             // The other members may take days to confirm the genesis, so this timeout is not an error.
             let partners = bundle_gossip::unconfirmed(&plans, &founded);
-            if partners.is_empty() || last_step.elapsed() > timeout {
+            if partners.is_empty() || until < Until::Confirmed || last_step.elapsed() > timeout {
                 return Ok(());
             }
             progress.waiting_since(last_step, &partners.join("; "));

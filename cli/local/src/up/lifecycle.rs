@@ -16,7 +16,7 @@ use anyhow::{bail, ensure};
 use clap::Args;
 use jiff::Timestamp;
 
-use super::converge::{Remaining, converge};
+use super::converge::{Remaining, Until, converge};
 use super::manifests::Declaration;
 use super::{clock, engines, source};
 use crate::args::GlobalArgs;
@@ -91,7 +91,7 @@ pub(crate) async fn run(global: &GlobalArgs, request: Request, options: &Options
         converge(
             &mut edge,
             &declaration.all,
-            false,
+            Until::Applied,
             timeout,
             &mut progress,
             &mut remaining,
@@ -112,7 +112,7 @@ pub(crate) async fn run(global: &GlobalArgs, request: Request, options: &Options
         converge(
             &mut edge,
             &declaration.all,
-            returns_lease,
+            if returns_lease { Until::Agreed } else { Until::Applied },
             timeout,
             &mut progress,
             &mut remaining,

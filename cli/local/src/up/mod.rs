@@ -42,6 +42,7 @@ use althing_planner::restarts::CANARY_SECONDS;
 use clap::Args;
 use jiff::SignedDuration;
 
+use self::converge::Until;
 use crate::args::GlobalArgs;
 use crate::program::StartOptions;
 use crate::{chain, namespace, state, supervisor};
@@ -113,7 +114,15 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
         clock::check(&mut edge, manifests, options.accept_clock)?;
         edge.update_requests(&declaration.namespace, |it| it.stopped.clear())?;
         hand_over(&mut edge, &declaration)?;
-        converge::converge(&mut edge, manifests, false, timeout, &mut progress, &mut remaining).await?;
+        converge::converge(
+            &mut edge,
+            manifests,
+            Until::Confirmed,
+            timeout,
+            &mut progress,
+            &mut remaining,
+        )
+        .await?;
         // Releases the state directory, so that other commands such as `down` can run during the wait.
         drop(edge);
         wait::for_first_blocks(&view, manifests, timeout, &mut progress).await?;
@@ -132,7 +141,7 @@ pub(crate) async fn run(global: &GlobalArgs, options: &Options) -> anyhow::Resul
             converge::converge(
                 &mut edge,
                 manifests,
-                until_agreed,
+                if until_agreed { Until::Agreed } else { Until::Confirmed },
                 timeout,
                 &mut progress,
                 &mut remaining,

@@ -20,22 +20,26 @@ const PATIENCE: Duration = Duration::from_secs(600);
 /// The verification phrases are read from the other agency's folder instead of being heard by telephone. Nodes in the
 /// cluster advertise their Services, because it has no load balancers, and the machine beside it advertises `$LAPTOP`.
 fn invitation_commands(page: &str, section: &str, count: usize) -> anyhow::Result<String> {
-    let mut commands = Page::read(page)?.section(section)?.commands()?;
+    let commands = Page::read(page)?.section(section)?.commands()?;
     let found = commands.lines().filter(|line| line.contains("althing ")).count();
     anyhow::ensure!(found == count, "{section} has {found} commands, not {count}");
-    for agency in NAMESPACES {
-        for (phrase, file) in [("APPLICATION PHRASE", "application-phrase"), ("PHRASE", "phrase")] {
-            commands = commands.replace(&format!("{phrase} OF {agency}"), &format!("$(cat {agency}/{file}.txt)"));
-        }
-    }
+    let accept = "accept group-1-welcome.yaml";
+    let confirmed = format!(r#"{accept} --phrase "$(cat agency-a/founding-phrase.txt)""#);
     Ok(commands
+        .replace(
+            &format!("{accept} -n agency-a"),
+            &format!("{confirmed} --no-wait -n agency-a"),
+        )
+        .replace(&format!("{accept} -n agency-b"), &format!("{confirmed} -n agency-b"))
+        .replace("PHRASE OF agency-c", "$(cat agency-c/phrase.txt)")
+        .replace("PHRASE OF group-1", "$(kubectl althing phrase -n agency-b)")
         .replace(" --advertise '{node}.a.example'", "")
         .replace(" --advertise '{node}.b.example'", "")
         .replace("ledger.c.example", "\"$LAPTOP\""))
 }
 
 fn add_agency() -> anyhow::Result<String> {
-    invitation_commands("guides/members.md", "## Add an agency", 6)
+    invitation_commands("guides/members.md", "## Add an agency", 7)
 }
 
 /// Returns the shell blocks of a section, which must have exactly `N` of them.

@@ -27,7 +27,7 @@ pub(crate) async fn founded(case: &Case) -> anyhow::Result<Vec<Home>> {
     Ok(vec![a, b])
 }
 
-/// Runs the five commands with which agency A and agency B found group-1. Each comes with further options for its `init`
+/// Runs the commands with which agency A and agency B found group-1. Each comes with further options for its `init`
 /// or `join`.
 pub(crate) async fn found((a, init): (&Home, &[&str]), (b, join): (&Home, &[&str])) -> anyhow::Result<()> {
     let file = |name: &str| a.inbox().join(name).display().to_string();
@@ -40,9 +40,9 @@ pub(crate) async fn found((a, init): (&Home, &[&str]), (b, join): (&Home, &[&str
         &[&["join", &invitation, &b_nodes, "--out", &application], join].concat(),
     )
     .await?;
-    let phrase = std::fs::read_to_string(b.folder().join("application-phrase.txt"))?;
-    types(a, &["admit", &application, "--phrase", &phrase, "--out", &welcome]).await?;
-    let phrase = std::fs::read_to_string(a.folder().join("phrase.txt"))?;
+    types(a, &["admit", &application, "--out", &welcome]).await?;
+    let phrase = std::fs::read_to_string(a.folder().join("founding-phrase.txt"))?;
+    types(a, &["accept", &welcome, "--phrase", &phrase, "--no-wait"]).await?;
     types(b, &["accept", &welcome, "--phrase", &phrase]).await?;
     a.is_ready("Group", &["group-1"]).await
 }

@@ -149,8 +149,9 @@ async fn set_up(companies: &Companies, s3: &S3) -> anyhow::Result<String> {
 kubectl althing init grain --agency farm --nodes farm-0,farm-1,farm-2 $FARM
 kubectl althing invite mill $FARM
 althing join mill-invitation.yaml --nodes 1 --advertise $HOST -f ours
-kubectl althing admit mill-application.yaml --phrase "$(cat ours/application-phrase.txt)" $FARM
-althing accept mill-welcome.yaml --phrase "$(cat $FARM_FOLDER/phrase.txt)" -f ours
+kubectl althing admit mill-application.yaml $FARM
+kubectl althing accept group-1-welcome.yaml --phrase "$(cat $FARM_FOLDER/founding-phrase.txt)" --no-wait $FARM
+althing accept group-1-welcome.yaml --phrase "$(cat $FARM_FOLDER/founding-phrase.txt)" -f ours
 {make_key}
 cat >ours/bucket.yaml <<END
 {secret}END

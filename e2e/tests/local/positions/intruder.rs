@@ -28,8 +28,9 @@ const NODES: [&str; 3] = ["bank-0", "bank-1", "bank-2"];
 const FOUND: &str = r#"registrar init trade --agency registrar --nodes registrar-0 -f registrar
     registrar invite bank -f registrar
     bank join bank-invitation.yaml --nodes bank-0,bank-1,bank-2 -f manifests
-    registrar admit bank-application.yaml --phrase "$(cat manifests/application-phrase.txt)" --allow-more -f registrar
-    bank accept bank-welcome.yaml --phrase "$(cat registrar/phrase.txt)" -f manifests
+    registrar admit bank-application.yaml -f registrar
+    registrar accept group-1-welcome.yaml --phrase "$(cat registrar/founding-phrase.txt)" --no-wait -f registrar
+    bank accept group-1-welcome.yaml --phrase "$(cat registrar/founding-phrase.txt)" -f manifests
     readers='{permission: Read, allow: [agency\/registrar, agency\/bank], change: 1}'
     sed -i "/^kind: Group/,/^spec:/s/^spec:/&\n  agreed: {permissions: [$readers]}/" registrar/*.yaml manifests/*.yaml
     until bank console listPermissions | grep -q 'read (change 1)'; do registrar up; bank up; done

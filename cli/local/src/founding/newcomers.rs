@@ -1,0 +1,237 @@
+//! The rules of trust for an agency that joins a running group (ADR 0089).
+
+use std::fs;
+
+use althing_cli::yaml_text::to_yaml;
+use althing_planner::exchange::bundle_gossip::{Record, manifests_of};
+use althing_planner::pki::PrivateKey;
+use althing_planner::plan::KeyPurpose;
+use althing_types::CheckpointFile;
+use serde_json::{Value, json};
+
+use super::mutations::mutations;
+use super::testing::{Company, Founders, applicant, contents, forged, gossip, leave_out};
+
+/// A running group of agency-a and agency-b.
+async fn running() -> Founders {
+    let it = Founders::new(2, "").await;
+    it.finish().await;
+    it
+}
+
+/// Lets the registrar invite and admit a new company, and returns it with its welcome.
+async fn admitted(registrar: &Company, name: &str, options: &str) -> (Company, String) {
+    let invitation = registrar.runs(&format!("invite {name}"), &[]).await;
+    let (company, application) = applicant(&invitation, options).await;
+    let welcome = registrar
+        .runs(&format!("admit FILE {}", company.phrase()), &[&application])
+        .await;
+    (company, welcome)
+}
+
+/// Returns the command that accepts a welcome with the phrase that `member` reads out.
+async fn accept(member: &Company) -> String {
+    member.runs("phrase", &[]).await;
+    format!("accept FILE {}", member.shown_phrase())
+}
+
+/// Takes agency-c up to the votes. The members have its bundles.
+async fn third(it: &Founders, options: &str) -> Company {
+    let (c, welcome) = admitted(&it.all[0], "agency-c", options).await;
+    c.runs(&accept(&it.all[1]).await, &[&welcome]).await;
+    gossip(&[&it.all[0], &it.all[1], &c]).await;
+    c
+}
+
+fn trusted_height(company: &Company) -> u64 {
+    let file = company.read(&format!(
+        "state/default/nodes/{}-0/conf/group.1.checkpoint",
+        company.name()
+    ));
+    CheckpointFile::parse(&file).unwrap().checkpoint.unwrap().height
+}
+
+#[tokio::test]
+async fn newcomer_gets_the_recorded_genesis_and_the_confirmed_checkpoint() {
+    let it = running().await;
+    let c = third(&it, "").await;
+    let record = "state/default/genesis/group-1.json";
+    assert_eq!(c.read(record), it.all[1].read(record));
+    assert_eq!(trusted_height(&c), 5);
+}
+
+#[tokio::test]
+async fn newcomer_needs_no_manifest_of_a_founder() {
+    let it = running().await;
+    let (c, welcome) = admitted(&it.all[0], "agency-c", "").await;
+    let without = forged(&welcome, |it| leave_out(it, "agency-b"));
+    c.runs(&accept(&it.all[1]).await, &[&without]).await;
+    assert!(c.has_started() && !c.path("git/from-agency-b.yaml").exists());
+}
+
+#[tokio::test]
+async fn members_phrase_exposes_every_lie_of_the_registrar() {
+    let it = running().await;
+    let (c, welcome) = admitted(&it.all[0], "agency-c", "").await;
+    let accept = accept(&it.all[1]).await;
+    c.refuses("accept FILE", &[&welcome], "members other than agency-a")
+        .await;
+    let checkpoint = forged(&welcome, |it| {
+        let text = &mut it["terms"]["running"]["checkpoint"];
+        *text = json!(text.as_str().unwrap().replace("0707", "0808"));
+    });
+    let omitted = forged(&welcome, |it| {
+        leave_out(it, "agency-b");
+        it["terms"]["running"]["members"]
+            .as_object_mut()
+            .unwrap()
+            .remove("agency-b");
+    });
+    let invented = forged(&welcome, |it| {
+        it["terms"]["running"]["members"]["agency-x"] = json!(format!("0x{:040}", 1))
+    });
+    let other = running().await;
+    let other = contents(&admitted(&other.all[0], "agency-c", "").await.1);
+    let genesis = forged(&welcome, |it| {
+        it["terms"]["spec"] = other["terms"]["spec"].clone();
+        for field in ["genesis", "checkpoint"] {
+            it["terms"]["running"][field] = other["terms"]["running"][field].clone();
+        }
+    });
+    let root = forged(&welcome, |it| {
+        let roots = it["terms"]["trust"]["certificates"].as_array_mut().unwrap();
+        roots.push(other["terms"]["trust"]["certificates"][0].clone());
+    });
+    for lie in [checkpoint, omitted, invented, genesis, root] {
+        c.refuses(&accept, &[&lie], "does not have this phrase").await;
+    }
+    let unlisted = forged(&welcome, |it| {
+        it["terms"]["running"]["members"]["agency-b"] = json!(format!("0x{:040}", 1))
+    });
+    c.refuses(&accept, &[&unlisted], "not among its members").await;
+    let other_terms = forged(&welcome, |it| it["terms"]["spec"]["genesis"]["state"] = json!("MPT"));
+    c.refuses(&accept, &[&other_terms], "differs from the recorded genesis")
+        .await;
+    let as_founder = forged(&welcome, |it| {
+        it["terms"]["spec"]["genesis"]["sealers"][1] = json!("agency-c-0")
+    });
+    c.refuses(&accept, &[&as_founder], "as a founder").await;
+    c.runs(&accept, &[&welcome]).await;
+}
+
+#[tokio::test]
+async fn registrar_authenticates_the_application() {
+    let it = running().await;
+    let a = &it.all[0];
+    let invitation = a.runs("invite agency-c", &[]).await;
+    let (c, application) = applicant(&invitation, "").await;
+    let (thief, of_thief) = applicant(&invitation, "").await;
+    let admit = format!("admit FILE {}", c.phrase());
+    a.refuses("admit FILE", &[&application], "--phrase").await;
+    a.refuses(&admit, &[&of_thief], "the phrase is not").await;
+    let welcome = a.runs(&admit, &[&application]).await;
+    assert_eq!(a.runs(&admit, &[&application]).await, welcome);
+    a.refuses(&format!("admit FILE {}", thief.phrase()), &[&of_thief], "has been used")
+        .await;
+    thief.refuses(&accept(a).await, &[&welcome], "another key").await;
+}
+
+#[tokio::test]
+async fn members_authenticate_a_newcomer_despite_the_registrar() {
+    let it = running().await;
+    let b = &it.all[1];
+    let (true_c, application) = applicant(&it.all[0].runs("invite agency-c", &[]).await, "").await;
+    // The registrar certifies a key of its own under C's name.
+    third(&it, "").await;
+    b.refuses("approve agency-c", &[], "new to you").await;
+    b.refuses(
+        &format!("approve agency-c {}", true_c.phrase()),
+        &[],
+        "the phrase is not",
+    )
+    .await;
+    let agency: Value = contents(&application)["objects"][0].clone();
+    fs::write(b.path("git/c.yaml"), to_yaml(&agency).unwrap()).unwrap();
+    b.refuses("approve agency-c --no-apply", &[], "new to you").await;
+}
+
+#[tokio::test]
+async fn no_agency_votes_for_what_it_has_not_declared() {
+    let it = running().await;
+    let a = &it.all[0];
+    let removal = "  agreed:\n    members:\n      - {node: agency-b-0, role: Free, change: 1} # mine\n  groupId:";
+    a.edit("git/group-1.yaml", "  groupId:", removal);
+    let c = third(&it, "--nodes 3").await;
+    assert!(c.read("git/group-1.yaml").contains("agency-c-2") && !c.read("git/group-1.yaml").contains("Free"));
+    assert!(
+        !a.read("git/group-1.yaml").contains("agency-c"),
+        "admit declares nothing"
+    );
+    a.refuses("approve agency-c", &[], "--allow-more").await;
+    a.runs("approve agency-c --allow-more --no-apply", &[]).await;
+    let group = a.read("git/group-1.yaml");
+    assert!(
+        group.contains("agency-c-2") && group.contains("agency: agency-c") && group.contains("# mine"),
+        "{group}"
+    );
+}
+
+#[tokio::test]
+async fn request_is_not_approved_again_after_a_removal() {
+    let it = running().await;
+    let c = third(&it, "").await;
+    let removal = "  agreed:\n    members: [{node: agency-c-0, role: Free, change: 2}]\n  groupId:";
+    it.all[1].edit("git/group-1.yaml", "  groupId:", removal);
+    let approve = format!("approve agency-c {}", c.phrase());
+    it.all[1].refuses(&approve, &[], "older than your entry").await;
+}
+
+#[tokio::test]
+async fn welcome_has_only_the_nodes_that_are_in_the_group() {
+    let it = running().await;
+    let [a, b] = it.all.as_slice() else { panic!() };
+    let node = "apiVersion: althing.dev/v1alpha1\nkind: Node\nmetadata: {name: agency-d-0}\nspec: {agency: agency-b}\n";
+    fs::write(b.path("git/more.yaml"), node).unwrap();
+    b.reconcile().await;
+    gossip(&[a, b]).await;
+    admitted(a, "agency-c", "").await;
+    let (d, welcome) = admitted(a, "agency-d", "--nodes spare").await;
+    assert!(welcome.contains("agency-b-0") && !welcome.contains("agency-d-0") && !welcome.contains("agency-c"));
+    d.runs(&accept(b).await, &[&welcome]).await;
+}
+
+#[tokio::test]
+async fn no_mutation_of_a_members_bundle_keeps_a_newcomer_out() {
+    let it = running().await;
+    let [a, b] = it.all.as_slice() else { panic!() };
+    let (c, application) = applicant(&a.runs("invite agency-c", &[]).await, "").await;
+    let admit = format!("admit FILE {}", c.phrase());
+    let genuine = contents(&a.runs(&admit, &[&application]).await);
+    let without_b = |mut welcome: Value| {
+        leave_out(&mut welcome, "agency-b");
+        welcome
+    };
+    let record = |company: &Company| Record::read(&company.records()[&company.name()]).unwrap();
+    let key = b.read("state/default/identities/agency-ca/agency-b/key.pem");
+    let key = PrivateKey::from_pem(KeyPurpose::Identity, &key).unwrap();
+    let all = mutations(&record(b).bundle.unwrap(), &key, &record(a).bundle.unwrap());
+    // The commands get each bundle although the operator would not have stored it.
+    let all = all.into_iter().filter_map(|(what, bundle)| {
+        let bundle = Some(bundle);
+        Some((what, manifests_of(&Record { bundle, ..record(b) }.to_text())?))
+    });
+    let mut tried = 0;
+    for (what, manifests) in all {
+        tried += 1;
+        a.backend.received.lock().unwrap().insert(b.name(), manifests);
+        let welcome = a
+            .tries(&format!("{admit} --no-apply"), &[&application])
+            .await
+            .expect(&what);
+        assert_eq!(a.reported("send").as_array().map(Vec::len), Some(1), "{what}");
+        assert_eq!(without_b(contents(&welcome)), without_b(genuine.clone()), "{what}");
+        // Everything but the phrase has been checked when `accept` asks for it.
+        c.refuses("accept FILE", &[&welcome], "call the members").await;
+    }
+    assert!(tried > 50, "{tried}");
+}

@@ -1,0 +1,308 @@
+//! The logic of `admit`, with which the registrar verifies applications, certifies their agencies and builds the welcome.
+//! This module performs no I/O.
+//!
+//! An agency that joins a running group is verified by its own phrase first. Founders are certified before anybody has
+//! verified them, so that one call can confirm the whole group. A founder that is dropped is therefore revoked.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use althing_planner::genesis::GenesisDocument;
+use althing_planner::health::status::ObjectRef;
+use althing_planner::kinds::edition;
+use althing_planner::manifest::NamespaceManifests;
+use althing_planner::name::{AgencyName, GroupName};
+use althing_planner::pki::{Request, request};
+use anyhow::{Context, bail, ensure};
+use serde_json::json;
+
+use super::args::AdmitArgs;
+use super::folder::{DRAFT, Folder, INVITED};
+use super::invite::{self, invitations, registrar};
+use super::letter::{Application, Invitation, Welcome};
+use super::view::View;
+use super::{founders, members};
+use crate::phrase::{GroupPhrase, Phrase};
+
+const ADMITTED: [&str; 3] = ["spec", "registrar", "admit"];
+
+/// The changes with which the registrar admits agencies to a group.
+pub(super) struct Admission {
+    pub(super) group: GroupName,
+    /// The agencies that get a welcome: all invited founders that remain, or the one that joins a running group.
+    pub(super) agencies: BTreeSet<AgencyName>,
+    /// The objects of an earlier attempt at founding, which must be deleted before `folder` is applied.
+    pub(super) obsolete: Vec<ObjectRef>,
+    pub(super) folder: Folder,
+}
+
+/// Verifies that an application contains exactly one agency and its nodes, all signed with the key of its certificate
+/// signing request. Returns the parsed manifests and that request.
+pub(super) fn verified(view: &View, application: &Application) -> anyhow::Result<(NamespaceManifests, Request)> {
+    let name = &application.from;
+    let (consortium, found) = registrar(view)?;
+    let public_data = view.parse_public_data(&application.objects)?;
+    let has_only_own_nodes = public_data.nodes.values().all(|it| it.spec.agency == name.as_str());
+    let agency = public_data.agencies.get(name);
+    let agency =
+        agency.filter(|_| public_data.agencies.len() == 1 && !public_data.nodes.is_empty() && has_only_own_nodes);
+    let external = agency.and_then(|it| it.spec.external.as_ref());
+    let external = external.filter(|it| {
+        it.certificate.is_none() && it.attestation.is_some() && it.genesis.is_empty() && it.requests.is_empty()
+    });
+    let external = external.with_context(|| format!("the file is not the application of {name} to {consortium}"))?;
+    let request = request::verify(external.certificate_signing_request.as_deref().unwrap_or_default())?;
+    ensure!(
+        request.common_name == name.as_str() && request.cryptography == edition::declared(found),
+        "the signing request in the file has another name or edition than the application"
+    );
+    for (node, object) in &public_data.nodes {
+        let id = object.spec.external.as_ref().and_then(|it| it.node_id.as_ref());
+        id.with_context(|| format!("Node/{node} in the file has no nodeID"))?;
+    }
+    // An application that is given again is checked like a new one, although the agency may have newer data by now.
+    let earlier = view.nodes_of(name).cloned().map(ObjectRef::Node);
+    let earlier: Vec<_> = earlier.chain([ObjectRef::Agency(name.clone())]).collect();
+    view.without(&earlier)?.check_import(&public_data)?;
+    Ok((public_data, request))
+}
+
+/// Returns the registrar's copy of the invitation that `application` answers.
+fn answered(view: &View, application: &Application) -> anyhow::Result<Invitation> {
+    let name = &application.from;
+    let invitation = invitations(view).find(|it| it.to == *name).with_context(|| {
+        format!("{name} was not invited from this folder, or its invitation was withdrawn; begin with `invite {name}`")
+    })?;
+    ensure!(
+        invitation.id() == application.invitation,
+        "the application answers another invitation than yours to {name}: an altered one, an older one or another registrar's. Send \
+         yours again, and have {name} repeat `join`"
+    );
+    Ok(invitation)
+}
+
+/// Verifies an application, and returns the folder with its agency added and listed among those to be certified. Returns
+/// `None` if that was done before. `phrase` is checked if it is given.
+fn add(view: &View, application: &Application, phrase: Option<&Phrase>) -> anyhow::Result<Option<Folder>> {
+    let name = &application.from;
+    let (consortium, found) = registrar(view)?;
+    let invitation = answered(view, application)?;
+    let (public_data, request) = verified(view, application)?;
+    ensure!(
+        phrase.is_none_or(|it| it.is_known(name.as_str(), &public_data)),
+        "the phrase is not that of this application. Check that it is not your own phrase. If {name} read it out from its phrase.txt, \
+         the file is not theirs"
+    );
+    let mut admitted = found.spec.registrar.iter().flat_map(|it| &it.admit);
+    match admitted.find(|it| it.agency == name.as_str()) {
+        Some(it) if it.csr_fingerprint == request.fingerprint => return Ok(None),
+        None if !view.known.agencies.contains_key(name) => {}
+        _ if invitation.terms.is_founding() => bail!(
+            "the invitation of {name} has been used, with another key. If the earlier application was forged, revoke it with `admit \
+             --without {name}`, and then invite {name} again"
+        ),
+        _ => bail!("the invitation of {name} has been used: an agency of that name is here, with another key"),
+    }
+    invitation.check_date(view.now)?;
+    let mut revoked = found.spec.revocations.iter().flat_map(|it| &it.accounts);
+    ensure!(
+        !revoked.any(|it| it.parse() == Ok(request.governance_account)),
+        "the keys of this application are revoked; {name} must run `join` with a new folder and namespace"
+    );
+    let mut folder = view.folder.clone();
+    let admission = json!({"agency": name, "csrFingerprint": request.fingerprint});
+    folder.merge(("Consortium", consortium.as_str()), &ADMITTED, "agency", &[admission])?;
+    folder.take(&public_data)?;
+    Ok(Some(folder))
+}
+
+/// Verifies `applications`, and returns the changes that admit their agencies.
+pub(super) fn admit(view: &View, applications: &[Application], args: &AdmitArgs) -> anyhow::Result<Admission> {
+    registrar(view)?;
+    let Some(first) = applications.first() else {
+        return admit_founders(view, applications, args, invite::chosen_group(view, None)?);
+    };
+    let name = &first.from;
+    let terms = answered(view, first)?.terms;
+    if terms.is_founding() {
+        return admit_founders(view, applications, args, terms.group);
+    }
+    ensure!(
+        applications.len() == 1 && args.without.is_empty(),
+        "{} is running, so its new agencies are admitted one at a time, each with its own --phrase",
+        terms.group
+    );
+    let phrase = args.phrase.as_ref();
+    let phrase = phrase.with_context(|| format!("call {name}, and give the phrase that it reads out to --phrase"))?;
+    Ok(Admission {
+        group: terms.group,
+        agencies: BTreeSet::from([name.clone()]),
+        obsolete: vec![],
+        folder: add(view, first, Some(phrase))?.unwrap_or_else(|| view.folder.clone()),
+    })
+}
+
+fn admit_founders(
+    view: &View,
+    applications: &[Application],
+    args: &AdmitArgs,
+    group: GroupName,
+) -> anyhow::Result<Admission> {
+    ensure!(
+        args.phrase.is_none(),
+        "leave out --phrase: the founders compare one phrase for the whole group, which this command prints"
+    );
+    let invited = invitations(view).filter(|it| it.terms.is_founding() && it.terms.group == group);
+    let mut agencies: BTreeSet<_> = invited.map(|it| it.to).collect();
+    let mut dropped = args.without.clone();
+    // An agency that is unknown may have been dropped by an earlier run of this command.
+    dropped.retain(|it| agencies.remove(it));
+    if let Some(other) = args
+        .without
+        .iter()
+        .find(|it| view.known.agencies.contains_key(*it) && !dropped.contains(it))
+    {
+        ensure!(
+            view.folder.get("Agency", other.as_str()).is_err(),
+            "--without {other}: it was not invited to found {group}"
+        );
+        dropped.push(other.clone());
+    }
+    let is_new = |it: &Application| !view.known.agencies.contains_key(&it.from);
+    if let Some(late) = applications
+        .iter()
+        .find(|it| is_new(it) && view.may_have_started(&group))
+    {
+        bail!(
+            "{group} has started without {0}; run `invite {0}` again, so that it joins by vote",
+            late.from
+        );
+    }
+    let is_changed = !dropped.is_empty() || applications.iter().any(is_new);
+    let obsolete = if is_changed {
+        founders::obsolete(view, &group, &dropped)?
+    } else {
+        vec![]
+    };
+    let mut next = view.without(&obsolete)?;
+    let mut folder = next.folder.clone();
+    if let Some(text) = view
+        .folder
+        .clone()
+        .remove("Group", group.as_str())
+        .filter(|_| is_changed)
+    {
+        folder.files.insert(format!("{group}.{DRAFT}"), text);
+    }
+    withdraw(view, &mut folder, &dropped)?;
+    next = next.with(folder)?;
+    for application in applications.iter().filter(|it| !args.without.contains(&it.from)) {
+        let name = &application.from;
+        let added = add(&next, application, None).with_context(|| format!("the application of {name}"))?;
+        ensure!(agencies.contains(name), "{name} was not invited to found {group}");
+        if let Some(folder) = added {
+            next = next.with(folder)?;
+        }
+    }
+    let silent = agencies.iter().filter(|it| !next.known.agencies.contains_key(*it));
+    let silent: Vec<_> = silent.map(AgencyName::as_str).collect();
+    ensure!(
+        silent.is_empty() || agencies.len() == silent.len(),
+        "the applications of all founders are needed at once, and that of {} is missing. Add it, or found the group without it: \
+         --without {}",
+        silent.join(", "),
+        silent.join(",")
+    );
+    if is_changed && silent.is_empty() {
+        // A mistake in the draft must be found before anybody is certified.
+        let all = founders::with_own(&next, &agencies);
+        let mut spec = founders::draft(&next, &group)?;
+        founders::complete(&next, &mut spec, &all);
+        let checked = founders::genesis_hash(&next, &serde_json::from_value(spec)?);
+        checked.with_context(|| format!("correct the manifest or draft of {group}"))?;
+    }
+    agencies.retain(|it| next.known.agencies.contains_key(it));
+    Ok(Admission {
+        group,
+        agencies,
+        obsolete,
+        folder: next.folder,
+    })
+}
+
+/// Withdraws the invitations of the `dropped` founders, and revokes those that have been certified.
+fn withdraw(view: &View, folder: &mut Folder, dropped: &[AgencyName]) -> anyhow::Result<()> {
+    let (name, consortium) = registrar(view)?;
+    let object = ("Consortium", name.as_str());
+    for agency in dropped {
+        folder.files.remove(&format!("{agency}.{INVITED}"));
+    }
+    let mut admitted = consortium.spec.registrar.clone().map(|it| it.admit).unwrap_or_default();
+    let certified = admitted.extract_if(.., |it| dropped.iter().any(|agency| it.agency == agency.as_str()));
+    let accounts = view.accounts();
+    let revoked = certified.filter_map(|it| Some(json!(accounts.get(it.agency.as_str())?)));
+    let revoked: Vec<_> = revoked.collect();
+    if revoked.is_empty() {
+        return Ok(());
+    }
+    let sequence = consortium.spec.revocations.as_ref().map_or(0, |it| it.sequence) + 1;
+    folder.set(object, &ADMITTED, json!(admitted))?;
+    folder.set(object, &["spec", "revocations", "sequence"], json!(sequence))?;
+    folder.merge(object, &["spec", "revocations", "accounts"], "", &revoked)
+}
+
+/// Returns the certificates of `agencies`. Fails until the operator has issued them, so the caller retries.
+pub(super) fn certificates(
+    view: &View,
+    agencies: &BTreeSet<AgencyName>,
+) -> anyhow::Result<BTreeMap<AgencyName, String>> {
+    let certificate = |name: &AgencyName| {
+        let status = view.known.agencies.get(name).and_then(|it| it.status.as_ref());
+        let pem = status.and_then(|it| it.certificate.clone());
+        let pem = pem.with_context(|| format!("the certificate of {name} is not issued yet"))?;
+        Ok((name.clone(), pem))
+    };
+    agencies.iter().map(certificate).collect()
+}
+
+/// Builds the welcome for all founders of `group`, and its phrase. `certificates` has those of the invited ones.
+pub(super) fn founding_welcome(
+    view: &View,
+    group: &GroupName,
+    certificates: BTreeMap<AgencyName, String>,
+) -> anyhow::Result<(Welcome, GroupPhrase)> {
+    let invited: BTreeSet<_> = certificates.keys().cloned().collect();
+    let all = founders::with_own(view, &invited);
+    let mut terms = invite::terms(view, group, None)?;
+    founders::complete(view, &mut terms.spec, &all);
+    let phrase = founders::phrase(view, &terms, &all)?;
+    let mut objects = members::own_objects(view)?;
+    objects.extend(invited.iter().flat_map(|it| members::manifests_of(view, it)));
+    let welcome = Welcome {
+        from: view.own_agency()?.0.clone(),
+        certificates,
+        terms,
+        objects,
+    };
+    Ok((welcome, phrase))
+}
+
+/// Builds the welcome for an agency that joins a running group, with notes on members whose data is left out. Fails until
+/// the operator has signed a checkpoint, so the caller retries.
+pub(super) fn joining_welcome(
+    view: &View,
+    group: &GroupName,
+    recorded: &GenesisDocument,
+    certificates: BTreeMap<AgencyName, String>,
+) -> anyhow::Result<(Welcome, Vec<String>)> {
+    let terms = invite::terms(view, group, Some(recorded))?;
+    let running = terms.running.as_ref().context("the group is not running")?;
+    running.block()?;
+    let (objects, notes) = members::objects(view, group, running)?;
+    let welcome = Welcome {
+        from: view.own_agency()?.0.clone(),
+        certificates,
+        terms,
+        objects,
+    };
+    Ok((welcome, notes))
+}
