@@ -609,6 +609,40 @@ spec:
                 maximum: 32767.0
                 minimum: 1.0
                 type: integer
+              invitation:
+                description: |-
+                  What this namespace's agency confirmed with the members when it joined the running group. `althing accept` writes
+                  this field. It requires `genesis.hash`, and makes the manifests of the founders' Nodes and Agencies unnecessary.
+                nullable: true
+                properties:
+                  checkpoint:
+                    description: |-
+                      The first trusted block of this namespace's nodes, as the contents of a `group.N.checkpoint` file. It applies until
+                      they are in sync, and need not be removed afterwards.
+                    maxLength: 65536
+                    minLength: 2
+                    type: string
+                  genesis:
+                    description: The canonical genesis document that the members have recorded.
+                    maxLength: 524288
+                    minLength: 2
+                    type: string
+                  members:
+                    description: >-
+                      The names of the Agencies that had a node in the group. They count as its
+                      members until the chain's state is known.
+                    items:
+                      maxLength: 40
+                      minLength: 1
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    maxItems: 256
+                    type: array
+                required:
+                - checkpoint
+                - genesis
+                - members
+                type: object
               local:
                 description: |-
                   Settings that apply only to the nodes of this namespace. They need no vote and are not shared with other
@@ -763,6 +797,8 @@ spec:
               rule: self.consortium == oldSelf.consortium
             - message: "spec.groupId is immutable: it is part of the genesis"
               rule: self.groupId == oldSelf.groupId
+            - message: spec.invitation requires spec.genesis.hash
+              rule: "!has(self.invitation) || has(self.genesis.hash)"
           status:
             default:
               observedGeneration: 0
