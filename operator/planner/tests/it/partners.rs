@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::PublicDataSource;
 use althing_planner::exchange::attestation::Statement;
-use althing_planner::exchange::bundle_gossip::{BUNDLE_BYTES_MAX, Contents, Exchange, Received, SignedBundle};
+use althing_planner::exchange::bundle_gossip::{
+    BUNDLE_BYTES_MAX, Contents, Exchange, Received, SignedBundle, manifests_of,
+};
 use althing_planner::health::status::{ConditionType, ObjectStatus, Reason};
 use althing_planner::plan::{File, Identity, NamespacePlan};
 use althing_types::B256;
@@ -240,8 +242,11 @@ fn withstands_all_mutations((victim, own): (&mut Home, &str), (hostile, name): (
         if victim.edge.observed.records.bundles != before.records.bundles {
             stored += 1;
             plan = victim.edge.converge(&manifests, "default", victim.now).1;
+            let record = &victim.edge.observed.records.bundles[name];
+            // The commands refuse a whole file that has these words.
+            assert!(!manifests_of(record).unwrap().contains("PRIVATE KEY"), "{what}");
             let mut file = Home::new(0);
-            file.import(&victim.edge.observed.records.bundles[name]);
+            file.import(record);
             assert_eq!(victim.import_refusal(&file), None, "{what}");
         }
         for status in &plan.statuses {
