@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 
 use althing_crds::Kind;
 use althing_crds::v1alpha1::{Agency, Attestation, Consortium, GroupSpec};
+use althing_planner::exchange::check::external_id;
 use althing_planner::exchange::claims::effective_account;
 use althing_planner::health::status::{ObjectRef, Reason};
 use althing_planner::kinds::PlanError;
@@ -209,9 +210,10 @@ impl View {
     /// Returns the nodeID of each Node whose manifest or status has one.
     pub(super) fn node_ids(&self) -> BTreeMap<NodeName, NodeId> {
         let ids = self.known.nodes.iter().filter_map(|(name, it)| {
-            let stated = it.spec.external.as_ref().map(|it| &it.node_id);
-            let id = stated.or_else(|| it.status.as_ref().map(|it| &it.node_id))?;
-            Some((name.clone(), id.as_ref()?.parse().ok()?))
+            // A Node with an empty `external` has got its nodeID by gossip.
+            let reported = || it.status.as_ref()?.node_id.as_ref()?.parse().ok();
+            let id = it.spec.external.as_ref().and_then(external_id).or_else(reported)?;
+            Some((name.clone(), id))
         });
         ids.collect()
     }
