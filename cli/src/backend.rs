@@ -173,9 +173,15 @@ pub trait Backend: Send + Sync {
         Box::pin(async { anyhow::bail!("this command cannot apply manifests") })
     }
 
-    /// Deletes applied objects that are no longer in the folder of manifests, and the recorded genesis of each Group among them.
-    /// It overrides their protection from deletion, so no node may ever have had such a group.
+    /// Deletes applied objects that are no longer in the folder of manifests, despite their protection from deletion. Each Group
+    /// among them is ended, so nodes that have it leave it, and keep its genesis and ledger. A machine needs no such step,
+    /// because applying the folder has that effect.
     fn discard<'a>(&'a self, _objects: &'a [ObjectRef]) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Deletes the recorded genesis of a group that no node has ever had, so that its name can be used again.
+    fn forget_genesis<'a>(&'a self, _group: &'a GroupName) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async { anyhow::bail!("this command cannot apply manifests") })
     }
 

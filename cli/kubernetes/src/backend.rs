@@ -534,7 +534,11 @@ impl Backend for ClusterBackend {
         &'a self,
         objects: &'a [althing_planner::health::status::ObjectRef],
     ) -> LocalBoxFuture<'a, anyhow::Result<()>> {
-        Box::pin(crate::apply::discard(&self.client, self.namespace(), objects))
+        Box::pin(crate::discard::discard(&self.client, self.namespace(), objects))
+    }
+
+    fn forget_genesis<'a>(&'a self, group: &'a GroupName) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(crate::discard::forget_genesis(&self.client, self.namespace(), group))
     }
 
     fn patch_agency<'a>(&'a self, agency: &'a AgencyName, patch: &'a Value) -> LocalBoxFuture<'a, anyhow::Result<()>> {

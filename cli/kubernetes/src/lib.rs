@@ -33,6 +33,7 @@ mod backend;
 mod backup;
 mod bundle;
 mod cluster;
+mod discard;
 mod doctor;
 mod exec;
 mod extras;

@@ -195,17 +195,10 @@ impl Backend for LocalBackend {
         })
     }
 
-    fn discard<'a>(&'a self, objects: &'a [ObjectRef]) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+    fn forget_genesis<'a>(&'a self, group: &'a GroupName) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async move {
-            // Other objects need nothing, because a machine has only those that were in its folder at the last apply.
-            for object in objects {
-                let ObjectRef::Group(group) = object else { continue };
-                let path = self.local.layout().genesis(&self.namespace, group);
-                if path.exists() {
-                    std::fs::remove_file(&path).with_context(|| format!("delete {}", path.display()))?;
-                }
-            }
-            Ok(())
+            let path = self.local.layout().genesis(&self.namespace, group);
+            std::fs::remove_file(&path).with_context(|| format!("delete {}", path.display()))
         })
     }
 

@@ -1,24 +1,25 @@
 //! The logic of `accept`, which checks a welcome and computes the manifests with which an agency takes part in the group.
 //! This module performs no I/O.
 //!
-//! The welcome comes from the registrar, which may lie. Everything that the manifests take from it is either covered by
-//! the group's phrase, or signed by a key that the phrase covers.
-
-use std::collections::BTreeSet;
+//! The welcome comes from the registrar, which may lie. What the manifests take from it is covered by the group's
+//! phrase, or signed by a key that the phrase covers. The exceptions for a running group are the names of its founders, which
+//! give no rights, and which of the trusted chain certificates is issuing.
 
 use althing_planner::exchange::claims::effective_account;
 use althing_planner::health::status::ObjectRef;
+use althing_planner::kinds::consortium;
 use althing_planner::name::AgencyName;
 use althing_planner::pki::inspect;
-use althing_types::Address;
+use althing_planner::suite;
+use althing_types::recovery::parse_recovery;
 use anyhow::{Context, bail, ensure};
 use serde_json::{Value, json};
 
 use super::folder::{DRAFT, Folder, name_of};
 use super::init::GROUP;
-use super::join::check_same_consortium;
-use super::letter::{RunningGroup, Welcome};
-use super::view::{View, owner_of};
+use super::join::{FRESH_START, check_same_consortium};
+use super::letter::{RunningGroup, Terms, Welcome};
+use super::view::{View, error_of, owner_of};
 use super::{founders, members};
 use crate::phrase::{GroupPhrase, keys_of};
 
@@ -30,15 +31,26 @@ pub(super) struct Acceptance {
     pub(super) folder: Folder,
 }
 
-/// Checks `welcome`, and returns the changes that accept it. Returns `None` if it has been accepted before.
-pub(super) fn accept(view: &View, welcome: &Welcome) -> anyhow::Result<Option<Acceptance>> {
+impl Acceptance {
+    fn unchanged(view: &View, phrase: GroupPhrase) -> Self {
+        Self {
+            phrase,
+            obsolete: vec![],
+            folder: view.folder.clone(),
+        }
+    }
+}
+
+/// Checks `welcome`, and returns the changes that accept it. The folder is unchanged if it has been accepted before.
+pub(super) fn accept(view: &View, welcome: &Welcome) -> anyhow::Result<Acceptance> {
     check_same_consortium(view, &welcome.terms)?;
     let is_registrar = view.consortium()?.1.spec.registrar.is_some();
     let own = view.own_agency()?.0;
     if !(welcome.certificates.contains_key(own) || is_registrar && welcome.terms.is_founding()) {
         let names: Vec<_> = welcome.certificates.keys().map(AgencyName::as_str).collect();
         bail!(
-            "the welcome is for {}, and you are {own}. If you are a founder, tell the others not to accept it",
+            "the welcome is for {}, and you are {own}. If you are a founder and have not agreed to be dropped, tell the others not to \
+             accept it",
             names.join(", ")
         );
     }
@@ -69,6 +81,12 @@ fn install(view: &View, welcome: &Welcome) -> anyhow::Result<View> {
         certificate.is_valid_at(view.now) && roots.any(|root| inspect::verify_issued_by(pem, root).is_ok()),
         "your certificate in the welcome was not issued by its chain certificate, or is not valid now"
     );
+    let known = view.consortium()?.1.spec.revocations.as_ref();
+    ensure!(
+        known.map(|it| it.sequence) <= terms.revocations.as_ref().map(|it| it.sequence),
+        "the welcome is out of date, because you have a later revocation list; use the newest file of {}",
+        welcome.from
+    );
     let mut folder = view.folder.clone();
     let consortium = ("Consortium", terms.consortium.as_str());
     folder.set(
@@ -82,8 +100,10 @@ fn install(view: &View, welcome: &Welcome) -> anyhow::Result<View> {
     if let Some(revocations) = &terms.revocations {
         folder.set(consortium, &["spec", "revocations"], json!(revocations))?;
     }
-    if agency.spec.certificate.is_none() {
-        folder.set(("Agency", name.as_str()), &["spec", "certificate"], json!(pem))?;
+    folder.set(("Agency", name.as_str()), &["spec", "certificate"], json!(pem))?;
+    for (name, object) in &folder.manifests()?.consortiums {
+        let checked = consortium::validate(name, object).map_err(error_of);
+        checked.context("the welcome's chain certificates or revocations were altered")?;
     }
     let mut objects = welcome.objects.clone();
     // An agency that is known from an earlier welcome may have newer data by now.
@@ -107,48 +127,57 @@ fn install(view: &View, welcome: &Welcome) -> anyhow::Result<View> {
 }
 
 /// Accepts the welcome of a new group.
-fn found(view: &View, welcome: &Welcome, is_registrar: bool) -> anyhow::Result<Option<Acceptance>> {
+fn found(view: &View, welcome: &Welcome, is_registrar: bool) -> anyhow::Result<Acceptance> {
     let terms = &welcome.terms;
     let group = &terms.group;
-    let spec = view.group_spec(terms)?;
-    let known = view.consortium()?.1.spec.revocations.as_ref();
-    ensure!(
-        known.map(|it| it.sequence) <= terms.revocations.as_ref().map(|it| it.sequence),
-        "the welcome is out of date, because a founder has been dropped since; use the newest file of {}",
-        welcome.from
-    );
-    let revoked = terms.revocations.iter().flat_map(|it| &it.accounts);
-    let revoked: BTreeSet<Address> = revoked.filter_map(|it| it.parse().ok()).collect();
-    let mut dropped = view.accounts();
-    dropped.retain(|_, account| revoked.contains(account));
-    let dropped: Vec<_> = dropped.into_keys().collect();
-    ensure!(
-        view.own_agencies().all(|(name, _)| !dropped.contains(name)),
-        "the welcome revokes your keys; ask {} why",
-        welcome.from
-    );
-    let declared = view.folder.manifests()?.groups.remove(group);
-    if dropped.is_empty() && declared.is_some_and(|it| it.spec.genesis == spec.genesis) {
-        return Ok(None);
-    }
-    ensure!(
-        !is_registrar || !view.known.groups.contains_key(group),
-        "the welcome has another genesis than Group/{group}; use the file that `admit` wrote last"
-    );
-    let obsolete = founders::obsolete(view, group, &dropped)?;
-    let cleared = view.without(&obsolete)?;
-    let view = if is_registrar {
-        cleared
+    let external = view.known.agencies.iter().filter(|(_, it)| it.spec.external.is_some());
+    let mut external: Vec<_> = external.map(|(name, _)| name.clone()).collect();
+    // The phrase must describe this file, whatever an earlier welcome has left. The registrar's manifests are its source.
+    let offered = if is_registrar {
+        view.without(&[])?
     } else {
-        install(&cleared, welcome)?
+        install(&view.without(&founders::obsolete(view, &external))?, welcome)?
     };
     let agencies = welcome.objects.iter().filter(|it| it["kind"] == "Agency");
     let all = agencies
         .map(|it| AgencyName::new(name_of(it)))
         .collect::<Result<_, _>>()?;
-    let all = founders::with_own(&view, &all);
-    let phrase = founders::phrase(&view, terms, &all)?;
-    let mut folder = view.folder.clone();
+    let all = founders::with_own(&offered, &all);
+    let phrase = founders::phrase(&offered, terms, &all)?;
+    let revoked = members::revoked(terms.revocations.as_ref());
+    if let Some((name, _)) = offered
+        .accounts()
+        .iter()
+        .find(|(_, it)| revoked.contains(&format!("{it:#x}")))
+    {
+        bail!("the welcome revokes its own founder {name}; ask {} why", welcome.from);
+    }
+    let text = format!("{phrase}\n");
+    let is_last = view.folder.files.get(founders::PHRASE_FILE) == Some(&text);
+    ensure!(
+        is_last || !is_registrar,
+        "the welcome is not the file that `admit` wrote last; use that one"
+    );
+    if is_last && view.folder.get("Group", group.as_str()).is_ok() {
+        return Ok(Acceptance::unchanged(view, phrase));
+    }
+    founders::check_not_started(view, group)?;
+    for (name, earlier) in &view.known.groups {
+        let mut signed = earlier.status.iter().flat_map(|it| &it.attestations);
+        ensure!(
+            !is_registrar && signed.all(|it| it.checkpoint.is_none()),
+            "you have the group {name} already, and only the first group of a consortium is founded by invitation"
+        );
+    }
+    external.retain(|it| identity(view, it) != identity(&offered, it));
+    let obsolete = founders::obsolete(view, &external);
+    let mut folder = if is_registrar {
+        offered.folder
+    } else {
+        install(&view.without(&obsolete)?, welcome)?.folder
+    };
+    folder.files.insert(founders::PHRASE_FILE.to_owned(), text);
+    let spec = view.group_spec(terms)?;
     let file = format!("{group}.yaml");
     let object = ("Group", group.as_str());
     match folder.files.remove(&format!("{group}.{DRAFT}")) {
@@ -171,25 +200,28 @@ fn found(view: &View, welcome: &Welcome, is_registrar: bool) -> anyhow::Result<O
         }
         None => folder.add(&file, GROUP, object, terms.spec.clone())?,
     }
-    Ok(Some(Acceptance {
+    Ok(Acceptance {
         phrase,
         obsolete,
         folder,
-    }))
+    })
 }
 
 /// Accepts the welcome to a running group, and declares the agency's request for sealers and a seat.
-fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Result<Option<Acceptance>> {
+fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Result<Acceptance> {
     let terms = &welcome.terms;
     let group = ("Group", terms.group.as_str());
     let recorded = running.document()?;
-    if let Ok(declared) = view.folder.get(group.0, group.1) {
-        ensure!(
-            declared["spec"]["genesis"]["hash"] == json!(recorded.hash),
-            "you have a Group {} with another genesis; join this one with a new folder and namespace",
-            terms.group
-        );
-        return Ok(None);
+    let phrase = running.phrase(terms.trusted(), &terms.group)?;
+    let declared = view.known.groups.get(&terms.group);
+    ensure!(
+        declared.is_none_or(|it| it.spec.genesis.hash == Some(recorded.hash.to_string())),
+        "you have a Group {} with another genesis; join this one with {FRESH_START}",
+        terms.group
+    );
+    // Once the nodes know the chain, a welcome has nothing to add.
+    if declared.and_then(|it| it.status.as_ref()?.protocol_version).is_some() {
+        return Ok(Acceptance::unchanged(view, phrase));
     }
     members::check_spec(view, terms, &recorded)?;
     let view = install(view, welcome)?;
@@ -216,18 +248,54 @@ fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Resu
     let seat = genesis
         .committee
         .map(|_| json!([{"agency": own, "weight": 1, "change": 1}]));
-    let mut spec = terms.spec.clone();
-    spec["agreed"] = json!({"members": Vec::from_iter(sealers), "committee": seat});
-    spec["invitation"] = json!({
+    let invitation = json!({
         "genesis": running.genesis,
         "checkpoint": running.checkpoint,
         "members": Vec::from_iter(running.members.keys()),
     });
     let mut folder = view.folder.clone();
-    folder.add(&format!("{}.yaml", terms.group), GROUP, group, spec)?;
-    Ok(Some(Acceptance {
-        phrase: running.phrase(terms.consortium.as_str(), &terms.trust.certificates, &terms.group)?,
+    if folder.get(group.0, group.1).is_err() {
+        let spec = json!({
+            "consortium": terms.consortium,
+            "groupId": terms.spec["groupId"],
+            "genesis": terms.spec["genesis"],
+            "agreed": {"members": Vec::from_iter(sealers), "committee": seat},
+        });
+        folder.add(&format!("{}.yaml", terms.group), GROUP, group, spec)?;
+    }
+    folder.set(group, &["spec", "invitation"], invitation)?;
+    if let Some(text) = last_recovery(terms, running)? {
+        folder.set(group, &["spec", "recovery"], json!(text))?;
+    }
+    Ok(Acceptance {
+        phrase,
         obsolete: vec![],
         folder,
-    }))
+    })
+}
+
+/// Returns the document of the last recovery that the confirmed checkpoint names, which a node needs to fetch the ledger.
+/// Any other document in the welcome is ignored.
+fn last_recovery<'a>(terms: &'a Terms, running: &RunningGroup) -> anyhow::Result<Option<&'a str>> {
+    let Some(last) = running.block()?.recoveries.pop() else {
+        return Ok(None);
+    };
+    let hash = suite::of(running.document()?.genesis.cryptography).hash_fn();
+    let is_last = |text: &&str| parse_recovery("spec.recovery", text).is_ok_and(|it| it.digest(hash) == last.digest);
+    let text = terms.spec["recovery"].as_str().filter(is_last).with_context(|| {
+        format!(
+            "the welcome lacks the document of the recovery at block {}; the registrar must put it into spec.recovery of its Group, and \
+             run `admit` again",
+            last.height
+        )
+    })?;
+    Ok(Some(text))
+}
+
+/// Returns the keys of an agency and of its nodes, or `None` if `view` has no such agency.
+fn identity(view: &View, agency: &AgencyName) -> Option<impl PartialEq + use<>> {
+    let keys = keys_of(agency.as_str(), view.known.agencies.get(agency)?).ok()?;
+    let mut nodes = view.node_ids();
+    nodes.retain(|node, _| view.nodes_of(agency).any(|it| it == node));
+    Some((keys, nodes))
 }

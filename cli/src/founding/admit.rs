@@ -16,8 +16,9 @@ use anyhow::{Context, bail, ensure};
 use serde_json::json;
 
 use super::args::AdmitArgs;
-use super::folder::{DRAFT, Folder, INVITED};
+use super::folder::{Folder, INVITED};
 use super::invite::{self, invitations, registrar};
+use super::join::FRESH_START;
 use super::letter::{Application, Invitation, Welcome};
 use super::view::View;
 use super::{founders, members};
@@ -30,6 +31,8 @@ pub(super) struct Admission {
     pub(super) group: GroupName,
     /// The agencies that get a welcome: all invited founders that remain, or the one that joins a running group.
     pub(super) agencies: BTreeSet<AgencyName>,
+    /// The invited founders whose applications have yet to be admitted.
+    pub(super) silent: BTreeSet<AgencyName>,
     /// The objects of an earlier attempt at founding, which must be deleted before `folder` is applied.
     pub(super) obsolete: Vec<ObjectRef>,
     pub(super) folder: Folder,
@@ -106,7 +109,7 @@ fn add(view: &View, application: &Application, phrase: Option<&Phrase>) -> anyho
     let mut revoked = found.spec.revocations.iter().flat_map(|it| &it.accounts);
     ensure!(
         !revoked.any(|it| it.parse() == Ok(request.governance_account)),
-        "the keys of this application are revoked; {name} must run `join` with a new folder and namespace"
+        "the keys of this application are revoked; {name} must run `join` with {FRESH_START}"
     );
     let mut folder = view.folder.clone();
     let admission = json!({"agency": name, "csrFingerprint": request.fingerprint});
@@ -119,12 +122,12 @@ fn add(view: &View, application: &Application, phrase: Option<&Phrase>) -> anyho
 pub(super) fn admit(view: &View, applications: &[Application], args: &AdmitArgs) -> anyhow::Result<Admission> {
     registrar(view)?;
     let Some(first) = applications.first() else {
-        return admit_founders(view, applications, args, invite::chosen_group(view, None)?);
+        return admit_founders(view, applications, args);
     };
     let name = &first.from;
     let terms = answered(view, first)?.terms;
     if terms.is_founding() {
-        return admit_founders(view, applications, args, terms.group);
+        return admit_founders(view, applications, args);
     }
     ensure!(
         applications.len() == 1 && args.without.is_empty(),
@@ -136,62 +139,51 @@ pub(super) fn admit(view: &View, applications: &[Application], args: &AdmitArgs)
     Ok(Admission {
         group: terms.group,
         agencies: BTreeSet::from([name.clone()]),
+        silent: BTreeSet::new(),
         obsolete: vec![],
         folder: add(view, first, Some(phrase))?.unwrap_or_else(|| view.folder.clone()),
     })
 }
 
-fn admit_founders(
-    view: &View,
-    applications: &[Application],
-    args: &AdmitArgs,
-    group: GroupName,
-) -> anyhow::Result<Admission> {
+fn admit_founders(view: &View, applications: &[Application], args: &AdmitArgs) -> anyhow::Result<Admission> {
     ensure!(
         args.phrase.is_none(),
         "leave out --phrase: the founders compare one phrase for the whole group, which this command prints"
     );
-    let invited = invitations(view).filter(|it| it.terms.is_founding() && it.terms.group == group);
+    let mut group = founders::pending_group(view)?;
+    let invited = invitations(view).filter(|it| it.terms.is_founding());
     let mut agencies: BTreeSet<_> = invited.map(|it| it.to).collect();
-    let mut dropped = args.without.clone();
-    // An agency that is unknown may have been dropped by an earlier run of this command.
-    dropped.retain(|it| agencies.remove(it));
-    if let Some(other) = args
-        .without
-        .iter()
-        .find(|it| view.known.agencies.contains_key(*it) && !dropped.contains(it))
-    {
-        ensure!(
-            view.folder.get("Agency", other.as_str()).is_err(),
-            "--without {other}: it was not invited to found {group}"
-        );
-        dropped.push(other.clone());
-    }
     let is_new = |it: &Application| !view.known.agencies.contains_key(&it.from);
-    if let Some(late) = applications
-        .iter()
-        .find(|it| is_new(it) && view.may_have_started(&group))
-    {
-        bail!(
-            "{group} has started without {0}; run `invite {0}` again, so that it joins by vote",
-            late.from
-        );
+    if view.may_have_started(&group) && args.without.is_empty() {
+        let late = applications.iter().find(|it| is_new(it));
+        let name = late.map_or("AGENCY", |it| it.from.as_str());
+        bail!("{group} has started, and gets no further founder; run `invite {name}`, so that it joins by vote");
     }
-    let is_changed = !dropped.is_empty() || applications.iter().any(is_new);
-    let obsolete = if is_changed {
-        founders::obsolete(view, &group, &dropped)?
-    } else {
-        vec![]
-    };
+    // An interrupted command may have removed objects from the folder that are still applied.
+    let is_left = |it: &&AgencyName| view.folder.get("Agency", it.as_str()).is_err() && !agencies.contains(*it);
+    let external = view.known.agencies.iter().filter(|(_, it)| it.spec.external.is_some());
+    let mut dropped: Vec<_> = external.map(|(name, _)| name).filter(is_left).cloned().collect();
+    for name in &args.without {
+        ensure!(
+            agencies.remove(name) || dropped.contains(name),
+            "--without {name}: no founder has that name, or it has been dropped already; the invited founders are: {}",
+            list(&agencies)
+        );
+        dropped.push(name.clone());
+    }
+    dropped.sort();
+    dropped.dedup();
+    let is_changed = !dropped.is_empty() || applications.iter().any(is_new) || !view.known.groups.contains_key(&group);
+    let mut obsolete = vec![];
+    if is_changed {
+        let mut groups = view.known.groups.keys();
+        groups.try_for_each(|it| founders::check_not_started(view, it))?;
+        obsolete = founders::obsolete(view, &dropped);
+    }
     let mut next = view.without(&obsolete)?;
     let mut folder = next.folder.clone();
-    if let Some(text) = view
-        .folder
-        .clone()
-        .remove("Group", group.as_str())
-        .filter(|_| is_changed)
-    {
-        folder.files.insert(format!("{group}.{DRAFT}"), text);
+    if is_changed && view.known.groups.contains_key(&group) {
+        group = founders::reopen(view, &mut folder, &group)?;
     }
     withdraw(view, &mut folder, &dropped)?;
     next = next.with(folder)?;
@@ -204,13 +196,13 @@ fn admit_founders(
         }
     }
     let silent = agencies.iter().filter(|it| !next.known.agencies.contains_key(*it));
-    let silent: Vec<_> = silent.map(AgencyName::as_str).collect();
+    let silent: BTreeSet<_> = silent.cloned().collect();
+    // Invitations may be withdrawn before the first application is admitted.
     ensure!(
-        silent.is_empty() || agencies.len() == silent.len(),
-        "the applications of all founders are needed at once, and that of {} is missing. Add it, or found the group without it: \
-         --without {}",
-        silent.join(", "),
-        silent.join(",")
+        silent.is_empty() || (silent == agencies && !args.without.is_empty()),
+        "the applications of all founders are needed at once, and these are missing: {0}. Add their files, or found the group without \
+         them: --without {0}",
+        list(&silent)
     );
     if is_changed && silent.is_empty() {
         // A mistake in the draft must be found before anybody is certified.
@@ -224,9 +216,15 @@ fn admit_founders(
     Ok(Admission {
         group,
         agencies,
+        silent,
         obsolete,
         folder: next.folder,
     })
+}
+
+/// Joins names with commas, as options take them.
+pub(super) fn list(agencies: &BTreeSet<AgencyName>) -> String {
+    Vec::from_iter(agencies.iter().map(AgencyName::as_str)).join(",")
 }
 
 /// Withdraws the invitations of the `dropped` founders, and revokes those that have been certified.

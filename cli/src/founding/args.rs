@@ -209,8 +209,8 @@ pub(super) struct JoinArgs {
 
 #[derive(Debug, Args)]
 pub(super) struct AdmitArgs {
-    /// The files that the invited agencies sent: those of all founders, or that of one agency that joins a running group
-    #[arg(value_name = "APPLICATION", required_unless_present = "without")]
+    /// The files that the invited agencies sent: those of all founders that are not admitted yet, or that of one agency that joins a running group
+    #[arg(value_name = "APPLICATION")]
     pub(super) files: Vec<PathBuf>,
     /// The 35-digit phrase that the agency read out to you; only for a running group
     #[arg(long, value_name = "DIGITS")]

@@ -12,12 +12,40 @@ use althing_types::{B256, GroupId};
 use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
-use super::folder::{DRAFT, parse};
+use super::folder::{DRAFT, Folder, parse};
 use super::init::seat;
 use super::letter::Terms;
-use super::members::chain_certificates;
+use super::members::{chain_certificates, revoked};
 use super::view::{View, error_of};
 use crate::phrase::{GroupPhrase, keys_of};
+use crate::yaml_text;
+
+/// The name of the file in a founder's manifest folder that keeps the phrase of the welcome that it wrote or accepted last.
+pub(super) const PHRASE_FILE: &str = "founding-phrase.txt";
+
+/// Returns the name of the group that the registrar is founding: that of its draft, or else of its only Group.
+pub(super) fn pending_group(view: &View) -> anyhow::Result<GroupName> {
+    match view.folder.with_ending(DRAFT).next() {
+        Some((name, _)) => Ok(GroupName::new(name)?),
+        None => super::invite::chosen_group(view, None),
+    }
+}
+
+/// Adds a draft to `folder` that succeeds the registrar's Group `group` in `view`, and returns its name.
+///
+/// The draft gets the next number. The registrar has signed the old genesis and cannot take that back, so the nodes of any
+/// other founder may yet get that group.
+pub(super) fn reopen(view: &View, folder: &mut Folder, group: &GroupName) -> anyhow::Result<GroupName> {
+    let number = view.known.groups.get(group).map_or(0, |it| it.spec.group_id) + 1;
+    let name = GroupName::new(format!("group-{number}"))?;
+    let text = view.folder.clone().remove("Group", group.as_str());
+    let text = text
+        .with_context(|| format!("Group/{group} is not in the folder; give -f the folder that has your manifests"))?;
+    let text = yaml_text::set(&text, &["metadata", "name"], &name)?;
+    let text = yaml_text::set(&text, &["spec", "groupId"], number)?;
+    folder.files.insert(format!("{name}.{DRAFT}"), text);
+    Ok(name)
+}
 
 /// Returns the spec of `group` from its manifest, or else from its draft.
 pub(super) fn draft(view: &View, group: &GroupName) -> anyhow::Result<Value> {
@@ -81,7 +109,8 @@ pub(super) fn genesis_hash(view: &View, spec: &GroupSpec) -> anyhow::Result<B256
 /// Computes the phrase of a new group from its `terms`, and from the manifests of its `founders` in `view`. Each founder
 /// derives the genesis hash itself, so that its own keys are certain to be in it.
 pub(super) fn phrase(view: &View, terms: &Terms, founders: &BTreeSet<AgencyName>) -> anyhow::Result<GroupPhrase> {
-    let hash = genesis_hash(view, &view.group_spec(terms)?)?;
+    let spec = view.group_spec(terms)?;
+    let hash = genesis_hash(view, &spec)?;
     let mut identities = vec![];
     for name in founders {
         let agency = view.known.agencies.get(name);
@@ -90,25 +119,29 @@ pub(super) fn phrase(view: &View, terms: &Terms, founders: &BTreeSet<AgencyName>
         identities.push(json!([name, key.to_string(), account]));
     }
     let roots = chain_certificates(&terms.trust.certificates)?;
-    let data = json!(["found", terms.consortium, roots, terms.group, hash, identities]);
+    let trust = json!([roots, terms.trust.issuing, revoked(terms.revocations.as_ref())]);
+    // The spec adds the names of the nodes, which the genesis does not have.
+    let spec = serde_json::to_string(&spec)?;
+    let data = json!(["found", terms.consortium, trust, terms.group, spec, hash, identities]);
     Ok(GroupPhrase::hash(&data))
 }
 
-/// Returns the objects that must be deleted so that `group` can get another genesis without the `dropped` agencies: the
-/// Group if it exists, and those Agencies with their Nodes. Fails if the group may have started.
-pub(super) fn obsolete(view: &View, group: &GroupName, dropped: &[AgencyName]) -> anyhow::Result<Vec<ObjectRef>> {
+/// Fails unless `group` can get another genesis, because no local node has it.
+pub(super) fn check_not_started(view: &View, group: &GroupName) -> anyhow::Result<()> {
     ensure!(
         !view.may_have_started(group),
         "your nodes may have {group} already, so its genesis cannot be replaced. If it waits for a founder that never starts its nodes, \
          the committee can start it without them (docs/guides/quorum-recovery.md); `doctor` shows its state"
     );
-    let mut objects = vec![];
-    if view.known.groups.contains_key(group) {
-        objects.push(ObjectRef::Group(group.clone()));
-    }
+    Ok(())
+}
+
+/// Returns what an earlier attempt at founding has left: all Groups, and the `dropped` Agencies with their Nodes.
+pub(super) fn obsolete(view: &View, dropped: &[AgencyName]) -> Vec<ObjectRef> {
+    let mut objects: Vec<_> = view.known.groups.keys().cloned().map(ObjectRef::Group).collect();
     for agency in dropped.iter().filter(|it| view.known.agencies.contains_key(*it)) {
         objects.extend(view.nodes_of(agency).cloned().map(ObjectRef::Node));
         objects.push(ObjectRef::Agency(agency.clone()));
     }
-    Ok(objects)
+    objects
 }

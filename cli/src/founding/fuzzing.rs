@@ -13,8 +13,8 @@ use super::view::View;
 use super::{admit, join, members};
 use crate::status::Platform;
 
-/// 3 January 2027, a day on which the invitation in `fuzz/corpus/invitation` and its certificates are valid.
-const NOW_SECONDS: i64 = 1_798_934_400;
+/// 9 January 2027, a day on which the invitation in `fuzz/corpus/invitation` and its certificates are valid.
+const NOW_SECONDS: i64 = 1_799_452_800;
 
 /// Reads `text` as one of the three files, and checks its content as the command that receives it does.
 pub(crate) fn letter(text: &str) -> anyhow::Result<()> {
@@ -51,7 +51,7 @@ pub(crate) fn letter(text: &str) -> anyhow::Result<()> {
             let terms = &welcome.terms;
             view.group_spec(terms)?;
             if let Some(running) = &terms.running {
-                running.phrase(terms.consortium.as_str(), &terms.trust.certificates, &terms.group)?;
+                running.phrase(terms.trusted(), &terms.group)?;
                 members::check_spec(&view, terms, &running.document()?)?;
             }
             for certificate in welcome.certificates.values() {

@@ -19,6 +19,9 @@ use crate::bundle::export::document;
 
 const CONSORTIUM: &str =
     "The consortium. The registrar keeps the chain key. `accept` confirms the chain certificates that are listed here.";
+/// What an agency needs to apply with new keys, for messages.
+pub(super) const FRESH_START: &str =
+    "a new folder, and a new namespace or, on one machine, a new state directory (--state)";
 /// The highest number of nodes that an invitation can suggest.
 pub(super) const SUGGESTED_NODES_MAX: u8 = 8;
 
@@ -66,7 +69,7 @@ pub(super) fn check_same_consortium(view: &View, terms: &Terms) -> anyhow::Resul
     ensure!(
         (name, found.spec.chain_id, found.spec.cryptography) == (&terms.consortium, terms.chain_id, terms.cryptography),
         "the file is about {} with chain id {}, but your keys were made for {name} with chain id {}, or for another edition. If the \
-         file is the right one, answer the registrar's invitation with a new folder and namespace",
+         file is the right one, answer the registrar's invitation with {FRESH_START}",
         terms.consortium,
         terms.chain_id,
         found.spec.chain_id

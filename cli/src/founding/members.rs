@@ -1,15 +1,18 @@
 //! What the members of a running group tell a new agency, and the phrase with which they confirm it. This module performs
 //! no I/O.
 //!
-//! The chain decides who is a member. Founders that have left play no part, and no member's data can make an invitation fail.
+//! The members are the agencies that own the sealers and observers on the chain. Unlike `exchange::participants`, this ignores
+//! what a namespace has declared, so that all members arrive at the same phrase. Founders that have left play no part, and no
+//! member's data can make an invitation fail.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_crds::v1alpha1::Revocations;
 use althing_planner::exchange::check::external_id;
 use althing_planner::exchange::claims::effective_account;
 use althing_planner::genesis::{self, GenesisDocument, GenesisInputs};
 use althing_planner::kinds::edition;
-use althing_planner::name::{AgencyName, GroupName, NodeName};
+use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::pki::inspect;
 use althing_types::{Checkpoint, CheckpointFile, NodeId};
 use anyhow::{Context, bail, ensure};
@@ -23,6 +26,25 @@ use crate::bundle::export::{self, GenesisDocuments, document};
 use crate::describe_error;
 use crate::phrase::GroupPhrase;
 
+/// What a consortium's nodes trust.
+#[derive(Clone, Copy)]
+pub(super) struct Trusted<'a> {
+    consortium: &'a str,
+    /// The chain certificates, in PEM.
+    roots: &'a [String],
+    revocations: Option<&'a Revocations>,
+}
+
+impl Terms {
+    pub(super) fn trusted(&self) -> Trusted<'_> {
+        Trusted {
+            consortium: self.consortium.as_str(),
+            roots: &self.trust.certificates,
+            revocations: self.revocations.as_ref(),
+        }
+    }
+}
+
 /// Returns the sorted fingerprints of the certificates in `texts`. One PEM text may hold several.
 pub(super) fn chain_certificates(texts: &[String]) -> anyhow::Result<BTreeSet<String>> {
     let mut all = BTreeSet::new();
@@ -33,13 +55,47 @@ pub(super) fn chain_certificates(texts: &[String]) -> anyhow::Result<BTreeSet<St
     Ok(all)
 }
 
-/// Returns the sealers and observers of `group`, each with its name if it has a manifest here.
-pub(super) fn nodes(view: &View, group: &GroupName) -> BTreeMap<NodeId, Option<NodeName>> {
-    let names: BTreeMap<_, _> = view.node_ids().into_iter().map(|(name, id)| (id, name)).collect();
+/// Returns the sorted entries of a revocation list, in lower case.
+pub(super) fn revoked(list: Option<&Revocations>) -> BTreeSet<String> {
+    let entries = list.iter().flat_map(|it| [&it.accounts, &it.key_hashes, &it.node_ids]);
+    entries.flatten().map(|it| it.to_lowercase()).collect()
+}
+
+/// Returns the sealers and observers of `group`, each with its agency if that is known. A node needs no manifest, because
+/// its agency's bundle proves whose it is.
+fn nodes(view: &View, group: &GroupName) -> BTreeMap<NodeId, Option<AgencyName>> {
+    let declared = view.node_ids();
+    let mut owners = BTreeMap::new();
+    for agency in view.known.agencies.keys() {
+        let received = view.checked_public_data(&view.received_from(agency.as_str())).ok();
+        let announced = received.iter().flat_map(|it| it.nodes.values());
+        let announced = announced.filter_map(|it| external_id(it.spec.external.as_ref()?));
+        let ids = view.nodes_of(agency).filter_map(|it| declared.get(it).copied());
+        owners.extend(ids.chain(announced).map(|id| (id, agency)));
+    }
     let status = view.known.groups.get(group).and_then(|it| it.status.as_ref());
     let ids = status.iter().flat_map(|it| it.sealers.iter().chain(&it.observers));
     let ids = ids.filter_map(|it| it.parse().ok());
-    ids.map(|id| (id, names.get(&id).cloned())).collect()
+    ids.map(|id| (id, owners.get(&id).copied().cloned())).collect()
+}
+
+/// Returns a warning for each reason why this namespace's phrase of `group` may differ from that of other members.
+pub(super) fn doubts(view: &View, group: &GroupName) -> Vec<String> {
+    let mut notes = vec![];
+    let unknown = nodes(view, group).into_values().filter(Option::is_none).count();
+    if unknown > 0 {
+        notes.push(format!(
+            "warning: {unknown} nodes of {group} belong to agencies that have no manifest here. Run `approve` for those agencies, and \
+             repeat this command, or your phrase will differ from that of the other members."
+        ));
+    }
+    let mut statuses = view.known.consortiums.values().filter_map(|it| it.status.as_ref());
+    if statuses.any(|it| it.trusted.len() > 1) {
+        let text = "warning: the chain certificate is being replaced. The members have the same phrase only while they all trust the \
+                    same chain certificates (docs/guides/keys.md).";
+        notes.push(text.to_owned());
+    }
+    notes
 }
 
 /// Describes `group` as this namespace knows it. Fails while its checkpoint is older than its sealers, so the caller
@@ -58,10 +114,7 @@ pub(super) fn running(view: &View, group: &GroupName, recorded: &GenesisDocument
     }
     let nodes = nodes(view, group);
     let mut members = view.accounts();
-    members.retain(|agency, _| {
-        let is_member = |node: &NodeName| nodes.values().flatten().any(|it| it == node);
-        view.nodes_of(agency).any(is_member)
-    });
+    members.retain(|agency, _| nodes.values().flatten().any(|it| it == agency));
     Ok(RunningGroup {
         genesis: recorded.document.clone(),
         checkpoint,
@@ -81,9 +134,17 @@ pub(super) fn own_phrase(
         .groups
         .get(group)
         .map_or("", |it| it.spec.consortium.as_str());
-    let status = view.known.consortiums.get(name).and_then(|it| it.status.as_ref());
-    let roots = status.map(|it| it.trusted.as_slice()).unwrap_or_default();
-    Ok((running.phrase(name, roots, group)?, running.summary(roots)?))
+    let consortium = view
+        .known
+        .consortiums
+        .get(name)
+        .context("the Group has no Consortium")?;
+    let trust = Trusted {
+        consortium: name,
+        roots: consortium.status.as_ref().map_or(&[], |it| &it.trusted),
+        revocations: consortium.spec.revocations.as_ref(),
+    };
+    Ok((running.phrase(trust, group)?, running.summary(trust)?))
 }
 
 impl RunningGroup {
@@ -100,15 +161,16 @@ impl RunningGroup {
         block.context("there is no checkpoint of the group, which needs a node that is in sync and has a block")
     }
 
-    /// Computes the phrase of `group`, whose consortium trusts the PEM certificates `roots`.
+    /// Computes the phrase of `group`.
     ///
     /// It covers accounts but no CA keys or node names, about which one member could make the others disagree. An account
     /// signs its agency's CA key, which signs the nodes.
-    pub(super) fn phrase(&self, consortium: &str, roots: &[String], group: &GroupName) -> anyhow::Result<GroupPhrase> {
+    pub(super) fn phrase(&self, trust: Trusted<'_>, group: &GroupName) -> anyhow::Result<GroupPhrase> {
         Ok(GroupPhrase::hash(&json!([
             "join",
-            consortium,
-            chain_certificates(roots)?,
+            trust.consortium,
+            chain_certificates(trust.roots)?,
+            revoked(trust.revocations),
             group,
             self.document()?.hash,
             serde_json::to_string(&self.block()?)?,
@@ -117,18 +179,19 @@ impl RunningGroup {
     }
 
     /// Lists what the phrase covers, so that people can find out why their phrases differ.
-    pub(super) fn summary(&self, roots: &[String]) -> anyhow::Result<String> {
+    pub(super) fn summary(&self, trust: Trusted<'_>) -> anyhow::Result<String> {
         let members: Vec<_> = self.members.keys().map(AgencyName::as_str).collect();
-        let roots = chain_certificates(roots)?;
+        let roots = chain_certificates(trust.roots)?;
         let roots: Vec<_> = roots.iter().map(|it| it.get(..16).unwrap_or(it)).collect();
         let block = self.block()?;
         Ok(format!(
-            "members {}; genesis {:#}; checkpoint at block {} ({:#}); chain certificates {}",
+            "members {}; genesis {:#}; checkpoint at block {} ({:#}); chain certificates {}; {} revocations",
             members.join(", "),
             self.document()?.hash,
             block.height,
             block.hash,
-            roots.join(", ")
+            roots.join(", "),
+            revoked(trust.revocations).len()
         ))
     }
 }

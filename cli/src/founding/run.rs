@@ -14,13 +14,14 @@ use althing_planner::name::{AgencyName, GroupName};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 
+use super::accept::Acceptance;
 use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, INVITATION_LIFETIME, InitArgs, InviteArgs, JoinArgs};
 use super::folder::{DRAFT, INVITED, name_of};
 use super::init::{self, FIRST_GROUP};
 use super::letter::{Invitation, Letter, Welcome};
 use super::session::{NotApplied, POLL_INTERVAL, Report, Session};
 use super::view::View;
-use super::{accept, admit, approve, invite, join, members, tolerance};
+use super::{accept, admit, approve, founders, invite, join, members, tolerance};
 use crate::backend::Backend;
 use crate::phrase::{GroupPhrase, Phrase};
 use crate::status::{Approval, StatusClient, render};
@@ -31,8 +32,6 @@ use crate::{describe_error, vote};
 
 /// The name of the file in the manifest folder that keeps an invited agency's own phrase.
 const PHRASE_FILE: &str = "phrase.txt";
-/// The name of the file in the registrar's manifest folder that keeps the phrase of the group that is being founded.
-const FOUNDING_PHRASE_FILE: &str = "founding-phrase.txt";
 
 /// Runs a consortium set-up command (such as `init` or `join`), and prints its report with the next steps. Returns true
 /// on success; every failure is an error.
@@ -46,8 +45,8 @@ pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, form
         print(command, &report)?;
         ensure!(
             output::ask("Has every founder in this list confirmed on the call that it sees this same phrase?")?,
-            "you have not accepted the group, and nothing was changed. If a founder sees another phrase or none, a file was forged, and \
-             nobody must accept; docs/guides/found.md says how to go on"
+            "you have not accepted the group, and nothing was changed. Repeat this command when all founders have the newest welcome and \
+             see the same phrase; docs/guides/found.md says what to do if they do not"
         );
         let phrase = report.phrase.as_deref().map(str::parse).transpose()?;
         report = Box::pin(carry_out(backend, command, phrase)).await?;
@@ -192,6 +191,7 @@ impl Session<'_> {
             self.until(|view| view.genesis_hash(group.as_str()).map(drop)).await?;
             recorded = Some(self.recorded(&group).await?);
         }
+        self.senders = view.known.agencies.keys().cloned().collect();
         let (view, terms) = self
             .until(|view| invite::terms(view, &group, recorded.as_ref()))
             .await?;
@@ -262,17 +262,33 @@ impl Session<'_> {
         let newcomer = args.phrase.as_ref().and(admission.agencies.first());
         let subject = newcomer.map_or(group.as_str(), AgencyName::as_str);
         let out = self.outbox(args.out.as_deref(), subject, "welcome")?;
-        self.replace(&view, &admission.obsolete, admission.folder).await?;
+        self.replace(&view, &admission.obsolete, None, admission.folder).await?;
+        for name in &args.without {
+            self.note(format!(
+                "{name} is no longer a founder, and a certificate that it had is revoked."
+            ));
+        }
+        if !admission.obsolete.is_empty() {
+            self.note(format!(
+                "Earlier welcomes are void. All founders must accept the new one, for {group}."
+            ));
+        }
         if admission.agencies.is_empty() {
-            self.note(format!("{group} has no other founder now."));
-            self.next("you", self.command(&view, "invite AGENCY..."));
+            let words = if admission.silent.is_empty() {
+                self.note(format!("{group} has no other founder now."));
+                "invite AGENCY..."
+            } else {
+                self.note(format!("Still invited: {}.", admit::list(&admission.silent)));
+                "admit APPLICATION..."
+            };
+            self.next("you", self.command(&view, words));
             return Ok(());
         }
         let certificates = |view: &View| admit::certificates(view, &admission.agencies);
         let Some(name) = newcomer else {
             let ready = |view: &View| admit::founding_welcome(view, group, certificates(view)?);
             let (view, (welcome, phrase)) = self.until(ready).await?;
-            self.keep(&view, FOUNDING_PHRASE_FILE.to_owned(), format!("{phrase}\n"))?;
+            self.keep(&view, founders::PHRASE_FILE.to_owned(), format!("{phrase}\n"))?;
             self.report.phrase = Some(phrase.to_string());
             self.note(describe_founders(&welcome));
             let file = self.send(&Letter::Welcome(Box::new(welcome)), out)?;
@@ -288,6 +304,7 @@ impl Session<'_> {
         let (view, (welcome, notes)) = self.until(ready).await?;
         self.note(format!("{name} has its certificate."));
         self.report.notes.extend(notes);
+        self.report.notes.extend(members::doubts(&view, group));
         let file = self.send(&Letter::Welcome(Box::new(welcome)), out)?;
         self.next(
             format!("the other members, when {name} calls"),
@@ -308,34 +325,38 @@ impl Session<'_> {
         };
         let view = self.view().await?;
         let group = &welcome.terms.group;
-        match accept::accept(&view, &welcome)? {
-            None => self.commit(&view, view.folder.clone(), false).await?,
-            Some(acceptance) => {
-                let given = args.phrase.clone().or(confirmed);
-                if given.is_none() && welcome.terms.is_founding() {
-                    let accepted = view.without(&acceptance.obsolete)?.with(acceptance.folder)?;
-                    self.note(describe_founders(&welcome));
-                    self.report
-                        .notes
-                        .extend(tolerance::founding_terms(&accepted, group.as_str()));
-                    self.report.phrase = Some(acceptance.phrase.to_string());
-                    self.report.unconfirmed = true;
-                    self.next(
-                        "all founders",
-                        "compare this phrase in one conference call; nothing has been changed yet",
-                    );
-                    let words = format!("accept {} --phrase \"PHRASE OF {group}\"", args.file.display());
-                    self.next("you, when every founder has confirmed it", self.command(&view, &words));
-                    return Ok(());
-                }
-                check_phrase(&welcome, given.as_ref(), &acceptance.phrase)?;
-                self.replace(&view, &acceptance.obsolete, acceptance.folder).await?;
-            }
+        let acceptance = accept::accept(&view, &welcome)?;
+        let is_new = acceptance.folder != view.folder;
+        let given = args.phrase.clone().or(confirmed);
+        if is_new && given.is_none() && welcome.terms.is_founding() {
+            return self.show_founding(&view, &welcome, acceptance, &args.file);
         }
+        if is_new || given.is_some() {
+            check_phrase(&welcome, given.as_ref(), &acceptance.phrase)?;
+        }
+        let is_reused = is_new && welcome.terms.is_founding() && self.backend.genesis(group).await.is_ok();
+        let running = is_reused.then(|| self.backend.inventory()).transpose()?;
+        let mut run = running.iter().flat_map(|it| &it.running).flat_map(|it| &it.groups);
+        ensure!(
+            view.applied.groups.contains_key(group) || run.all(|(_, name)| name != group),
+            "your nodes run a group {group} that has no manifest; restore its manifest, or found the new group in another namespace"
+        );
+        let reused = is_reused.then_some(group);
+        self.replace(&view, &acceptance.obsolete, reused, acceptance.folder)
+            .await?;
         let view = if welcome.terms.is_founding() {
             Box::pin(self.await_founders(group, args.no_wait)).await?
         } else {
             let view = self.until_running(None).await?;
+            for member in welcome.terms.running.iter().flat_map(|it| it.members.keys()) {
+                if !view.known.agencies.contains_key(member) {
+                    self.note(format!(
+                        "warning: the welcome lacks the keys and addresses of the member {member}. Have {} run `admit` again and accept the \
+                         new file, or get them from {member} with `bundle import`.",
+                        welcome.from
+                    ));
+                }
+            }
             self.note(format!("Your nodes run, and wait to be voted into {group}."));
             let approve = format!(
                 "[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"",
@@ -349,6 +370,31 @@ impl Session<'_> {
         };
         let status = self.status_command(&view);
         self.next("you", format!("commit the folder, back up your keys, and see {status}"));
+        Ok(())
+    }
+
+    /// Reports the terms and the phrase of a new group, for the founders' call.
+    fn show_founding(
+        &mut self,
+        view: &View,
+        welcome: &Welcome,
+        acceptance: Acceptance,
+        file: &Path,
+    ) -> anyhow::Result<()> {
+        let group = &welcome.terms.group;
+        let accepted = view.without(&acceptance.obsolete)?.with(acceptance.folder)?;
+        self.note(describe_founders(welcome));
+        self.report
+            .notes
+            .extend(tolerance::founding_terms(&accepted, group.as_str()));
+        self.report.phrase = Some(acceptance.phrase.to_string());
+        self.report.unconfirmed = true;
+        self.next(
+            "all founders",
+            "compare this phrase in one conference call; nothing has been changed yet",
+        );
+        let words = format!("accept {} --phrase \"PHRASE OF {group}\"", file.display());
+        self.next("you, when every founder has confirmed it", self.command(view, &words));
         Ok(())
     }
 
@@ -393,18 +439,10 @@ impl Session<'_> {
             "{group} has not started; its founders see its phrase when they run `accept`"
         );
         let recorded = self.recorded(&group).await?;
+        self.senders = view.known.agencies.keys().cloned().collect();
         let (view, (phrase, summary)) = self.until(|view| members::own_phrase(view, &group, &recorded)).await?;
         self.note(format!("the phrase of {group} covers: {summary}"));
-        let unnamed = members::nodes(&view, &group)
-            .into_values()
-            .filter(Option::is_none)
-            .count();
-        if unnamed > 0 {
-            self.note(format!(
-                "{unnamed} nodes of {group} have no manifest here. If they belong to an agency that is not listed, `approve` it first, \
-                 or your phrase will differ from that of the other members"
-            ));
-        }
+        self.report.notes.extend(members::doubts(&view, &group));
         self.report.phrase = Some(phrase.to_string());
         Ok(())
     }
@@ -490,11 +528,11 @@ fn check_phrase(welcome: &Welcome, given: Option<&GroupPhrase>, expected: &Group
     let Welcome { from, terms, .. } = welcome;
     let Some(running) = &terms.running else {
         bail!(
-            "the welcome does not have this phrase, so the founders have different files. Tell them all not to accept. Check that \
-             everybody has the newest file of {from}; if so, one was forged"
+            "the welcome does not have this phrase, so the founders have different files. Check that everybody has the newest file of \
+             {from}. If so, one was forged, and nobody must accept"
         );
     };
-    let summary = running.summary(&terms.trust.certificates)?;
+    let summary = running.summary(terms.trusted())?;
     ensure!(
         given.is_some(),
         "call the members other than {from}, have them read out what `althing phrase --group {}` shows, and give that to --phrase. The \
@@ -502,8 +540,9 @@ fn check_phrase(welcome: &Welcome, given: Option<&GroupPhrase>, expected: &Group
         terms.group
     );
     bail!(
-        "the welcome does not have this phrase. Compare with what the member sees: {summary}. If the group has changed since, {from} \
-         runs `admit` again; otherwise the welcome is forged, or that member is wrong, and another member can tell you which"
+        "the welcome does not have this phrase. Compare this with what the member sees: {summary}. If the group has changed since, {from} \
+         runs `admit` again. If one side lacks a member, a chain certificate or a revocation, it must add that first. If the members \
+         agree with each other and nothing has changed, the welcome is forged"
     )
 }
 

@@ -93,10 +93,16 @@ impl Session<'_> {
         Ok(())
     }
 
-    /// Deletes the `obsolete` objects of a group that has never started, and then commits `folder`, which may have new objects
-    /// with the same names.
-    pub(super) async fn replace(&mut self, view: &View, obsolete: &[ObjectRef], folder: Folder) -> anyhow::Result<()> {
-        if obsolete.is_empty() {
+    /// Deletes the `obsolete` objects of an earlier attempt at founding, and then commits `folder`, which may have new objects
+    /// with the same names. The recorded genesis of `reused`, a group that no node has, is deleted too.
+    pub(super) async fn replace(
+        &mut self,
+        view: &View,
+        obsolete: &[ObjectRef],
+        reused: Option<&GroupName>,
+        folder: Folder,
+    ) -> anyhow::Result<()> {
+        if obsolete.is_empty() && reused.is_none() {
             return self.commit(view, folder, false).await;
         }
         let cleared = view.without(obsolete)?;
@@ -107,22 +113,22 @@ impl Session<'_> {
             interim = cleared;
         }
         self.report.written.extend(interim.folder.save(&view.folder, self.dir)?);
-        let applied: Vec<_> = obsolete
-            .iter()
-            .filter(|it| view.applied.get(it).is_some())
-            .cloned()
-            .collect();
-        if !self.applies && !applied.is_empty() {
-            let names: Vec<_> = applied.iter().map(ToString::to_string).collect();
-            return Err(NotApplied(format!(
-                "{} must be deleted, and a Group's recorded genesis with it, as docs/guides/found.md describes",
-                names.join(", ")
-            ))
-            .into());
+        let applied = obsolete.iter().filter(|it| view.applied.get(it).is_some());
+        let record = reused.map(|it| format!("the recorded genesis of {it}"));
+        let left: Vec<_> = applied.map(ToString::to_string).chain(record).collect();
+        if !self.applies && !left.is_empty() {
+            let text = format!(
+                "{} must be deleted (docs/guides/found.md, \"Drop a founder\")",
+                left.join(", ")
+            );
+            return Err(NotApplied(text).into());
         }
         if self.applies {
             self.backend.apply(self.dir, &interim.objects_to_apply(), false).await?;
             self.backend.discard(obsolete).await?;
+            if let Some(group) = reused {
+                self.backend.forget_genesis(group).await?;
+            }
         }
         self.commit(&interim, edited.folder, false).await
     }

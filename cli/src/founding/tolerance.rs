@@ -3,10 +3,11 @@
 use althing_crds::v1alpha1::{AgencyTolerance, Agreed, AgreedSeat};
 use althing_planner::governance::entries;
 use althing_planner::governance::tolerance::{Owners, Shares, ToleranceChange, describe, small_group_note};
-use althing_planner::health::status::abridge_list;
 use althing_planner::name::AgencyName;
+use serde_json::{Value, json};
 
 use super::approve::Requests;
+use super::members::revoked;
 use super::view::View;
 use crate::status::NamespaceStatus;
 
@@ -20,7 +21,7 @@ pub(super) fn at_start(view: &View, group: &str) -> Option<String> {
     ))
 }
 
-/// Describes who gets the sealers, seats, permissions and coins in the genesis of `group`, and the resulting tolerance.
+/// Describes who gets the sealers, seats, permissions and coins in the genesis of `group`, its other settings, and the resulting tolerance.
 /// The invited founders need this, because the registrar alone has drafted the genesis.
 pub(super) fn founding_terms(view: &View, group: &str) -> Vec<String> {
     let Some(object) = view.known.groups.get(group) else {
@@ -54,16 +55,33 @@ pub(super) fn founding_terms(view: &View, group: &str) -> Vec<String> {
         ),
         None => "Permissions: everybody may read, send and deploy.".to_owned(),
     });
-    if !genesis.accounts.is_empty() {
-        let accounts = genesis.accounts.iter().map(|it| {
-            let kind = if it.code.is_some() { "contract" } else { "account" };
-            format!(
-                "{kind} {} with balance {}",
-                it.address,
-                it.balance.as_deref().unwrap_or("0")
-            )
-        });
-        notes.push(format!("In block 0: {}.", abridge_list(accounts).join(", ")));
+    for account in &genesis.accounts {
+        let code = account
+            .code
+            .as_ref()
+            .map(|it| format!(", and {} bytes of code", it.len() / 2 - 1));
+        notes.push(format!(
+            "In block 0, {} has a balance of {}{}.",
+            account.address,
+            account.balance.as_deref().unwrap_or("0"),
+            code.unwrap_or_default()
+        ));
+    }
+    // Everything else is listed without naming its fields, so that a new one cannot be forgotten.
+    if let Value::Object(mut fields) = json!(genesis) {
+        fields.retain(|field, _| !["sealers", "committee", "permissions", "accounts"].contains(&field.as_str()));
+        let fields: Vec<_> = fields.iter().map(|(field, value)| format!("{field} {value}")).collect();
+        notes.push(format!("Other settings: {}.", fields.join(", ")));
+    }
+    if genesis.snapshot.is_some() {
+        let text = "warning: the group begins with the state in a snapshot, which can hold any balances and contracts. Get that file, and \
+                    check it (docs/guides/import-state.md).";
+        notes.push(text.to_owned());
+    }
+    let lists = view.known.consortiums.values().map(|it| it.spec.revocations.as_ref());
+    let revoked: Vec<_> = lists.flat_map(revoked).collect();
+    if !revoked.is_empty() {
+        notes.push(format!("Revoked: {}.", revoked.join(", ")));
     }
     notes.extend(at_start(view, group));
     notes

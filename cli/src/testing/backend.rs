@@ -8,7 +8,6 @@ use std::time::Duration;
 use althing_cli::backend::{AbiFile, Access, Backend, Inventory, Pending, RunningNode};
 use althing_cli::doctor::Finding;
 use althing_cli::status::{NamespaceIndex, NamespaceStatus, Observation, Platform};
-use althing_planner::health::status::ObjectRef;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_planner::pki::PrivateKey;
@@ -148,13 +147,8 @@ impl Backend for FakeBackend {
         Box::pin(async move { Ok(self.applied.lock().unwrap().clone()) })
     }
 
-    fn discard<'a>(&'a self, objects: &'a [ObjectRef]) -> LocalBoxFuture<'a, anyhow::Result<()>> {
-        Box::pin(async move {
-            for group in objects.iter().filter(|it| matches!(it, ObjectRef::Group(_))) {
-                std::fs::remove_file(self.records.join(format!("{}.json", group.name())))?;
-            }
-            Ok(())
-        })
+    fn forget_genesis<'a>(&'a self, group: &'a GroupName) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async move { Ok(std::fs::remove_file(self.records.join(format!("{group}.json")))?) })
     }
 
     fn apply<'a>(&'a self, folder: &'a Path, _: &'a [Value], _: bool) -> LocalBoxFuture<'a, anyhow::Result<()>> {

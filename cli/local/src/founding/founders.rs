@@ -53,7 +53,7 @@ async fn group_starts_when_the_last_of_four_founders_has_accepted() {
 }
 
 #[tokio::test]
-async fn every_change_of_the_welcome_changes_the_phrase_or_is_refused() {
+async fn other_terms_have_another_phrase() {
     let it = Founders::new(3, "").await;
     let (welcome, accept) = it.admit().await;
     let other = Founders::new(3, "").await;
@@ -78,6 +78,10 @@ async fn every_change_of_the_welcome_changes_the_phrase_or_is_refused() {
         changed("/terms/spec/genesis/sealers", json!(["agency-a-0"])),
         changed("/terms/spec/groupId", json!(2)),
         changed("/terms/group", json!("other")),
+        changed(
+            "/terms/spec/genesis/sealers",
+            json!(["agency-c-0", "agency-b-0", "agency-a-0"]),
+        ),
     ] {
         assert_ne!(shown(b, &file).await.unwrap(), accept);
         b.refuses(&accept, &[&file], "different files").await;
@@ -135,6 +139,7 @@ async fn forged_founder_is_noticed_on_the_call_and_replaced() {
 async fn founder_that_never_applies_is_dropped_only_on_request() {
     let it = Founders::new(3, "").await;
     let [a, b, _] = it.all.as_slice() else { panic!() };
+    a.refuses("admit", &[], "--without agency-b,agency-c").await;
     a.refuses("admit FILE", &[&it.applications[0]], "--without agency-c")
         .await;
     let (welcome, accept) = it
@@ -161,18 +166,64 @@ async fn founder_that_stops_after_the_call_is_dropped_with_a_new_phrase() {
     let (second, accept_second) = it.admit_with("admit --without agency-c", &[]).await;
     b.refuses(&accept_first, &[&second], "different files").await;
     c.refuses("accept FILE", &[&second], "you are agency-c").await;
-    // C's late signature must not start the first genesis.
+    let stripped = forged(&second, |it| drop(it["terms"]["revocations"].take()));
+    b.refuses(&accept_second, &[&stripped], "different files").await;
+    let unsigned = forged(&second, |it| it["terms"]["revocations"]["sequence"] = json!(999));
+    b.refuses(&accept_second, &[&unsigned], "revocations were altered")
+        .await;
+    // C's late signature completes those that B has, and B's node gets the first group.
     c.runs(&accept_first, &[&first]).await;
-    gossip(&[a, c]).await;
-    assert!(!a.has_started());
+    gossip(&[a, b, c]).await;
+    assert!(b.has_started() && !a.has_started());
 
     for company in [a, b] {
         company.runs(&accept_second, &[&second]).await;
     }
     gossip(&[a, b]).await;
     assert!(a.has_started() && b.has_started());
-    assert!(!b.path("git/from-agency-c.yaml").exists());
+    assert!(!b.path("git/from-agency-c.yaml").exists() && !b.path("git/group-1.yaml").exists());
     b.refuses(&accept_first, &[&first], "out of date").await;
+}
+
+#[tokio::test]
+async fn drop_without_apply_goes_on_only_when_the_old_genesis_is_gone() {
+    let it = Founders::new(3, "").await;
+    let [a, b, _] = it.all.as_slice() else { panic!() };
+    let (first, accept_first) = it.admit().await;
+    b.runs(&accept_first, &[&first]).await;
+    a.refuses("admit --without agency-cc", &[], "agency-b,agency-c").await;
+    let (second, accept) = it.admit_with("admit --without agency-c", &[]).await;
+    for _ in 0..2 {
+        b.runs(&format!("{accept} --no-apply"), &[&second]).await;
+        assert!(
+            b.read("report")
+                .contains("the recorded genesis of group-1 must be deleted")
+        );
+        b.reconcile().await;
+    }
+    fs::remove_file(b.path("state/default/genesis/group-1.json")).unwrap();
+    for company in [a, b] {
+        company.runs(&accept, &[&second]).await;
+    }
+    gossip(&[a, b]).await;
+    assert!(a.has_started() && b.has_started());
+}
+
+#[tokio::test]
+async fn welcome_cannot_end_a_group_that_has_a_block() {
+    let it = Founders::new(2, "").await;
+    let welcome = it.finish().await;
+    let b = &it.all[1];
+    let next = forged(&welcome, |it| it["terms"]["group"] = json!("group-2"));
+    b.refuses("accept FILE", &[&next], "you have the group group-1 already")
+        .await;
+    b.refuses(
+        &format!("accept FILE --phrase {:070}", 0),
+        &[&welcome],
+        "different files",
+    )
+    .await;
+    it.all[0].refuses("admit", &[], "has started").await;
 }
 
 #[tokio::test]
@@ -218,11 +269,13 @@ async fn accept_shows_who_benefits_from_the_genesis() {
         let genesis = &mut it["terms"]["spec"]["genesis"];
         genesis["committee"]["seats"][0]["weight"] = json!(9);
         genesis["permissions"] = json!({"read": ["everybody"], "send": ["everybody"], "deploy": [deployer]});
-        genesis["accounts"] = json!([{"address": funded, "balance": "1000"}]);
+        let decoys = (0..30).map(|it| format!("0x1{it:039}")).chain([funded.clone()]);
+        genesis["accounts"] = decoys.map(|it| json!({"address": it, "balance": "1000"})).collect();
+        genesis["consensus"] = json!({"type": "Raft"});
     });
     shown(&it.all[1], &unfair).await.unwrap();
     let report = it.all[1].read("report");
-    for words in ["agency-a with weight 9", "decide a vote", &deployer, &funded] {
+    for words in ["agency-a with weight 9", "decide a vote", "Raft", &deployer, &funded] {
         assert!(report.contains(words), "{words}: {report}");
     }
 }

@@ -66,11 +66,54 @@ async fn newcomer_needs_no_manifest_of_a_founder() {
     let (c, welcome) = admitted(&it.all[0], "agency-c", "").await;
     let without = forged(&welcome, |it| leave_out(it, "agency-b"));
     c.runs(&accept(&it.all[1]).await, &[&without]).await;
-    assert!(c.has_started() && !c.path("git/from-agency-b.yaml").exists());
+    assert!(
+        c.has_started()
+            && c.read("report")
+                .contains("lacks the keys and addresses of the member agency-b")
+    );
+    c.refuses(
+        &format!("accept FILE --phrase {:070}", 0),
+        &[&without],
+        "does not have this phrase",
+    )
+    .await;
+    c.runs(&accept(&it.all[1]).await, &[&welcome]).await;
+    assert!(c.path("git/from-agency-b.yaml").exists());
 }
 
 #[tokio::test]
-async fn members_phrase_exposes_every_lie_of_the_registrar() {
+async fn newcomer_takes_no_recovery_or_revocations_that_the_members_lack() {
+    let it = running().await;
+    let [a, b] = it.all.as_slice() else { panic!() };
+    let list = format!(
+        "spec:\n  revocations: {{sequence: 1, nodeIds: [{}]}}\n",
+        "ab".repeat(64)
+    );
+    a.edit("git/consortium.yaml", "spec:\n", &list);
+    a.reconcile().await;
+    let (c, welcome) = admitted(a, "agency-c", "").await;
+    c.refuses(&accept(b).await, &[&welcome], "1 revocations").await;
+    let planted = forged(&welcome, |it| it["terms"]["spec"]["recovery"] = json!("junk"));
+    c.runs(&accept(a).await, &[&planted]).await;
+    assert!(c.has_started() && !c.read("git/group-1.yaml").contains("junk"));
+}
+
+#[tokio::test]
+async fn member_counts_although_its_only_node_has_no_manifest() {
+    let it = running().await;
+    let [a, b] = it.all.as_slice() else { panic!() };
+    let declared = a.read("git/from-agency-b.yaml");
+    fs::write(
+        a.path("git/from-agency-b.yaml"),
+        declared.split("---\n").next().unwrap(),
+    )
+    .unwrap();
+    a.reconcile().await;
+    assert_eq!(accept(a).await, accept(b).await);
+}
+
+#[tokio::test]
+async fn members_phrase_exposes_lies_of_the_registrar() {
     let it = running().await;
     let (c, welcome) = admitted(&it.all[0], "agency-c", "").await;
     let accept = accept(&it.all[1]).await;
@@ -230,7 +273,7 @@ async fn no_mutation_of_a_members_bundle_keeps_a_newcomer_out() {
             .expect(&what);
         assert_eq!(a.reported("send").as_array().map(Vec::len), Some(1), "{what}");
         assert_eq!(without_b(contents(&welcome)), without_b(genuine.clone()), "{what}");
-        // Everything but the phrase has been checked when `accept` asks for it.
+        // The terms, and with them the phrase, are unchanged. Everything else has been checked when `accept` asks for it.
         c.refuses("accept FILE", &[&welcome], "call the members").await;
     }
     assert!(tried > 50, "{tried}");

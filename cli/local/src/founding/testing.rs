@@ -141,7 +141,9 @@ impl Company {
 
     /// Whether a node has been given the group to run.
     pub(super) fn has_started(&self) -> bool {
-        self.files().keys().any(|path| path.ends_with("group.1.genesis"))
+        let applied = self.backend.applied.lock().unwrap().groups.clone();
+        let mut names = applied.values().map(|it| format!("group.{}.genesis", it.spec.group_id));
+        names.any(|name| self.files().keys().any(|path| path.ends_with(&name)))
     }
 
     /// Runs a command, in which `FILE` stands for files with the texts `given`. Returns the file that it sends, if any.

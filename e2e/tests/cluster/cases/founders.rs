@@ -1,4 +1,4 @@
-//! Five companies on the cluster and on machines found a ledger, and a sixth joins when no founding node is left.
+//! Companies on the cluster and on machines found a ledger together.
 //!
 //! The machines are the host, which pods reach through their gateway. They cannot resolve the names of the cluster's nodes,
 //! so those open the connections.
@@ -84,12 +84,39 @@ has_sealers f 5
 until f status | grep -E '^1 .* 5 of 5'; do sleep 1; done
 "#;
 
+/// Drops C, which then accepts after all, so that B's node gets the group that A has given up.
+const DROP: &str = r#"
+a init trade --agency a --invite b,c --nodes 1 -f a
+b join b-invitation.yaml -f b
+c join c-invitation.yaml --advertise $HOST -f c
+a admit ?-application.yaml -f a
+for x in a b; do $x accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f $x; done
+until kubectl get -n $B lgroup group-1 -o yaml | grep 'waits for c to'; do sleep 1; done
+a admit --without c -f a
+c accept group-1-welcome.yaml --phrase "$(cat b/founding-phrase.txt)" --no-wait -f c
+while kubectl get -n $B lgroup group-1 -o yaml | grep GenesisUnconfirmed; do sleep 1; done
+a accept group-2-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f a
+b accept group-2-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" -f b
+for namespace in $A $B; do
+  if kubectl get -n $namespace lgroup,lnode,agency -o name | grep -E '/(group-1|c-0|c)$'; then exit 1; fi
+done
+"#;
+
 pub(crate) async fn sixth_company_joins_after_all_founding_nodes_are_gone(case: Case) -> anyhow::Result<()> {
+    follow(case, Edition::Sm, &[FOUND, REPLACE, JOIN]).await
+}
+
+pub(crate) async fn founder_that_accepts_too_late_is_dropped(case: Case) -> anyhow::Result<()> {
+    follow(case, Edition::Standard, &[DROP]).await
+}
+
+/// Runs scripts in which `a` and `b` are companies on the cluster, and `c` to `f` are companies on machines.
+async fn follow(case: Case, edition: Edition, steps: &[&str]) -> anyhow::Result<()> {
     let Some(cluster) = case.target().cluster() else {
         return Ok(());
     };
-    let a = Home::new(&case, Edition::Sm, ("a", &["a-0"]), Reach::Names).await?;
-    let b = Home::new(&case, Edition::Sm, ("b", &["b-0"]), Reach::Names).await?;
+    let a = Home::new(&case, edition, ("a", &["a-0"]), Reach::Names).await?;
+    let b = Home::new(&case, edition, ("b", &["b-0"]), Reach::Names).await?;
     let mut desk = Shell::new()?;
     a.case.install_kubectl(&mut desk)?;
     for company in ["c", "d", "e", "f"] {
@@ -98,7 +125,7 @@ pub(crate) async fn sixth_company_joins_after_all_founding_nodes_are_gone(case: 
     desk.set("HOST", cluster.network().gateway().to_string());
     desk.set("A", a.case.namespace());
     desk.set("B", b.case.namespace());
-    for step in [FOUND, REPLACE, JOIN] {
+    for step in steps {
         desk.run_commands(&format!("{FUNCTIONS}{step}"), PATIENCE).await?;
     }
     Ok(())

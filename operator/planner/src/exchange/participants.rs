@@ -49,7 +49,14 @@ fn participants<'a>(
     status: Option<&StatusDetails>,
     id_of: impl Fn(&NodeName) -> Option<NodeId>,
 ) -> BTreeSet<&'a str> {
-    let founding = group.spec.genesis.committee.iter().flat_map(|it| &it.seats);
+    // An invited agency has only the registrar's word for the founders' names.
+    let founding = group
+        .spec
+        .genesis
+        .committee
+        .iter()
+        .filter(|_| group.spec.invitation.is_none());
+    let founding = founding.flat_map(|it| &it.seats);
     let mut agencies: BTreeSet<_> = founding.map(|seat| seat.agency.as_str()).collect();
     for seat in group.spec.agreed.iter().flat_map(|it| &it.committee) {
         if seat.weight > 0 {

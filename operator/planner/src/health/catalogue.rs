@@ -212,13 +212,13 @@ catalogue! {
 
     GenesisHashDiffers: Problem, Plan {
         headline: "its genesis differs from that of the other members", "创世哈希与其他机构不一致";
-        remedy: "compare spec.genesis and the Consortium's spec.chainId with those of the other agencies, field by field",
-            "请与其他机构逐项比对 `spec.genesis` 和联盟的 `spec.chainId`。";
+        remedy: "have all founders accept the newest welcome, or compare spec.genesis and the Consortium's spec.chainId with those of the other agencies, field by field",
+            "请让所有创始机构接受最新的欢迎文件，或与其他机构逐项比对 `spec.genesis` 和联盟的 `spec.chainId`。";
     }
     GenesisUnconfirmed: Warning, Plan {
         headline: "the other members have not confirmed its genesis yet", "其他机构尚未确认创世配置";
-        remedy: "ask the agencies that are named above to apply the same Group manifest",
-            "请让相关机构应用相同的群组清单，或核对哈希后写入 `spec.genesis.hash`。";
+        remedy: "ask the agencies that are named above to run accept, or to apply the same Group manifest; the registrar can drop an invited founder with admit --without",
+            "请让相关机构运行 `accept` 或应用相同的群组清单；注册方可用 `admit --without` 移除受邀的创始机构。";
     }
     GenesisRecordDiffers: Problem, Plan {
         headline: "its genesis differs from the one with which the group began", "清单与已记录的创世配置不一致";

@@ -52,15 +52,15 @@ pub(super) fn check_signed_hashes(
     let name = &group.name;
     let if_recorded = if ctx.observed.groups.genesis.contains_key(name) {
         format!(
-            ". If that is you, first delete Group {name} (with spec.local.allowDelete), and then the recorded genesis (ConfigMap \
+            ". To correct yours, first delete Group {name} (with spec.local.allowDelete), and then the recorded genesis (ConfigMap \
              {name}-genesis, or genesis/{name}.json of the state directory)"
         )
     } else {
         String::new()
     };
     let text = format!(
-        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {advice}Agree which version is right; \
-         whoever has the other one must correct their manifest{if_recorded}",
+        "the genesis of Group {name} has hash {hash} here; Agency {agency} signed {}: {fields}. {advice}Agree which version is right. \
+         Whoever has the other one must accept the newest welcome or, without an invitation, correct their manifest{if_recorded}",
         other.hash
     );
     Err(PlanError::stalled(Reason::GenesisHashDiffers, text))
@@ -83,7 +83,7 @@ pub(super) fn unconfirmed(
     if group.pin.is_some() {
         return None;
     }
-    let external = group.sealers.iter().find(is_external)?;
+    group.sealers.iter().find(is_external)?;
     let others = others(ctx, group);
     let unsigned = others.iter().filter(|agency| signed(agencies, group, agency).is_none());
     let unsigned: Vec<_> = unsigned.map(|agency| agency.as_str()).collect();
@@ -96,9 +96,8 @@ pub(super) fn unconfirmed(
         unsigned.join(", ")
     };
     let text = format!(
-        "the genesis of Group {}, which includes another agency's Node {external}, is not confirmed yet. It waits for {unsigned} to \
-         run `accept` or to apply the same Group manifest. If your nodes cannot reach theirs, check with them that they also have the hash {}, and put \
-         it into spec.genesis.hash",
+        "the genesis of Group {} is not confirmed yet. It waits for {unsigned} to accept or apply it. If they have, with the hash {}, but \
+         cannot be reached, put that into spec.genesis.hash",
         group.name, genesis.hash
     );
     Some(NotReadyCause::new(Reason::GenesisUnconfirmed, text))

@@ -4,6 +4,8 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use althing_crds::v1alpha1::Agency;
+
 use super::{Echo, renewals};
 use crate::exchange::bundle_gossip::bundle::retain_newest;
 use crate::exchange::bundle_gossip::{BundleError, GroupContents, Record, SignedBundle};
@@ -123,6 +125,8 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
                 unknown += usize::from(arrival.store_public(outcomes, &mut arrivals.records).is_ok());
                 continue;
             }
+            // A newcomer knows only an agency's present key, while nodes still hold the last bundle of its former one.
+            Some(agency) if declared.is_none() && is_older_than_known(certificate, agency) => continue,
             Some(_) if declared.is_none() => Err(Rejection::OtherKey),
             Some(agency) if agency.spec.external.is_none() => {
                 let echo = Echo::open(bundle, &key).map_err(Rejection::Bundle);
@@ -147,6 +151,13 @@ fn key_of(ctx: &Context<'_>, name: &AgencyName) -> Option<PublicKey> {
         Some(external) => pinned_key(external),
         None => ctx.identity(&ctx.agency_ca(name))?.key.public().copied(),
     }
+}
+
+/// Returns whether `certificate` was issued before the one in the manifest of an external agency.
+fn is_older_than_known(certificate: &Certificate, agency: &Agency) -> bool {
+    let known = agency.spec.external.as_ref().and_then(|it| it.certificate.as_deref());
+    let known = known.and_then(|pem| Certificate::read(pem).ok());
+    known.is_some_and(|it| certificate.info.not_before < it.info.not_before)
 }
 
 /// Returns the external agency for which a person has confirmed `key` as the new CA key.
