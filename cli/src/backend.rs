@@ -174,8 +174,7 @@ pub trait Backend: Send + Sync {
     }
 
     /// Deletes applied objects that are no longer in the folder of manifests, despite their protection from deletion. Each Group
-    /// among them is ended, so nodes that have it leave it, and keep its genesis and ledger. A machine needs no such step,
-    /// because applying the folder has that effect.
+    /// among them is ended: nodes that have it keep its genesis and ledger, and leave it, on a cluster at their next restart.
     fn discard<'a>(&'a self, _objects: &'a [ObjectRef]) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async { Ok(()) })
     }

@@ -195,6 +195,29 @@ impl Backend for LocalBackend {
         })
     }
 
+    fn discard<'a>(&'a self, objects: &'a [ObjectRef]) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async move {
+            // The objects went when the folder was applied, but a node runs every group whose files it has.
+            let ids = objects.iter().filter_map(|object| match object {
+                ObjectRef::Group(group) => Some(self.recorded_genesis(group)?.group_id),
+                _ => None,
+            });
+            for id in ids.collect::<Vec<_>>() {
+                for node in self.inventory()?.running {
+                    let folder = self.local.layout().node(&self.namespace, &node.name);
+                    if !folder.join(format!("conf/group.{id}.genesis")).exists() {
+                        continue;
+                    }
+                    for method in ["stopGroup", "removeGroup"] {
+                        let request = althing_client::jsonrpc::request(method, [id.get()]);
+                        self.post(&node.name, "/", &request, Access::Admin).await?;
+                    }
+                }
+            }
+            Ok(())
+        })
+    }
+
     fn forget_genesis<'a>(&'a self, group: &'a GroupName) -> LocalBoxFuture<'a, anyhow::Result<()>> {
         Box::pin(async move {
             let path = self.local.layout().genesis(&self.namespace, group);

@@ -24,7 +24,7 @@ use super::view::View;
 use super::{accept, admit, approve, founders, invite, join, members, tolerance};
 use crate::backend::Backend;
 use crate::phrase::{GroupPhrase, Phrase};
-use crate::status::{Approval, StatusClient, render};
+use crate::status::{Approval, Platform, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::terminal::wrap::{WIDTH, wrap};
@@ -341,6 +341,18 @@ impl Session<'_> {
             view.applied.groups.contains_key(group) || run.all(|(_, name)| name != group),
             "your nodes run a group {group} that has no manifest; restore its manifest, or found the new group in another namespace"
         );
+        let is_on_cluster = self.backend.platform() == Platform::Cluster;
+        if is_new
+            && is_on_cluster
+            && view
+                .known
+                .groups
+                .keys()
+                .any(|it| it != group && view.may_have_started(it))
+        {
+            let restart = self.backend.platform().command(&view.known.namespace, "restart NODE");
+            self.next("you, so that each node leaves the earlier group", restart);
+        }
         let reused = is_reused.then_some(group);
         self.replace(&view, &acceptance.obsolete, reused, acceptance.folder)
             .await?;

@@ -29,6 +29,8 @@ pub(crate) struct FakeBackend {
     /// Computes the objects that result from applying a folder.
     pub apply: Box<Apply>,
     pub applied: Mutex<NamespaceManifests>,
+    /// Whether the nodes are running.
+    pub is_running: bool,
     /// The folder with the recorded genesis documents, as `GROUP.json`.
     pub records: PathBuf,
     /// The bundles that the nodes have received, by agency.
@@ -44,6 +46,7 @@ impl Default for FakeBackend {
             respond: Box::new(|_, _| bail!("connection refused")),
             apply: Box::new(|_| bail!("nothing can be applied")),
             applied: Mutex::new(NamespaceManifests::new(Namespace::new("default").unwrap())),
+            is_running: true,
             records: PathBuf::new(),
             received: Mutex::default(),
             requests: Mutex::default(),
@@ -74,7 +77,7 @@ impl Backend for FakeBackend {
         };
         Ok(Inventory {
             groups: [(GroupName::new("group-1")?, 1.try_into()?)].into(),
-            running: vec![node(0), node(1)],
+            running: (0..2).filter(|_| self.is_running).map(node).collect(),
             configured: vec![],
             edition: Some(self.cryptography),
             index: NamespaceIndex {

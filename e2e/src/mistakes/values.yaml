@@ -305,6 +305,9 @@ values:
     genesis.state: {usual: MPT}
     genesis.timestamp: {usual: "2026-02-02T00:00:00Z", small: "1969-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     groupId: {usual: 78, others: 1}
+    invitation.checkpoint: {wrong: block 5120}
+    invitation.genesis: {wrong: a document that is none}
+    invitation.members: {wrong: [nobody]}
     "local.acceptedPowers[].agency": {usual: agency-b}
     "local.acceptedPowers[].powers": {usual: [Stop, Fork]}
     local.allowDelete: {usual: true}

@@ -173,7 +173,7 @@ async fn founder_that_stops_after_the_call_is_dropped_with_a_new_phrase() {
         .await;
     // C's late signature completes those that B has, and B's node gets the first group.
     c.runs(&accept_first, &[&first]).await;
-    gossip(&[a, b, c]).await;
+    gossip(&[b, c]).await;
     assert!(b.has_started() && !a.has_started());
 
     for company in [a, b] {

@@ -4,7 +4,7 @@ use std::fs;
 
 use althing_cli::yaml_text::to_yaml;
 use althing_planner::exchange::bundle_gossip::{Record, manifests_of};
-use althing_planner::pki::PrivateKey;
+use althing_planner::pki::{PrivateKey, inspect};
 use althing_planner::plan::KeyPurpose;
 use althing_types::CheckpointFile;
 use serde_json::{Value, json};
@@ -105,7 +105,7 @@ async fn member_counts_although_its_only_node_has_no_manifest() {
     let declared = a.read("git/from-agency-b.yaml");
     fs::write(
         a.path("git/from-agency-b.yaml"),
-        declared.split("---\n").next().unwrap(),
+        declared.split("\n---\n").next().unwrap(),
     )
     .unwrap();
     a.reconcile().await;
@@ -143,7 +143,9 @@ async fn members_phrase_exposes_lies_of_the_registrar() {
     });
     let root = forged(&welcome, |it| {
         let roots = it["terms"]["trust"]["certificates"].as_array_mut().unwrap();
+        let issuing = inspect::first(roots[0].as_str().unwrap()).unwrap().fingerprint;
         roots.push(other["terms"]["trust"]["certificates"][0].clone());
+        it["terms"]["trust"]["issuing"] = json!(issuing);
     });
     for lie in [checkpoint, omitted, invented, genesis, root] {
         c.refuses(&accept, &[&lie], "does not have this phrase").await;

@@ -45,6 +45,7 @@ impl Company {
         let path = root.path().to_owned();
         let backend = Arc::new(FakeBackend {
             apply: Box::new(move |folder| apply(&path, folder)),
+            is_running: false,
             records: root.path().join("state/default/genesis"),
             ..FakeBackend::default()
         });

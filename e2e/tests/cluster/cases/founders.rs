@@ -98,6 +98,7 @@ while kubectl get -n $B lgroup group-1 -o yaml | grep GenesisUnconfirmed; do sle
 a accept group-2-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f a
 b accept group-2-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" -f b
 for namespace in $A $B; do
+  until kubectl get -n $namespace consortium trade -o json | grep 'all revocations are enforced'; do sleep 1; done
   if kubectl get -n $namespace lgroup,lnode,agency -o name | grep -E '/(group-1|c-0|c)$'; then exit 1; fi
 done
 "#;

@@ -318,7 +318,7 @@ fn sealers(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ConsortiumName) 
     let declared = ctx.manifests.groups.iter();
     let declared = declared.filter(|(_, group)| group.spec.consortium == consortium.as_str());
     let recorded = ctx.observed.groups.genesis.keys();
-    let undeclared = recorded.filter(|name| !ctx.manifests.groups.contains_key(*name));
+    let undeclared = recorded.filter(|name| !ctx.manifests.groups.contains_key(*name) && !is_abandoned(ctx, name));
     let mut found: BTreeMap<NodeId, Sealer> = BTreeMap::new();
     let local = local_groups(ctx, outcomes);
     let mut confirmations = vec![];
@@ -339,6 +339,22 @@ fn sealers(ctx: &Context<'_>, outcomes: &Outcomes, consortium: &ConsortiumName) 
         }
     }
     (found, !confirmations.is_empty() && !confirmations.contains(&false))
+}
+
+/// Returns whether a group was ended before any local node knew of a block, as when a founder is dropped. It has no quorum to
+/// protect, and must not keep that founder connected.
+fn is_abandoned(ctx: &Context<'_>, group: &GroupName) -> bool {
+    let record = ctx.observed.groups.genesis.get(group);
+    let hash = record.and_then(|it| Some(GenesisDocument::recorded(it).ok()?.hash));
+    let mut files = ctx
+        .observed
+        .folders
+        .checkpoints
+        .values()
+        .filter(|it| Some(it.genesis) == hash);
+    ctx.observed.groups.ended.contains(group)
+        && files.all(|it| it.checkpoint.is_none() && it.seen_height == 0)
+        && reports_on(ctx, group).iter().all(|(_, report)| report.height == 0)
 }
 
 /// Returns the groups that local nodes run, or are declared to run.

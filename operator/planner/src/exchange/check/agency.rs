@@ -172,7 +172,7 @@ impl Checker<'_> {
         let confirmed = ConfirmedKeys::of(self.manifests, name.as_str());
         confirmed.check(status.and_then(accepted_key), point)?;
         let accepted = under_key(status, point).and_then(|it| it.attestation.as_ref());
-        let kept = accepted.or_else(|| written?.attestation.as_ref());
+        let kept = self.kept(accepted, written.and_then(|it| it.attestation.as_ref()));
         confirmed.check_signer(point, external.attestation.as_ref(), kept)?;
         let stored = self.stored.and_then(|it| it.public_data.attestation.as_ref());
         let newest = accepted.into_iter().chain(stored).max_by_key(|it| it.sequence);

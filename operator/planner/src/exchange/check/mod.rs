@@ -16,7 +16,7 @@ mod node;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{AgencySpec, ExternalAgency, ExternalNode, NodeSpec};
+use althing_crds::v1alpha1::{AgencySpec, Attestation, ExternalAgency, ExternalNode, NodeSpec};
 use althing_types::NodeId;
 use jiff::Timestamp;
 use serde_json::json;
@@ -141,6 +141,15 @@ impl<'a> Checker<'a> {
             _ => return None,
         };
         Some(Cow::Owned(details))
+    }
+
+    /// Returns the attestation by a replaced CA key that may stay: the `accepted` one in the status, or the one that is
+    /// `written` in the manifest. An import must not copy more of that key's data into the manifests than they have.
+    fn kept<'k>(&self, accepted: Option<&'k Attestation>, written: Option<&'k Attestation>) -> Option<&'k Attestation> {
+        match self.source {
+            Source::Plan(_) => accepted.or(written),
+            Source::Import(_) => written,
+        }
     }
 
     /// Returns the agency of a known or arriving Node.

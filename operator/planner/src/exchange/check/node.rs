@@ -175,7 +175,11 @@ impl Checker<'_> {
         let accepted = of_node.as_ref().and_then(|it| it.attestation.as_ref());
         let accepted = confirmed.node_baseline(of_agency.as_deref(), point, name.as_str(), accepted);
         let written = self.manifests.nodes.get(name).and_then(|it| it.spec.external.as_ref());
-        confirmed.check_signer(point, found, accepted.or_else(|| written?.attestation.as_ref()))?;
+        confirmed.check_signer(
+            point,
+            found,
+            self.kept(accepted, written.and_then(|it| it.attestation.as_ref())),
+        )?;
         let stored = self.stored.and_then(|it| it.nodes.get(name)?.attestation.as_ref());
         let before = Baseline {
             key: Some(issuer.key),

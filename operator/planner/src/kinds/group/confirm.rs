@@ -96,8 +96,8 @@ pub(super) fn unconfirmed(
         unsigned.join(", ")
     };
     let text = format!(
-        "the genesis of Group {} is not confirmed yet. It waits for {unsigned} to accept or apply it. If they have, with the hash {}, but \
-         cannot be reached, put that into spec.genesis.hash",
+        "the genesis of Group {} is not confirmed yet. It waits for {unsigned} to accept or apply it. If they have the hash {} too, but \
+         cannot be reached, put it into spec.genesis.hash",
         group.name, genesis.hash
     );
     Some(NotReadyCause::new(Reason::GenesisUnconfirmed, text))
