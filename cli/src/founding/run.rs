@@ -259,7 +259,7 @@ impl Session<'_> {
         let view = self.view().await?;
         let admission = admit::admit(&view, &applications, args)?;
         let group = &admission.group;
-        let newcomer = args.phrase.as_ref().and(admission.agencies.first());
+        let newcomer = admission.agencies.first().filter(|_| args.phrase.is_some());
         let subject = newcomer.map_or(group.as_str(), AgencyName::as_str);
         let out = self.outbox(args.out.as_deref(), subject, "welcome")?;
         self.replace(&view, &admission.obsolete, None, admission.folder).await?;

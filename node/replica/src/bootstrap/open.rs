@@ -372,6 +372,8 @@ fn supported(spec: &GroupSpec, versions: Versions) -> Result<(), OpenGroupError>
 
 #[cfg(test)]
 mod tests {
+    #![expect(clippy::disallowed_methods, reason = "the tests look at a real folder")]
+
     use althing_types::genesis::Cryptography;
 
     use super::*;

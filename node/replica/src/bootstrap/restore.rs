@@ -73,6 +73,8 @@ pub fn install(spec: &GroupSpec, env: &Environment, keeps_votes: bool) -> std::i
 
 #[cfg(test)]
 mod tests {
+    #![expect(clippy::disallowed_methods, reason = "the tests look at a real folder")]
+
     use std::fs;
     use std::sync::Arc;
     use std::sync::atomic::AtomicBool;

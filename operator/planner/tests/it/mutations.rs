@@ -94,6 +94,9 @@ fn canonical<T: serde::Serialize + serde::de::DeserializeOwned>(body: &str) -> O
     (serde_json::to_string(&contents).ok()? == body).then_some(contents)
 }
 
+/// The fields of a JSON object, in their order.
+type Fields = Vec<(String, Json)>;
+
 /// A JSON value that keeps the order of its fields, on which the canonical encodings depend.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(untagged)]
@@ -109,10 +112,10 @@ enum Json {
     },
 }
 
-fn fields<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<(String, Json)>, D::Error> {
-    struct Fields;
-    impl<'de> Visitor<'de> for Fields {
-        type Value = Vec<(String, Json)>;
+fn fields<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Fields, D::Error> {
+    struct InOrder;
+    impl<'de> Visitor<'de> for InOrder {
+        type Value = Fields;
 
         fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
             f.write_str("an object")
@@ -122,7 +125,7 @@ fn fields<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<(String, Jso
             std::iter::from_fn(|| map.next_entry().transpose()).collect()
         }
     }
-    deserializer.deserialize_map(Fields)
+    deserializer.deserialize_map(InOrder)
 }
 
 impl Json {
@@ -198,7 +201,7 @@ impl Json {
         let mut all: Vec<_> = theirs.map(|(_, it)| (" stolen".to_owned(), it.clone())).collect();
         match self {
             Self::Object(fields) => {
-                let mut with = |what: String, change: &dyn Fn(&mut Vec<(String, Self)>)| {
+                let mut with = |what: String, change: &dyn Fn(&mut Fields)| {
                     let mut fields = fields.clone();
                     change(&mut fields);
                     all.push((what, Self::Object(fields)));

@@ -42,7 +42,7 @@ impl NodeData {
             .map(|pem| encoding::certificate(CERTIFICATE, pem))
             .transpose()?;
         let certified = certificate.as_ref().map(|it| it.info.public_key);
-        let node_id = stated.or(certified.flatten());
+        let node_id = stated.or_else(|| certified.flatten());
         let node_id = node_id.ok_or_else(|| PlanError::field(ID, "nothing", "128 hex digits, or a certificate"))?;
         if certified.is_some_and(|it| it != Some(node_id)) {
             let found = format!("{}…, but the certificate is for another key", node_id.short());
@@ -136,7 +136,10 @@ impl Checker<'_> {
         let mut declared = self.manifests.nodes.keys();
         let declared = || declared.find(|other| self.known_ids(other).contains(&Some(id)));
         let declared = (known == [None, None]).then(declared).flatten();
-        match arriving.map(|(other, _)| *other).or(declared.map(NodeName::as_str)) {
+        match arriving
+            .map(|(other, _)| *other)
+            .or_else(|| declared.map(NodeName::as_str))
+        {
             Some(other) => {
                 let found = format!("that of Node/{other}");
                 Err(PlanError::field(ID, found, "a nodeID that no other Node has"))

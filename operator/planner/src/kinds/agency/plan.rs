@@ -77,9 +77,9 @@ pub fn plan(
             accounts.insert(agency.name.clone(), keys.governance_account);
             let chain = chain_of(agency, chains)?;
             let replacement =
-                replacement::plan_next_key(ctx, agency, chain, keys.governance_account, answer.as_ref(), orders);
+                replacement::plan_next_key(ctx, agency, chain, keys.governance_account, answer.as_deref(), orders);
             let replacement = ctx.skipped_ca_number(&agency.name).or(replacement);
-            let answer = replacement::answer_for(ctx, &keys.agency.identity, answer.as_ref());
+            let answer = replacement::answer_for(ctx, &keys.agency.identity, answer.as_deref());
             let (certificate, keyless) =
                 match own_certificate(ctx, agency, chain, &keys.agency, answer.as_ref(), orders) {
                     Ok(certificate) => (certificate, None),
@@ -360,7 +360,9 @@ fn certificate_from_elsewhere(
             common_name: agency.name.to_string(),
             organization: agency.consortium.to_string(),
             governance_account: ca.account,
-            published: made.or(published.filter(is_fitting)).and_then(request::canonical),
+            published: made
+                .or_else(|| published.filter(is_fitting))
+                .and_then(request::canonical),
         });
     }
     let Some(answer) = answer else {

@@ -22,7 +22,7 @@ pub enum AgencyForm {
     Own {
         /// The certificate in `spec.certificate`, which a registrar (the consortium's root CA) in another namespace has
         /// issued.
-        certificate: Option<Certificate>,
+        certificate: Option<Box<Certificate>>,
     },
     /// An agency that is managed in another namespace. Only its public data is known here.
     External(Box<AgencyData>),
@@ -38,7 +38,7 @@ pub fn validate(name: &AgencyName, object: &Agency) -> Outcome<ValidatedAgency> 
     let consortium = consortium_named(&spec.consortium)?;
     let form = match &spec.external {
         None => AgencyForm::Own {
-            certificate: certificate("spec.certificate", spec.certificate.as_deref())?,
+            certificate: certificate("spec.certificate", spec.certificate.as_deref())?.map(Box::new),
         },
         Some(_) if spec.certificate.is_some() => {
             return Err(PlanError::field(
