@@ -250,7 +250,7 @@ fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Resu
         .map(|_| json!([{"agency": own, "weight": 1, "change": 1}]));
     let invitation = json!({
         "genesis": running.genesis,
-        "checkpoint": running.checkpoint,
+        "checkpoint": serde_json::to_string(&running.checkpoint_file()?)?,
         "members": Vec::from_iter(running.members.keys()),
     });
     let mut folder = view.folder.clone();
@@ -277,7 +277,11 @@ fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Resu
 /// Returns the document of the last recovery that the confirmed checkpoint names, which a node needs to fetch the ledger.
 /// Any other document in the welcome is ignored.
 fn last_recovery<'a>(terms: &'a Terms, running: &RunningGroup) -> anyhow::Result<Option<&'a str>> {
-    let Some(last) = running.block()?.recoveries.pop() else {
+    let Some(last) = running
+        .checkpoint_file()?
+        .checkpoint
+        .and_then(|mut it| it.recoveries.pop())
+    else {
         return Ok(None);
     };
     let hash = suite::of(running.document()?.genesis.cryptography).hash_fn();

@@ -285,16 +285,17 @@ pub(super) fn founding_welcome(
 }
 
 /// Builds the welcome for an agency that joins a running group, with notes on members whose data is left out. Fails until
-/// the operator has signed a checkpoint, so the caller retries.
+/// the operator has signed a checkpoint of a group that `has_blocks`, so the caller retries.
 pub(super) fn joining_welcome(
     view: &View,
     group: &GroupName,
     recorded: &GenesisDocument,
+    has_blocks: bool,
     certificates: BTreeMap<AgencyName, String>,
 ) -> anyhow::Result<(Welcome, Vec<String>)> {
     let terms = invite::terms(view, group, Some(recorded))?;
     let running = terms.running.as_ref().context("the group is not running")?;
-    running.block()?;
+    running.check_signed(has_blocks)?;
     let (objects, notes) = members::objects(view, group, running)?;
     let welcome = Welcome {
         from: view.own_agency()?.0.clone(),

@@ -71,8 +71,8 @@ pub struct Terms {
 pub struct RunningGroup {
     /// The recorded genesis document.
     pub genesis: String,
-    /// A block that the ledger must contain, in the format of `group.N.checkpoint`. An invitation lacks it if the registrar
-    /// has never had a partner, because only then does it sign one.
+    /// A block that the ledger must contain, in the format of `group.N.checkpoint`. It is absent if the group has no
+    /// block. An invitation also lacks it if the registrar has had no partner yet, because it then signs none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub checkpoint: Option<String>,
     /// The governance account of each agency that has a node in the group.

@@ -14,7 +14,7 @@ use althing_planner::genesis::{self, GenesisDocument, GenesisInputs};
 use althing_planner::kinds::edition;
 use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::pki::inspect;
-use althing_types::{Checkpoint, CheckpointFile, NodeId};
+use althing_types::{CheckpointFile, NodeId};
 use anyhow::{Context, bail, ensure};
 use serde_json::{Value, json};
 
@@ -127,8 +127,10 @@ pub(super) fn own_phrase(
     view: &View,
     group: &GroupName,
     recorded: &GenesisDocument,
+    has_blocks: bool,
 ) -> anyhow::Result<(GroupPhrase, String)> {
     let running = running(view, group, recorded)?;
+    running.check_signed(has_blocks)?;
     let name = view
         .known
         .groups
@@ -153,12 +155,25 @@ impl RunningGroup {
         document.context("the genesis in the file cannot be read; if a newer Althing wrote it, upgrade first")
     }
 
-    /// Parses the checkpoint. Fails if there is none, or if it belongs to another genesis.
-    pub(super) fn block(&self) -> anyhow::Result<Checkpoint> {
+    /// Returns the checkpoint file, which names no block if the group has none. Fails if it belongs to another genesis.
+    pub(super) fn checkpoint_file(&self) -> anyhow::Result<CheckpointFile> {
         let hash = self.document()?.hash;
-        let file = self.checkpoint.as_deref().and_then(|it| CheckpointFile::parse(it).ok());
-        let block = file.filter(|it| it.genesis == hash).and_then(|it| it.checkpoint);
-        block.context("there is no checkpoint of the group, which needs a node that is in sync and has a block")
+        let Some(text) = &self.checkpoint else {
+            return Ok(CheckpointFile::new(hash));
+        };
+        let file = CheckpointFile::parse(text)
+            .ok()
+            .filter(|it| it.genesis == hash && it.seen_height == 0);
+        file.context("the checkpoint in the file is malformed, or belongs to another genesis")
+    }
+
+    /// Fails if the group `has_blocks` and the operator has yet to sign a checkpoint.
+    pub(super) fn check_signed(&self, has_blocks: bool) -> anyhow::Result<()> {
+        ensure!(
+            self.checkpoint.is_some() || !has_blocks,
+            "there is no checkpoint of the group yet, which needs a node that is in sync"
+        );
+        Ok(())
     }
 
     /// Computes the phrase of `group`.
@@ -173,7 +188,7 @@ impl RunningGroup {
             revoked(trust.revocations),
             group,
             self.document()?.hash,
-            serde_json::to_string(&self.block()?)?,
+            serde_json::to_string(&self.checkpoint_file()?.checkpoint)?,
             Vec::from_iter(&self.members),
         ])))
     }
@@ -183,13 +198,14 @@ impl RunningGroup {
         let members: Vec<_> = self.members.keys().map(AgencyName::as_str).collect();
         let roots = chain_certificates(trust.roots)?;
         let roots: Vec<_> = roots.iter().map(|it| it.get(..16).unwrap_or(it)).collect();
-        let block = self.block()?;
+        let block = match self.checkpoint_file()?.checkpoint {
+            Some(it) => format!("checkpoint at block {} ({:#})", it.height, it.hash),
+            None => "no block yet".to_owned(),
+        };
         Ok(format!(
-            "members {}; genesis {:#}; checkpoint at block {} ({:#}); chain certificates {}; {} revocations",
+            "members {}; genesis {:#}; {block}; chain certificates {}; {} revocations",
             members.join(", "),
             self.document()?.hash,
-            block.height,
-            block.hash,
             roots.join(", "),
             revoked(trust.revocations).len()
         ))

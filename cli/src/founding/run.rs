@@ -300,7 +300,8 @@ impl Session<'_> {
         };
         self.senders = view.known.agencies.keys().cloned().collect();
         let recorded = self.recorded(group).await?;
-        let ready = |view: &View| admit::joining_welcome(view, group, &recorded, certificates(view)?);
+        let has_blocks = self.has_blocks(group).await;
+        let ready = |view: &View| admit::joining_welcome(view, group, &recorded, has_blocks, certificates(view)?);
         let (view, (welcome, notes)) = self.until(ready).await?;
         self.note(format!("{name} has its certificate."));
         self.report.notes.extend(notes);
@@ -452,7 +453,10 @@ impl Session<'_> {
         );
         let recorded = self.recorded(&group).await?;
         self.senders = view.known.agencies.keys().cloned().collect();
-        let (view, (phrase, summary)) = self.until(|view| members::own_phrase(view, &group, &recorded)).await?;
+        let has_blocks = self.has_blocks(&group).await;
+        let (view, (phrase, summary)) = self
+            .until(|view| members::own_phrase(view, &group, &recorded, has_blocks))
+            .await?;
         self.note(format!("the phrase of {group} covers: {summary}"));
         self.report.notes.extend(members::doubts(&view, &group));
         self.report.phrase = Some(phrase.to_string());

@@ -133,6 +133,14 @@ impl Session<'_> {
         self.commit(&interim, edited.folder, false).await
     }
 
+    /// Returns whether a local node reports a block of `group`. An idle group may have none for a long time.
+    pub(super) async fn has_blocks(&self, group: &GroupName) -> bool {
+        let client = StatusClient::new(Arc::clone(self.backend));
+        let status = Box::pin(client.fetch()).await;
+        let mut groups = status.iter().flat_map(|it| &it.groups);
+        groups.any(|it| it.name.as_ref() == Some(group) && it.height > Some(0))
+    }
+
     /// Returns the recorded genesis of `group`.
     pub(super) async fn recorded(&self, group: &GroupName) -> anyhow::Result<GenesisDocument> {
         GenesisDocument::of(self.backend.genesis(group).await?).map_err(error_of)

@@ -280,3 +280,14 @@ async fn no_mutation_of_a_members_bundle_keeps_a_newcomer_out() {
     }
     assert!(tried > 50, "{tried}");
 }
+
+#[tokio::test]
+async fn newcomer_joins_a_group_that_has_no_block_yet() {
+    let it = Founders::new(2, "").await;
+    let (welcome, accept) = it.admit().await;
+    for company in &it.all {
+        company.runs(&accept, &[&welcome]).await;
+    }
+    gossip(&Vec::from_iter(&it.all)).await;
+    assert!(third(&it, "").await.has_started());
+}

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{Agreed, GroupInvitation, MemberRole};
 use althing_types::genesis::{PROTOCOL_VERSION_DEFAULT, render_genesis};
-use althing_types::{Address, Checkpoint, CheckpointFile, NodeId};
+use althing_types::{Address, CheckpointFile, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use super::ValidatedGroup;
@@ -47,8 +47,8 @@ pub struct PlannedGroup {
     pub unconfirmed: Option<NotReadyCause>,
     /// The checkpoint (trusted block) that a person has set in `spec.local.checkpoint`.
     pub pinned_checkpoint: Option<CheckpointFile>,
-    /// The checkpoint in `spec.invitation`.
-    pub invited_checkpoint: Option<Checkpoint>,
+    /// The checkpoint file in `spec.invitation`. It names no block if the group had none.
+    pub invited_checkpoint: Option<CheckpointFile>,
 }
 
 /// The planning results for the consortia, agencies and nodes that a group refers to.
@@ -125,7 +125,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     let (entries, lacking) = entries(agreed.as_ref(), known.nodes, known.accounts);
     Ok(PlannedGroup {
         pinned_checkpoint: pinned_checkpoint(ctx, &group.name, &genesis)?,
-        invited_checkpoint: invited.transpose()?.and_then(|it| it.checkpoint),
+        invited_checkpoint: invited.transpose()?,
         group,
         genesis,
         is_new,

@@ -69,13 +69,14 @@ pub(super) fn first_checkpoint(
     outcomes: &Outcomes,
     group: &PlannedGroup,
 ) -> Result<Option<FirstCheckpoint>, Disagreement> {
-    let invited = group.invited_checkpoint.clone().map(|checkpoint| FirstCheckpoint {
+    let invited = group.invited_checkpoint.as_ref().and_then(|it| it.checkpoint.clone());
+    let invited = invited.map(|checkpoint| FirstCheckpoint {
         signer: None,
         checkpoint,
     });
     // An agency that has been a member before needs a newer checkpoint, because the invitation's sealers may have left.
     let is_newcomer = !knows_chain(ctx, group) && ctx.observed.keys.restore.is_none();
-    if invited.is_some() && is_newcomer {
+    if group.invited_checkpoint.is_some() && is_newcomer {
         return Ok(invited);
     }
     let agencies = outcomes.agencies.values().flatten();
