@@ -98,7 +98,7 @@ async fn follow(case: &Case, desk: &Shell, commands: &str) -> anyhow::Result<()>
 }
 
 /// The laptop is the machine beside the cluster.
-pub(crate) async fn five_commands_found_a_group_and_six_add_a_laptop(case: Case) -> anyhow::Result<()> {
+pub(crate) async fn five_commands_found_a_group_and_seven_add_a_laptop(case: Case) -> anyhow::Result<()> {
     let _turn = TURN.lock().await;
     let mut desk = founded(&case, "agency-a agency-b").await?;
     let cluster = case.target().cluster().context("a cluster of this machine")?;

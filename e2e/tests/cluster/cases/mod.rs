@@ -121,7 +121,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         // The others. Those with further clusters or many operators stand apart: side by side they starve each other.
         case!(outages::lost_or_drained_machines_and_a_restored_store_stop_no_group),
         // Far from the other case of these pages, which needs the same namespaces.
-        case!(documents::five_commands_found_a_group_and_six_add_a_laptop),
+        case!(documents::five_commands_found_a_group_and_seven_add_a_laptop),
         case!(registry::registrar_without_nodes_rolls_over_and_revokes_agency),
         case!(misoperations::quorum_holds_and_node_heals_when_one_node_is_disturbed),
         case!(misoperations::operator_reports_mistakes_that_heal_without_restart),
