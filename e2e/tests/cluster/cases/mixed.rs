@@ -117,9 +117,10 @@ async fn run(companies: &Companies, s3: &S3) -> anyhow::Result<()> {
         .await?;
     companies.share_a_transaction().await?;
 
+    // The supervisor dies with the machine. In the middle of a round, it would otherwise write into a new state directory.
     let lose_everything = r#"eventually 'althing doctor'
         old=$(node mill-0) dead=$(supervisor)
-        mv "$ALTHING_STATE" lost; kill -KILL $old; eventually '! runs $old && ! runs $dead'; rm -r lost
+        kill -STOP $dead; mv "$ALTHING_STATE" lost; kill -KILL $old $dead; eventually '! runs $old && ! runs $dead'; rm -r lost
         eventually 'runs "$(supervisor)"'"#;
     companies.on_machine(lose_everything).await?;
     let restore = Page::read(PAGE)?.section("## Restore a lost machine")?.commands()?;
