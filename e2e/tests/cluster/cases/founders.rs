@@ -103,6 +103,23 @@ for namespace in $A $B; do
 done
 "#;
 
+/// Drops C before the registrar has accepted, so that B must record another genesis under the same name.
+const DROP_EARLY: &str = r#"
+a init trade --agency a --invite b,c --nodes 1 -f a
+b join b-invitation.yaml -f b
+c join c-invitation.yaml --advertise $HOST -f c
+a admit ?-application.yaml -f a
+b accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f b
+a admit --without c -f a
+a accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f a
+b accept group-1-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" -f b
+has_sealers b 2
+"#;
+
+pub(crate) async fn founder_replaces_a_genesis_that_the_registrar_never_signed(case: Case) -> anyhow::Result<()> {
+    follow(case, Edition::Standard, &[DROP_EARLY]).await
+}
+
 pub(crate) async fn sixth_company_joins_after_all_founding_nodes_are_gone(case: Case) -> anyhow::Result<()> {
     follow(case, Edition::Sm, &[FOUND, REPLACE, JOIN]).await
 }

@@ -138,6 +138,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(keys::two_operators_at_once_never_make_a_second_key),
         case!(keys::a_replica_that_takes_over_in_the_middle_makes_no_second_key),
         case!(founders::founder_that_accepts_too_late_is_dropped),
+        case!(founders::founder_replaces_a_genesis_that_the_registrar_never_signed),
         case!(founders::sixth_company_joins_after_all_founding_nodes_are_gone),
         case!(mixed::company_on_a_machine_needs_nobody_and_returns_from_its_bucket),
         case!(verification::backups_are_verified_rehearsed_and_restored_to_a_height),
