@@ -2,8 +2,7 @@
 
 use althing_execution::genesis_snapshot::{Entry, FileError, LOADER, Reader, Writer};
 use althing_execution::system_functions;
-use althing_governance::Governance;
-use althing_governance::logs::{parse_subject, subject_name};
+use althing_governance::{ChangeRequest, Governance, Proposal, check_setting};
 use althing_program_generator::{Options, check_calls, run};
 use althing_types::{Address, B256, Bytes};
 
@@ -16,7 +15,7 @@ pub(crate) fn programs(data: &[u8]) {
     assert!(report.failures.is_empty(), "{report}");
 }
 
-/// Reads `data` as a governance state from an untrusted node, as the subject of a vote, and as calls of the system
+/// Reads `data` as a governance state from an untrusted node, as the changes of a proposal, and as calls of the system
 /// contracts: those for governance, permissions, tables and privacy among them.
 ///
 /// Each call consists of the last two bytes of the contract's address, the length of the input in two bytes, and the input.
@@ -27,10 +26,17 @@ pub(crate) fn contracts(data: &[u8]) {
             state.memory_bytes(),
             state.quorum(),
             state.required_weight(),
+            state.proposals().count(),
         );
     }
-    if let Some(subject) = std::str::from_utf8(data).ok().and_then(parse_subject) {
-        assert_eq!(parse_subject(&subject_name(&subject)), Some(subject));
+    let is_valid = |request: &ChangeRequest| match request {
+        ChangeRequest::Config(key, value) => check_setting(key, value).is_ok(),
+        _ => true,
+    };
+    if let Ok(proposal) = Proposal::parse("", &String::from_utf8_lossy(data))
+        && proposal.requests().all(is_valid)
+    {
+        assert_eq!(Proposal::parse("", &proposal.changes_text()), Ok(proposal));
     }
     let mut calls = Vec::new();
     let mut rest = data;

@@ -1,19 +1,13 @@
-//! Defines what a committee can vote on (a *subject*), the values that it can request, and the hash that identifies a
-//! change (spec/governance.md 1).
+//! Defines what a committee can vote on (a *subject*), and the values that it can request (spec/governance.md 1).
 
-use alloy_primitives::keccak256;
-use alloy_rlp::{Encodable, RlpDecodable, RlpEncodable};
 use althing_types::permissions::{Grantees, Permission};
-use althing_types::{Address, B256, NodeId};
+use althing_types::{Address, NodeId};
 
 use crate::Role;
 use crate::access::AccessRule;
 
-/// The hash that identifies a proposed governance change.
-pub type ChangeId = B256;
-
-/// The domain separator that distinguishes a change's id from all other hashes.
-const DOMAIN: &str = "althing/vote/v1";
+/// The configuration key for the protocol version, which can only be raised. FISCO has no such key.
+pub const PROTOCOL_VERSION: &str = "protocol_version";
 
 /// Something that a governance vote can change. Each change of a subject has a higher number than the last.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -37,8 +31,13 @@ pub enum Subject {
 }
 
 impl Subject {
-    /// Returns whether this subject is a committee seat or the voting threshold. Changing either discards all open
-    /// votes.
+    /// Returns the subject of votes on the protocol version.
+    pub(crate) fn protocol_version() -> Self {
+        Self::Config(PROTOCOL_VERSION.to_owned())
+    }
+
+    /// Returns whether this subject is a committee seat or the voting threshold. Changing either voids all open
+    /// proposals.
     pub const fn changes_committee(&self) -> bool {
         matches!(self, Self::Seat(_) | Self::Threshold)
     }
@@ -89,26 +88,29 @@ pub enum Value {
 }
 
 impl Value {
-    /// The kind number of [`Self::Grantees`] in the encoding. A stored vote of this kind holds an index into the table
-    /// of proposed lists, instead of the list itself.
-    pub(crate) const GRANTEES: u8 = 4;
-
-    pub(crate) fn parts(&self) -> (u8, Vec<u8>) {
+    /// Encodes the value as it is hashed and stored. Its kind is not included, because the subject determines it.
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
         match self {
-            Self::Role(role) => (0, vec![*role as u8]),
-            Self::Number(number) => (1, number.to_be_bytes().to_vec()),
-            Self::Text(text) => (2, text.as_bytes().to_vec()),
-            Self::Flag(is) => (3, vec![u8::from(*is)]),
-            Self::Grantees(grantees) => (Self::GRANTEES, grantees.to_bytes()),
+            Self::Role(role) => vec![*role as u8],
+            Self::Number(number) => number.to_be_bytes().to_vec(),
+            Self::Text(text) => text.as_bytes().to_vec(),
+            Self::Flag(is) => vec![u8::from(*is)],
+            Self::Grantees(grantees) => grantees.to_bytes(),
         }
     }
 
-    pub(crate) fn from_parts(kind: u8, bytes: &[u8]) -> Option<Self> {
-        match (kind, bytes) {
-            (0, [role]) => Role::from_number(*role).map(Self::Role),
-            (1, bytes) => Some(Self::Number(u32::from_be_bytes(bytes.try_into().ok()?))),
-            (2, bytes) => Some(Self::Text(String::from_utf8(bytes.to_vec()).ok()?)),
-            (3, [is @ (0 | 1)]) => Some(Self::Flag(*is == 1)),
+    /// Decodes a stored value of `subject`. Returns `None` if it is malformed, and for a permission, whose stored form
+    /// depends on the current entries.
+    pub(crate) fn from_bytes(subject: &Subject, bytes: &[u8]) -> Option<Self> {
+        match (subject, bytes) {
+            (Subject::Node(_), [role]) => Role::from_number(*role).map(Self::Role),
+            (Subject::Seat(_) | Subject::Threshold, _) => {
+                Some(Self::Number(u32::from_be_bytes(bytes.try_into().ok()?)))
+            }
+            (Subject::Config(_), _) => Some(Self::Text(String::from_utf8(bytes.to_vec()).ok()?)),
+            (Subject::Operator(_) | Subject::Account(_) | Subject::Access(_), [is @ (0 | 1)]) => {
+                Some(Self::Flag(*is == 1))
+            }
             _ => None,
         }
     }
@@ -180,58 +182,13 @@ impl ChangeRequest {
     }
 }
 
-/// A proposed governance change, with the fields from which its id is computed.
+/// One change in a [`crate::Proposal`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Change {
     /// The subject (the node, account or setting voted on) and its requested value.
     pub request: ChangeRequest,
-    /// The sequence number of this change among the changes of its subject (the node, account or setting voted on),
-    /// starting at 1.
+    /// The sequence number of this change among the changes of its subject, starting at 1.
     pub number: u64,
-    /// The subject's value at the time of the vote.
-    pub from: Value,
-    /// Whether the change is applied without waiting for liveness attestations.
+    /// Whether a role changes without waiting for liveness attestations, for emergencies.
     pub force: bool,
-}
-
-#[derive(RlpEncodable, RlpDecodable)]
-struct ChangeIdPayload {
-    domain: String,
-    genesis: B256,
-    epoch: u64,
-    subject_kind: u8,
-    subject: Vec<u8>,
-    number: u64,
-    from_kind: u8,
-    from: Vec<u8>,
-    to_kind: u8,
-    to: Vec<u8>,
-    force: bool,
-}
-
-impl Change {
-    /// Computes the change's id in the group with this genesis hash and committee epoch (a counter that advances when
-    /// the committee changes or the group recovers from quorum loss). It is a Keccak-256 hash in both cryptographic
-    /// editions (standard and SM), because it is only an identifier and proves nothing.
-    pub fn id(&self, genesis: B256, epoch: u64) -> ChangeId {
-        let (subject_kind, subject) = self.request.subject().parts();
-        let (from_kind, from) = self.from.parts();
-        let (to_kind, to) = self.request.to().parts();
-        let hashed = ChangeIdPayload {
-            domain: DOMAIN.to_owned(),
-            genesis,
-            epoch,
-            subject_kind,
-            subject,
-            number: self.number,
-            from_kind,
-            from,
-            to_kind,
-            to,
-            force: self.force,
-        };
-        let mut bytes = vec![];
-        hashed.encode(&mut bytes);
-        keccak256(bytes)
-    }
 }

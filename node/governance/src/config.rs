@@ -7,7 +7,7 @@ use althing_types::genesis::SNAPSHOT_INTERVALS;
 use althing_types::ini_file::thousandths_text;
 use althing_types::text::shortened;
 
-use crate::{Governance, GovernanceRefusal, Setting};
+use crate::{Governance, GovernanceRefusal, PROTOCOL_VERSION, Setting};
 
 /// The number of characters of invalid input that an error quotes.
 const QUOTED_CHARS_MAX: usize = 64;
@@ -23,8 +23,6 @@ const CONSENSUS_TIMEOUT: &str = "consensus_timeout";
 const HEARTBEAT: &str = "heartbeat";
 /// The configuration key for the number of blocks between two state snapshots. FISCO has no such key.
 pub const SNAPSHOT_INTERVAL: &str = "snapshot_interval";
-/// The configuration key for the protocol version, which can only be raised. FISCO has no such key.
-pub const PROTOCOL_VERSION: &str = "protocol_version";
 
 /// A system configuration key and the range of its valid values.
 struct Key {
@@ -89,7 +87,7 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
     let found = found.ok_or_else(|| {
         refusal("tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, snapshot_interval, protocol_version")
     })?;
-    // Accept only the canonical spelling of a number, so that votes for the same value have the same change id.
+    // Accept only the canonical spelling of a number, so that votes for the same value have the same id.
     let number = value.parse::<u64>().ok().filter(|number| number.to_string() == value);
     if number.is_some_and(|number| found.values.contains(&number)) {
         Ok(())

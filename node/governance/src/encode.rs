@@ -3,14 +3,15 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use alloy_primitives::Bytes;
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
-use althing_types::permissions::Grantees;
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, NodeId};
 
-use crate::permissions::PermissionsDocument;
-use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, LeaseWaiter, Proven, Vote};
-use crate::{BlockTime, Governance, Role, Setting, Subject, Value};
+use crate::open::{StoredChange, StoredProposal};
+use crate::permissions::PermissionRow;
+use crate::records::{ApprovedChange, BlockedReason, LapsedChange, Lease, LeaseWaiter, Proven};
+use crate::{BlockTime, Governance, PassedProposal, Role, Setting, Subject};
 
 /// The format version, which is the first byte of an encoded governance state.
 const LAYOUT: u8 = 1;
@@ -32,39 +33,40 @@ pub enum DecodeError {
     Form(&'static str),
 }
 
+/// The stored state.
 #[derive(RlpEncodable, RlpDecodable)]
-#[rlp(trailing)]
 struct Document {
     genesis: B256,
-    /// The operator (contract deployer) and frozen status of accounts. This list can be long, so it precedes the fields
-    /// that change often, which then do not shift it in storage.
+    /// The faults that the group's consensus tolerates: 0 for Byzantine faults, 1 for crashes.
+    fault_model: u8,
+    permissions: Vec<PermissionRow>,
+    /// The operator (contract deployer) and frozen status of accounts.
     accounts: Vec<AccountRow>,
-    members: Vec<MemberRow>,
+    counters: Vec<CounterRow>,
     seats: Vec<SeatRow>,
+    config: Vec<ConfigRow>,
+    passed: Vec<PassedRow>,
+    recoveries: Vec<RecoveredHeight>,
     threshold: u32,
     epoch: u64,
-    config: Vec<ConfigRow>,
-    counters: Vec<CounterRow>,
-    votes: Vec<VoteRow>,
-    ended: Vec<EndedRow>,
-    approved: Vec<ApprovedRow>,
-    lapsed: Vec<LapsedRow>,
-    lease: Vec<LeaseRow>,
-    /// The height of the last block that changed the sealers, or 0 if none has. Block 0 has no calls, so 0 is
-    /// unambiguous.
-    sealers_changed_at: u64,
     /// The height of the last block that changed the committee or restarted the group after a loss of quorum, or 0 if
     /// none has.
     epoch_since: u64,
-    /// The faults that the group's consensus tolerates: absent for Byzantine faults, 1 for crashes.
-    fault_model: Option<u8>,
-    /// The queue of accounts that wait for the node-restart lease. Like `recoveries`, it is omitted while empty.
-    line: Option<Vec<LeaseWaiterRow>>,
-    recoveries: Option<Vec<RecoveredHeight>>,
-    /// The number of changes of access rules that have passed; omitted while it is 0.
-    access_changes: Option<u64>,
-    /// The seats that have recently voided their earlier calls; omitted while there are none.
-    voided: Option<Vec<VoidedRow>>,
+    /// The number of changes of access rules that have passed.
+    access_changes: u64,
+    /// The height of the last block that changed the sealers, or 0 if none has. Block 0 has no calls, so 0 is
+    /// unambiguous.
+    sealers_changed_at: u64,
+    members: Vec<MemberRow>,
+    approved: Vec<ApprovedRow>,
+    lapsed: Vec<LapsedRow>,
+    proposals: Vec<ProposalRow>,
+    ended: Vec<EndedRow>,
+    /// The seats that have recently voided their earlier calls.
+    voided: Vec<VoidedRow>,
+    lease: Vec<LeaseRow>,
+    /// The queue of accounts that wait for the node-restart lease.
+    line: Vec<LeaseWaiterRow>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -120,29 +122,45 @@ struct ConfigRow {
 #[derive(RlpEncodable, RlpDecodable)]
 struct CounterRow {
     kind: u8,
-    subject: Vec<u8>,
+    subject: Bytes,
     number: u64,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
-#[rlp(trailing)]
-struct VoteRow {
+struct ProposalRow {
+    id: B256,
+    title: String,
+    changes: Vec<ChangeRow>,
+    votes: Vec<VoteRow>,
+}
+
+#[derive(RlpEncodable, RlpDecodable)]
+struct ChangeRow {
     kind: u8,
-    subject: Vec<u8>,
-    account: Address,
-    to_kind: u8,
-    to: Vec<u8>,
+    subject: Bytes,
+    number: u64,
+    value: Bytes,
     force: bool,
+}
+
+#[derive(RlpEncodable, RlpDecodable)]
+struct VoteRow {
+    account: Address,
     height: u64,
     unix_ms: u64,
-    /// The sequence number of the change; present only for an access rule.
-    number: Option<u64>,
+}
+
+#[derive(RlpEncodable, RlpDecodable)]
+struct PassedRow {
+    id: B256,
+    title: String,
+    height: u64,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
 struct EndedRow {
-    kind: u8,
-    subject: Vec<u8>,
+    /// The hash of the subjects of the proposal on which the vote was.
+    scope: B256,
     account: Address,
     height: u64,
 }
@@ -194,11 +212,10 @@ impl Governance {
             proof_ms: self.proofs.get(node).map_or(0, |it| it.unix_ms),
             version: self.proofs.get(node).map(|it| it.version).filter(|it| *it > 1),
         });
-        let proposed = self.proposed_grantees();
         let document = Document {
             fault_model: match self.fault_model {
-                FaultModel::Byzantine => None,
-                FaultModel::Crash => Some(1),
+                FaultModel::Byzantine => 0,
+                FaultModel::Crash => 1,
             },
             genesis: self.genesis,
             accounts: self.counters.iter().filter_map(|row| self.account_row(row)).collect(),
@@ -208,26 +225,21 @@ impl Governance {
             epoch: self.epoch,
             config: self.config.iter().map(config_row).collect(),
             counters: self.counters.iter().filter_map(counter_row).collect(),
-            votes: self
-                .votes
-                .iter()
-                .flat_map(|votes| vote_rows(votes, &proposed))
-                .collect(),
+            permissions: PermissionRow::all(&self.permissions),
+            proposals: self.proposals.iter().map(proposal_row).collect(),
+            passed: self.passed.iter().map(passed_row).collect(),
             ended: self.ended.iter().map(ended_row).collect(),
             approved: self.approved.iter().map(approved_row).collect(),
             lapsed: self.lapsed.iter().map(lapsed_row).collect(),
             lease: self.lease.iter().map(lease_row).collect(),
             sealers_changed_at: self.sealers_changed_at.unwrap_or(0),
             epoch_since: self.epoch_since.unwrap_or(0),
-            line: (!self.line.is_empty()).then(|| self.line.iter().map(place_row).collect()),
-            recoveries: (!self.recoveries.is_empty()).then(|| self.recoveries.clone()),
-            access_changes: Some(self.access_changes).filter(|count| *count != 0),
-            voided: (!self.voided.is_empty()).then(|| self.voided.iter().map(voided_row).collect()),
+            line: self.line.iter().map(place_row).collect(),
+            recoveries: self.recoveries.clone(),
+            access_changes: self.access_changes,
+            voided: self.voided.iter().map(voided_row).collect(),
         };
         let mut bytes = vec![LAYOUT];
-        if let Some(permissions) = PermissionsDocument::of(&self.permissions, &proposed) {
-            permissions.encode(&mut bytes);
-        }
         document.encode(&mut bytes);
         bytes
     }
@@ -257,13 +269,7 @@ impl Governance {
                 found: bytes.first().copied(),
             });
         };
-        // The permissions are optional. If the input has two RLP lists, they are the first.
-        let permissions = if alloy_rlp::Header::decode(&mut &*rest)?.length_with_payload() < rest.len() {
-            PermissionsDocument::decode(&mut rest)?
-        } else {
-            PermissionsDocument::default()
-        };
-        let found = Document::decode(&mut rest)?.value(permissions)?;
+        let found = Document::decode(&mut rest)?.value()?;
         // Encoding again refuses unsorted and repeated rows, which the maps would silently accept.
         if rest.is_empty() && found.encode() == bytes {
             Ok(found)
@@ -274,8 +280,8 @@ impl Governance {
 }
 
 impl Document {
-    fn value(self, permissions: PermissionsDocument) -> Result<Governance, DecodeError> {
-        let (permissions, proposed) = permissions.value().ok_or(DecodeError::Form("a permission"))?;
+    fn value(self) -> Result<Governance, DecodeError> {
+        let permissions = PermissionRow::permissions(self.permissions).ok_or(DecodeError::Form("a permission"))?;
         let mut members = BTreeMap::new();
         let mut proofs = BTreeMap::new();
         for row in self.members {
@@ -286,24 +292,6 @@ impl Document {
                 let version = row.version.unwrap_or(1);
                 proofs.insert(node, Proven { unix_ms, version });
             }
-        }
-        let mut votes: BTreeMap<Subject, BTreeMap<Address, Vote>> = BTreeMap::new();
-        for row in self.votes {
-            let subject = subject(row.kind, &row.subject)?;
-            let to = match (row.to_kind, row.to.as_slice()) {
-                (Value::GRANTEES, [place]) => proposed.get(usize::from(*place)).cloned().map(Value::Grantees),
-                (kind, bytes) => Value::from_parts(kind, bytes),
-            };
-            let vote = Vote {
-                number: row.number,
-                to: to.ok_or(DecodeError::Form("a vote's value"))?,
-                force: row.force,
-                at: BlockTime {
-                    height: row.height,
-                    unix_ms: row.unix_ms,
-                },
-            };
-            votes.entry(subject).or_default().insert(row.account, vote);
         }
         let counters = self.counters.into_iter();
         let counters = counters.map(|row| Ok((subject(row.kind, &row.subject)?, row.number)));
@@ -322,9 +310,9 @@ impl Document {
         }
         Ok(Governance {
             fault_model: match self.fault_model {
-                None => FaultModel::Byzantine,
-                Some(1) => FaultModel::Crash,
-                Some(_) => return Err(DecodeError::Form("an unknown fault model")),
+                0 => FaultModel::Byzantine,
+                1 => FaultModel::Crash,
+                _ => return Err(DecodeError::Form("an unknown fault model")),
             },
             genesis: self.genesis,
             members,
@@ -334,8 +322,9 @@ impl Document {
             epoch_since: Some(self.epoch_since).filter(|height| *height != 0),
             config: self.config.into_iter().map(setting).collect::<Result<_, _>>()?,
             counters,
-            votes,
-            ended: self.ended.into_iter().map(ended).collect::<Result<_, _>>()?,
+            proposals: self.proposals.into_iter().map(proposal).collect::<Result<_, _>>()?,
+            passed: self.passed.into_iter().map(passed).collect(),
+            ended: self.ended.into_iter().map(ended).collect(),
             approved: self
                 .approved
                 .into_iter()
@@ -344,15 +333,10 @@ impl Document {
             lapsed: self.lapsed.into_iter().map(lapsed).collect::<Result<_, _>>()?,
             proofs,
             lease: self.lease.into_iter().next().map(lease),
-            line: self.line.into_iter().flatten().map(place).collect(),
-            recoveries: self.recoveries.unwrap_or_default(),
-            access_changes: self.access_changes.unwrap_or_default(),
-            voided: self
-                .voided
-                .into_iter()
-                .flatten()
-                .map(|row| (row.account, row.height))
-                .collect(),
+            line: self.line.into_iter().map(place).collect(),
+            recoveries: self.recoveries,
+            access_changes: self.access_changes,
+            voided: self.voided.into_iter().map(|row| (row.account, row.height)).collect(),
             operators,
             frozen,
             permissions,
@@ -406,50 +390,85 @@ fn counter_row((subject, number): (&Subject, &u64)) -> Option<CounterRow> {
     let (kind, subject) = subject.parts();
     Some(CounterRow {
         kind,
-        subject,
+        subject: subject.into(),
         number: *number,
     })
 }
 
-fn vote_rows<'a>(
-    (subject, votes): (&'a Subject, &'a BTreeMap<Address, Vote>),
-    proposed: &'a [&'a Grantees],
-) -> impl Iterator<Item = VoteRow> + 'a {
-    votes.iter().map(move |(account, vote)| {
-        let (kind, subject) = subject.parts();
-        let (to_kind, to) = match &vote.to {
-            Value::Grantees(grantees) => {
-                let place = proposed.iter().position(|found| *found == grantees);
-                (Value::GRANTEES, vec![place.unwrap_or_default() as u8])
-            }
-            other => other.parts(),
-        };
-        VoteRow {
+fn proposal_row(stored: &StoredProposal) -> ProposalRow {
+    let changes = stored.changes.iter().map(|change| {
+        let (kind, subject) = change.subject.parts();
+        ChangeRow {
             kind,
-            subject,
-            account: *account,
-            to_kind,
-            to,
-            force: vote.force,
-            height: vote.at.height,
-            unix_ms: vote.at.unix_ms,
-            number: vote.number,
+            subject: subject.into(),
+            number: change.number,
+            value: change.value.clone(),
+            force: change.force,
         }
+    });
+    let votes = stored.votes.iter().map(|(account, at)| VoteRow {
+        account: *account,
+        height: at.height,
+        unix_ms: at.unix_ms,
+    });
+    ProposalRow {
+        id: stored.id,
+        title: stored.title.clone(),
+        changes: changes.collect(),
+        votes: votes.collect(),
+    }
+}
+
+fn proposal(row: ProposalRow) -> Result<StoredProposal, DecodeError> {
+    let changes = row.changes.into_iter().map(|change| {
+        Ok(StoredChange {
+            subject: subject(change.kind, &change.subject)?,
+            number: change.number,
+            value: change.value,
+            force: change.force,
+        })
+    });
+    let votes = row.votes.into_iter().map(|vote| {
+        let at = BlockTime {
+            height: vote.height,
+            unix_ms: vote.unix_ms,
+        };
+        (vote.account, at)
+    });
+    Ok(StoredProposal {
+        id: row.id,
+        title: row.title,
+        changes: changes.collect::<Result<_, DecodeError>>()?,
+        votes: votes.collect(),
     })
 }
 
-fn ended_row(((subject, account), height): (&(Subject, Address), &u64)) -> EndedRow {
-    let (kind, subject) = subject.parts();
+fn passed_row(passed: &PassedProposal) -> PassedRow {
+    PassedRow {
+        id: passed.id,
+        title: passed.title.clone(),
+        height: passed.height,
+    }
+}
+
+fn passed(row: PassedRow) -> PassedProposal {
+    PassedProposal {
+        id: row.id,
+        title: row.title,
+        height: row.height,
+    }
+}
+
+fn ended_row(((scope, account), height): (&(B256, Address), &u64)) -> EndedRow {
     EndedRow {
-        kind,
-        subject,
+        scope: *scope,
         account: *account,
         height: *height,
     }
 }
 
-fn ended(row: EndedRow) -> Result<((Subject, Address), u64), DecodeError> {
-    Ok(((subject(row.kind, &row.subject)?, row.account), row.height))
+fn ended(row: EndedRow) -> ((B256, Address), u64) {
+    ((row.scope, row.account), row.height)
 }
 
 fn voided_row((account, height): (&Address, &u64)) -> VoidedRow {

@@ -2,7 +2,7 @@
 
 use althing_types::{Address, NodeId};
 
-use crate::{BlockedReason, ChangeId, Role, Subject};
+use crate::{BlockedReason, Proposal, ProposalId, Role};
 
 /// The result of a governance call that was not refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,34 +16,28 @@ pub enum GovernanceOutcome {
 /// A governance event, emitted in order into the logs of a block.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
-    /// A committee account voted for a change.
-    Voted {
-        account: Address,
-        /// The id of the change that was voted for.
-        id: ChangeId,
-    },
-    /// A committee account withdrew its vote.
-    Withdrawn {
-        account: Address,
-        /// What the withdrawn vote was about.
-        subject: Subject,
-    },
-    /// A change received enough votes and is approved.
-    Passed { id: ChangeId },
+    /// A proposal received its first vote. The event of that vote follows.
+    Proposed { id: ProposalId, proposal: Proposal },
+    /// A committee account voted for a proposal.
+    Voted { account: Address, id: ProposalId },
+    /// A committee account withdrew its vote for a proposal, or replaced it.
+    Withdrawn { account: Address, id: ProposalId },
+    /// A proposal received enough votes.
+    Passed { id: ProposalId },
     /// A node's role changed, as a step of an approved change or through a recovery from quorum loss.
     Stepped {
-        /// The id of the change, or the digest of the quorum-recovery document, that changed the role.
-        id: ChangeId,
+        /// The id of the proposal, or the digest of the quorum-recovery document, that changed the role.
+        id: ProposalId,
         node: NodeId,
         /// The previous role.
         from: Role,
         /// The role from the next block on.
         to: Role,
     },
-    /// An approved change has been applied completely.
-    Done { id: ChangeId },
-    /// An approved role change was deferred or dropped before it was complete.
-    Lapsed { id: ChangeId, why: LapseReason },
+    /// The last change of a passed proposal has been applied.
+    Done { id: ProposalId },
+    /// An open proposal became void, or a role change of a passed one was deferred or dropped.
+    Lapsed { id: ProposalId, why: LapseReason },
     /// The sealers were replaced by a recovery: a restart of the group after it lost its quorum.
     Recovered {
         /// The digest of the quorum-recovery document.
@@ -61,7 +55,7 @@ pub enum Event {
     LeaseEnded { node: NodeId },
 }
 
-/// The reason why an approved role change was deferred or dropped.
+/// The reason why an open proposal became void, or why an approved role change was deferred or dropped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LapseReason {
     /// The next step of the node's role change was blocked for [`crate::WAIT_MS_MAX`]. The change stays approved, and
@@ -71,6 +65,10 @@ pub enum LapseReason {
     Expired,
     /// A newer change was approved for the same node.
     Superseded,
-    /// The change was discarded when the group was restarted after losing its quorum.
+    /// The group was restarted after losing its quorum.
     Recovered,
+    /// Another proposal has changed one of the open proposal's subjects.
+    Outdated,
+    /// The committee has changed while the proposal was open.
+    CommitteeChanged,
 }

@@ -134,7 +134,7 @@ impl Governance {
             if self.line.len() >= GovernanceLimits::SEATS {
                 return Err(GovernanceRefusal::Full {
                     what: "accounts queued for the lease",
-                    found: self.line.len(),
+                    found: self.line.len() + 1,
                     accepted: GovernanceLimits::SEATS,
                 });
             }
@@ -242,6 +242,15 @@ impl Governance {
                 >= TURN_MS
         {
             self.line.pop_front();
+        }
+    }
+
+    /// Ends the lease and the places in the queue of accounts that have lost their seat. Otherwise a former member could
+    /// keep a sealer counted as down, and so delay the removal of its own nodes.
+    pub(crate) fn end_leases_of_former_seats(&mut self) {
+        self.line.retain(|place| self.seats.contains_key(&place.account));
+        if self.lease.as_ref().is_some_and(|it| !self.may_decide(&it.holder)) {
+            self.end_lease();
         }
     }
 

@@ -2,15 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use alloy_primitives::{LogData, hex};
+use alloy_primitives::LogData;
 use alloy_sol_types::{SolEvent, sol};
 use althing_types::{Address, B256, HashFn, NodeId};
 
-use crate::{Role, Subject};
+use crate::Role;
 
 sol! {
+    event Proposed(bytes32 indexed id, string title, string changes);
     event Voted(address indexed account, bytes32 indexed id);
-    event Withdrawn(address indexed account, string subject);
+    event Withdrawn(address indexed account, bytes32 indexed id);
     event Passed(bytes32 indexed id);
     event Stepped(bytes32 indexed id, string node, uint8 from, uint8 to);
     event Done(bytes32 indexed id);
@@ -18,36 +19,6 @@ sol! {
     event Recovered(bytes32 indexed id, uint64 height);
     event LeaseGranted(string node, uint64 untilMs);
     event LeaseEnded(string node);
-}
-
-/// Formats the subject of a vote for the `Withdrawn` event. The text is part of receipts, so its wording must never
-/// change.
-pub fn subject_name(subject: &Subject) -> String {
-    match subject {
-        Subject::Node(node) => format!("node {}", hex::encode(node.as_bytes())),
-        Subject::Seat(account) => format!("seat {account:#x}"),
-        Subject::Threshold => "threshold".to_owned(),
-        Subject::Config(key) => format!("configuration {key}"),
-        Subject::Operator(account) => format!("operator {account:#x}"),
-        Subject::Account(account) => format!("account {account:#x}"),
-        Subject::Permission(permission) => format!("permission {permission}"),
-        Subject::Access(rule) => format!("access {rule}"),
-    }
-}
-
-/// Parses the subject of a `Withdrawn` event. This is the inverse of [`subject_name`].
-pub fn parse_subject(text: &str) -> Option<Subject> {
-    Some(match text.split_once(' ') {
-        Some(("node", node)) => Subject::Node(node.parse().ok()?),
-        Some(("seat", account)) => Subject::Seat(account.parse().ok()?),
-        None if text == "threshold" => Subject::Threshold,
-        Some(("configuration", key)) => Subject::Config(key.to_owned()),
-        Some(("operator", account)) => Subject::Operator(account.parse().ok()?),
-        Some(("account", account)) => Subject::Account(account.parse().ok()?),
-        Some(("permission", permission)) => Subject::Permission(permission.parse().ok()?),
-        Some(("access", rule)) => Subject::Access(rule.parse().ok()?),
-        _ => return None,
-    })
 }
 
 /// For each node that was removed from a group, the accounts that voted for its removal.
@@ -62,24 +33,19 @@ pub fn removal_topics(hash: HashFn) -> [B256; 3] {
 /// must be in block order. Votes cast before the first log are not found.
 pub fn removals(logs: &[LogData], hash: HashFn) -> Removals {
     let [voted, withdrawn, stepped] = removal_topics(hash);
-    let mut votes: BTreeMap<B256, BTreeMap<B256, usize>> = BTreeMap::new();
-    let mut withdrawals = BTreeMap::new();
+    let mut voters: BTreeMap<B256, BTreeSet<Address>> = BTreeMap::new();
     let mut removals = Removals::new();
-    for (position, log) in logs.iter().enumerate() {
+    for log in logs {
         match *log.topics() {
-            [kind, account, change] if kind == voted => {
-                votes.entry(change).or_default().insert(account, position);
+            [kind, account, id] if kind == voted => {
+                voters.entry(id).or_default().insert(Address::from_word(account));
             }
-            [kind, account] if kind == withdrawn => {
-                withdrawals
-                    .extend(Withdrawn::abi_decode_data(&log.data).map(|(subject,)| ((account, subject), position)));
+            [kind, account, id] if kind == withdrawn => {
+                voters.entry(id).or_default().remove(&Address::from_word(account));
             }
-            [kind, change] if kind == stepped => {
+            [kind, id] if kind == stepped => {
                 let Some(node) = removed_node(log) else { continue };
-                let subject = subject_name(&Subject::Node(node));
-                let mut voters = votes.remove(&change).unwrap_or_default();
-                voters.retain(|account, voted_at| withdrawals.get(&(*account, subject.clone())) < Some(voted_at));
-                removals.insert(node, voters.into_keys().map(Address::from_word).collect());
+                removals.insert(node, voters.get(&id).cloned().unwrap_or_default());
             }
             _ => {}
         }
@@ -103,23 +69,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_subject_is_parsed_from_its_name() {
-        let account = Address::repeat_byte(0xab);
-        for subject in [
-            Subject::Node("07".repeat(64).parse().unwrap()),
-            Subject::Seat(account),
-            Subject::Threshold,
-            Subject::Config("tx_count_limit".into()),
-            Subject::Operator(account),
-            Subject::Account(account),
-            Subject::Permission("send".parse().unwrap()),
-            Subject::Access(crate::AccessRule::manager(Address::ZERO, account)),
-        ] {
-            assert_eq!(parse_subject(&subject_name(&subject)), Some(subject));
-        }
-    }
-
-    #[test]
     fn removal_omits_withdrawn_votes_and_other_changes() {
         let node = "07".repeat(64);
         let id = B256::ZERO;
@@ -134,7 +83,7 @@ mod tests {
         let withdrawn = |byte| {
             Withdrawn {
                 account: account(byte),
-                subject: format!("node {node}"),
+                id,
             }
             .encode_log_data()
         };

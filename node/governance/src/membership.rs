@@ -1,8 +1,9 @@
 //! Applies approved changes of a node's role (spec/ledger.md 4).
 //!
 //! Changes wait in a queue, and each moves its node in *steps* between free, observer and sealer. A step that changes
-//! the sealers needs liveness attestations from a quorum of the new set. A change that stays blocked for too long is
-//! *deferred*, so that later ones can proceed, until a committee account retries it with `advance`.
+//! the sealers needs liveness attestations from a quorum of the new set, and waits for the changes before it. A change
+//! that stays blocked for too long is *deferred*, so that later ones can proceed. A deferred removal resumes by itself,
+//! and any other change when a committee account retries it with `advance`.
 
 use std::collections::BTreeSet;
 
@@ -10,41 +11,41 @@ use althing_types::{Address, NodeId, SealerSet};
 
 use crate::records::{ApprovedChange, LapsedChange};
 use crate::{
-    Ballot, BlockTime, BlockedReason, ChangeId, ChangeRequest, Event, Governance, GovernanceOutcome, GovernanceRefusal,
-    LapseReason, Role, Subject, WAIT_MS_MAX,
+    BlockTime, BlockedReason, Change, ChangeRequest, Event, Governance, GovernanceOutcome, GovernanceRefusal,
+    LapseReason, Proposal, ProposalId, Role, Subject, WAIT_MS_MAX,
 };
 
 /// A change of a node's role that is approved but not yet fully applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PendingChange {
-    /// The hash that identifies the change.
-    pub id: ChangeId,
+    /// The proposal to which the change belongs.
+    pub id: ProposalId,
     pub node: NodeId,
     /// The role that was voted on.
     pub to: Role,
-    /// Whether the change stayed blocked for too long, and is skipped until someone calls `advance`.
+    /// Whether the change stayed blocked for too long, so that later ones no longer wait for it.
     pub is_deferred: bool,
     /// The reason why the next step of the role change is currently blocked, if any.
     pub blocked_by: Option<BlockedReason>,
 }
 
 impl Governance {
-    /// Returns whether the role change in `ballot` was approved under the ballot's sequence number, expired before it
+    /// Returns whether the role change `change` was approved under its sequence number, expired before it
     /// was applied, and is still the latest decision on its node. A Kubernetes manifest that still requests the change
     /// is then not outdated, although that number has been used (ADR 0021).
-    pub fn has_lapsed(&self, ballot: &Ballot) -> bool {
-        let ChangeRequest::Role(node, to) = ballot.request else {
+    pub fn has_lapsed(&self, change: &Change) -> bool {
+        let ChangeRequest::Role(node, to) = change.request else {
             return false;
         };
         let subject = Subject::Node(node);
         let matches = |lapsed: &LapsedChange| {
-            (lapsed.to, lapsed.force) == (to, ballot.force)
-                && (lapsed.first_number..self.next_number(&subject)).contains(&ballot.number)
+            (lapsed.to, lapsed.force) == (to, change.force)
+                && (lapsed.first_number..self.next_number(&subject)).contains(&change.number)
         };
         self.lapsed.get(&node).is_some_and(matches)
     }
 
-    /// Returns the role changes that are approved but not yet fully applied, in the order in which they passed.
+    /// Returns the role changes that are approved but not yet fully applied, in the order in which they are applied.
     pub fn pending(&self, now: BlockTime) -> Vec<PendingChange> {
         let pending = self.approved.iter().map(|found| PendingChange {
             id: found.id,
@@ -56,48 +57,122 @@ impl Governance {
         pending.collect()
     }
 
-    /// Retries an approved change of a node's role that was set aside after being blocked for too long.
+    /// Retries the role changes of a passed proposal that were set aside after being blocked for too long.
     ///
     /// # Errors
     ///
-    /// Fails if the group has a committee and the account is not on it, or the change is not currently approved.
+    /// Fails if the group has a committee and the account is not on it, or the proposal has no pending change.
     pub fn advance(
         &mut self,
         now: BlockTime,
         account: Address,
-        id: ChangeId,
+        id: ProposalId,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         self.check_seat(&account)?;
         self.expire(now);
-        let found = self.approved.iter_mut().find(|found| found.id == id);
-        let found = found.ok_or(GovernanceRefusal::Unknown("approved change"))?;
-        if found.blocked.take().is_some() {
-            found.waiting_since_ms = None;
+        if !self.is_pending(id) {
+            return Err(GovernanceRefusal::Unknown("approved change"));
+        }
+        for found in self.approved.iter_mut().filter(|found| found.id == id) {
+            if found.blocked.take().is_some() {
+                found.waiting_since_ms = None;
+            }
         }
         self.apply_approved(now);
-        if self.approved.iter().any(|found| found.id == id) {
+        if self.is_pending(id) {
             Ok(GovernanceOutcome::Recorded)
         } else {
             Ok(GovernanceOutcome::Passed)
         }
     }
 
-    /// Applies approved changes of nodes' roles in order, one role transition at a time, until one is blocked. Changes
-    /// that were set aside after being blocked for too long are skipped.
-    pub(crate) fn apply_approved(&mut self, now: BlockTime) {
-        while let Some(index) = self.approved.iter().position(|found| found.blocked.is_none()) {
-            let Some(found) = self.approved.get(index).cloned() else {
-                return;
+    fn is_pending(&self, id: ProposalId) -> bool {
+        self.approved.iter().any(|found| found.id == id)
+    }
+
+    /// Returns whether `change` lowers the role of its node.
+    pub(crate) fn is_removal(&self, change: &ApprovedChange) -> bool {
+        change.to < self.role(&change.node)
+    }
+
+    /// Queues the role changes of a proposal that has just passed, and applies the steps that are possible now.
+    pub(crate) fn queue_role_changes(&mut self, now: BlockTime, proposal: &Proposal, id: ProposalId) {
+        let mut queued = vec![];
+        for change in proposal.changes() {
+            let ChangeRequest::Role(node, to) = change.request else {
+                continue;
             };
+            self.drop_approved(&node);
+            // Keeping the first number lets the operator vote again for an unchanged manifest if this approval expires
+            // too (ADR 0021).
+            let lapsed = self.lapsed.remove(&node);
+            let again = lapsed.filter(|lapsed| (lapsed.to, lapsed.force) == (to, change.force));
+            queued.push(ApprovedChange {
+                id,
+                node,
+                to,
+                force: change.force,
+                first_number: again.map_or(change.number, |lapsed| lapsed.first_number),
+                at: now,
+                waiting_since_ms: None,
+                blocked: None,
+            });
+        }
+        // New sealers go first, so that a replacement does not lower the fault tolerance on its way.
+        queued.sort_by_key(|change| change.to != Role::Sealer);
+        // The sealers of a member that loses its seat do not wait for earlier changes, which it may be obstructing.
+        let takes_seat = proposal.requests().any(|it| matches!(it, ChangeRequest::Weight(_, 0)));
+        let is_urgent = takes_seat && queued.iter().all(|change| change.to != Role::Sealer);
+        let count = queued.len();
+        self.approved.extend(queued);
+        if is_urgent {
+            self.approved.rotate_right(count);
+        }
+        self.apply_approved(now);
+    }
+
+    /// Drops the approved change of `node`, which a newer one supersedes.
+    fn drop_approved(&mut self, node: &NodeId) {
+        let index = self.approved.iter().position(|found| found.node == *node);
+        if let Some(superseded) = index.and_then(|index| self.approved.remove(index)) {
+            self.events.push(Event::Lapsed {
+                id: superseded.id,
+                why: LapseReason::Superseded,
+            });
+        }
+    }
+
+    /// Applies every step of the approved role changes that is possible now. Steps that change the sealers are applied
+    /// in the order of the queue, and the others at once.
+    pub(crate) fn apply_approved(&mut self, now: BlockTime) {
+        let mut index = 0;
+        let mut blocked_head: Option<ApprovedChange> = None;
+        while let Some(found) = self.approved.get(index).cloned() {
             if self.role(&found.node) == found.to {
                 self.approved.remove(index);
-                self.events.push(Event::Done { id: found.id });
+                if !self.is_pending(found.id) {
+                    self.events.push(Event::Done { id: found.id });
+                }
+                continue;
+            }
+            let is_deferred = found.blocked.is_some();
+            let awaits_advance = is_deferred && !self.is_removal(&found);
+            // The removal of a live sealer may need that of a failed one first, so a proposal's removals have no order.
+            let is_queue_blocked = blocked_head
+                .as_ref()
+                .is_some_and(|head| !(head.id == found.id && self.is_removal(head) && self.is_removal(&found)));
+            if self.step_changes_sealers(&found) && (is_queue_blocked || awaits_advance) {
+                index += 1;
                 continue;
             }
             match self.next_step(now, &found) {
-                Ok(next) => self.apply_step(now, index, &found, next),
+                Ok(next) => {
+                    self.apply_step(now, index, &found, next);
+                    continue;
+                }
+                Err(_) if is_deferred => {}
                 // The head of the queue blocks later changes, but only for a time: one dead node must not stop them all.
-                Err(_) if self.may_wait(now, index) => return,
+                Err(_) if self.may_wait(now, index) => blocked_head = blocked_head.or(Some(found)),
                 Err(blocked) => {
                     if let Some(found) = self.approved.get_mut(index) {
                         found.blocked = Some(blocked);
@@ -106,6 +181,7 @@ impl Governance {
                     self.events.push(Event::Lapsed { id: found.id, why });
                 }
             }
+            index += 1;
         }
     }
 
@@ -141,8 +217,11 @@ impl Governance {
 
     /// Returns the role that the next step of `change` gives its node, or the reason why that step is blocked.
     fn next_step(&self, now: BlockTime, change: &ApprovedChange) -> Result<Role, BlockedReason> {
+        if !self.step_changes_sealers(change) {
+            return Ok(self.role(&change.node).towards(change.to));
+        }
         // This applies even with `force`: the sealers of consecutive blocks differ by at most one node.
-        if self.step_changes_sealers(change) && self.sealers_changed_at == Some(now.height) {
+        if self.sealers_changed_at == Some(now.height) {
             return Err(BlockedReason::SealersAlreadyChanged);
         }
         self.step_with(change, &self.live(now))
@@ -161,7 +240,7 @@ impl Governance {
             Role::Observer | Role::Free => sealers.retain(|node| *node != change.node),
         }
         let sealers = SealerSet::new(sealers);
-        // The vote checked this too, but other removals may have been applied since.
+        // The vote checked this too, but it counted new sealers that may never have become live.
         if sealers.is_empty() {
             return Err(BlockedReason::LastSealer);
         }
@@ -184,16 +263,13 @@ impl Governance {
     fn apply_step(&mut self, now: BlockTime, index: usize, change: &ApprovedChange, to: Role) {
         let node = change.node;
         let from = self.role(&change.node);
-        match to {
-            Role::Free => {
-                // Attestations are stored in the rows of members, and a lease on a free node would block all others.
-                self.members.remove(&node);
-                self.proofs.remove(&node);
-                if self.lease.as_ref().is_some_and(|lease| lease.node == node) {
-                    self.end_lease();
-                }
+        self.set_role(node, to);
+        if to == Role::Free {
+            // Attestations are stored in the rows of members, and a lease on a free node would block all others.
+            self.proofs.remove(&node);
+            if self.lease.as_ref().is_some_and(|lease| lease.node == node) {
+                self.end_lease();
             }
-            Role::Observer | Role::Sealer => drop(self.members.insert(node, to)),
         }
         if from == Role::Sealer || to == Role::Sealer {
             self.sealers_changed_at = Some(now.height);
@@ -203,5 +279,12 @@ impl Governance {
         }
         let id = change.id;
         self.events.push(Event::Stepped { id, node, from, to });
+    }
+
+    pub(crate) fn set_role(&mut self, node: NodeId, role: Role) {
+        match role {
+            Role::Free => self.members.remove(&node),
+            Role::Observer | Role::Sealer => self.members.insert(node, role),
+        };
     }
 }

@@ -2,32 +2,7 @@
 
 use althing_types::{Address, NodeId};
 
-use crate::{BlockTime, ChangeId, ChangeRequest, Role, Value};
-
-/// The change that a committee account votes for, as submitted to the chain.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ballot {
-    /// The subject (the node, account or setting voted on) and its requested value.
-    pub request: ChangeRequest,
-    /// The sequence number of the change among those of its subject (the node, account or setting voted on). FISCO's
-    /// interfaces have no such argument, and always vote for the next number.
-    pub number: u64,
-    /// Whether the change should be applied without liveness attestations, for emergencies.
-    pub force: bool,
-}
-
-/// An account's open vote on a subject (the node, account or setting voted on), as the chain stores it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Vote {
-    /// The requested value.
-    pub to: Value,
-    /// Whether the vote is for applying the change without liveness attestations.
-    pub force: bool,
-    /// The block in which the vote was cast.
-    pub at: BlockTime,
-    /// The sequence number of the change, if the subject is an access rule. Other subjects have a counter of their own.
-    pub(crate) number: Option<u64>,
-}
+use crate::{BlockTime, ProposalId, Role};
 
 /// The reason why the next step of an approved role change cannot be applied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -51,7 +26,8 @@ pub enum BlockedReason {
 /// A change of a node's role that has passed its vote and waits to be applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ApprovedChange {
-    pub(crate) id: ChangeId,
+    /// The proposal to which the change belongs.
+    pub(crate) id: ProposalId,
     pub(crate) node: NodeId,
     /// The final role that was voted for. Reaching it may take several steps.
     pub(crate) to: Role,
@@ -63,7 +39,7 @@ pub(crate) struct ApprovedChange {
     pub(crate) at: BlockTime,
     /// The time since which the next step of the approved role change has been blocked, in milliseconds since 1970.
     pub(crate) waiting_since_ms: Option<u64>,
-    /// The reason why the change is deferred until someone calls `advance`; `None` if it is not deferred.
+    /// The reason why the change is deferred, so that it blocks no later one; `None` if it is not deferred.
     pub(crate) blocked: Option<BlockedReason>,
 }
 

@@ -3,7 +3,7 @@
 //!
 //! The check reads only the state after that block, so that every node that has it decides alike, whether it was there or syncs later.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, NodeId, Recovery};
@@ -74,8 +74,8 @@ impl Governance {
     /// next block on. Other former sealers become observers, so that they can follow the chain if they return with
     /// their disks; only a vote changes that role.
     ///
-    /// Open votes, approved changes, the node-restart lease and liveness attestations are discarded, because they all
-    /// refer to the old sealer set.
+    /// Open proposals, approved changes, the node-restart lease and liveness attestations are discarded, because they
+    /// all refer to the old sealer set. Only the approved removal of a node stays, unless the document makes it a sealer.
     pub fn recover(
         &mut self,
         now: BlockTime,
@@ -86,10 +86,14 @@ impl Governance {
         self.end_lease();
         self.line.clear();
         self.proofs.clear();
-        self.begin_epoch(now);
+        self.begin_epoch(now, LapseReason::Recovered);
         // Otherwise operators would vote again for changes from before the recovery (ADR 0021).
         self.lapsed.clear();
-        let lapsed = self.approved.drain(..).map(|found| Event::Lapsed {
+        let approved = std::mem::take(&mut self.approved).into_iter();
+        let (kept, dropped): (VecDeque<_>, VecDeque<_>) =
+            approved.partition(|found| found.to == Role::Free && !recovery.sealers.contains(&found.node));
+        self.approved = kept;
+        let lapsed = dropped.into_iter().map(|found| Event::Lapsed {
             id: found.id,
             why: LapseReason::Recovered,
         });

@@ -2,16 +2,25 @@
 
 use althing_types::{Address, B256, NodeId};
 
+use crate::Proposal;
+
 /// The reason why a governance call was refused. A refused call has no effect.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum GovernanceRefusal {
     /// The group has a governance committee, and the caller is not on it.
     #[error("{0} has no seat in the committee of this group")]
     NoSeat(Address),
-    /// The vote's sequence number is not that of its subject's next change.
-    #[error("change {found} of this subject is not the next one: {next} is; an older one is a stale manifest")]
+    /// One change of a proposal with several was refused, and with it the whole proposal.
+    #[error("change {} of the proposal: {refusal}", index + 1)]
+    InChange {
+        /// The index of the change in [`Proposal::changes`].
+        index: usize,
+        refusal: Box<Self>,
+    },
+    /// A change's sequence number is not that of its subject's next change.
+    #[error("the change has the number {found}, but the next change of its subject must have the number {next}")]
     Number {
-        /// The sequence number in the ballot.
+        /// The sequence number in the proposal.
         found: u64,
         /// The sequence number that the vote subject's next change must have.
         next: u64,
@@ -98,11 +107,11 @@ pub enum GovernanceRefusal {
         height: u64,
     },
     /// The call would exceed a limit on the size of the governance state.
-    #[error("there are {found} {what}, at most {accepted} are accepted")]
+    #[error("that would make {found} {what}, but the limit is {accepted}")]
     Full {
         /// The kind of item counted.
         what: &'static str,
-        /// The number of items that was counted.
+        /// The number of items that there would be after the call.
         found: usize,
         /// The maximum number of such items.
         accepted: usize,
@@ -158,10 +167,21 @@ pub enum GovernanceRefusal {
 }
 
 impl GovernanceRefusal {
+    /// Attributes this refusal to the change at `index` of `proposal`. It stays as it is if that is the only change.
+    #[must_use]
+    pub fn in_change(self, proposal: &Proposal, index: usize) -> Self {
+        if proposal.changes().len() == 1 {
+            return self;
+        }
+        let refusal = Box::new(self);
+        Self::InChange { index, refusal }
+    }
+
     /// Returns FISCO's error code for this refusal (FISCO BCOS 2.x, `PrecompiledCodes`), or -50000 if FISCO has no
     /// specific one.
-    pub const fn code(&self) -> i32 {
+    pub fn code(&self) -> i32 {
         match self {
+            Self::InChange { refusal, .. } => refusal.code(),
             Self::NoSeat(_) | Self::NoCommittee => -50_000,
             Self::LastSealer => -51_101,
             Self::Config { .. } => -51_300,

@@ -5,7 +5,7 @@
 
 use althing_types::{Address, B256};
 
-use crate::{BlockTime, Event, Governance, GovernanceOutcome, GovernanceRefusal};
+use crate::{BlockTime, Governance, GovernanceOutcome, GovernanceRefusal};
 
 /// The maximum age in blocks of the block that a seat's call names. Every node has the headers of that many blocks, even
 /// if it is pruned or has joined by a snapshot.
@@ -71,13 +71,7 @@ impl Governance {
         }
         self.check_seat(&account)?;
         self.expire(now);
-        for (subject, votes) in &mut self.votes {
-            if votes.remove(&account).is_some() {
-                let subject = subject.clone();
-                self.events.push(Event::Withdrawn { account, subject });
-            }
-        }
-        self.votes.retain(|_, votes| !votes.is_empty());
+        self.remove_votes(account, |_| true);
         // The record below replaces these. They count against the account's limit, which an intruder may have used up.
         self.ended.retain(|(_, voter), _| *voter != account);
         self.voided.insert(account, now.height);

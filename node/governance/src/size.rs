@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Governance, GovernanceLimits, Subject, Value};
+use crate::open::{StoredChange, StoredProposal};
+use crate::proposal::is_valid_title;
+use crate::{Governance, GovernanceLimits, Subject};
 
 impl Governance {
-    /// Returns whether the state's texts and lists are roughly within the [`GovernanceLimits`]. Check this on a state
+    /// Returns whether the state's texts and lists are within the [`GovernanceLimits`]. Check this on a state
     /// from an untrusted node, because readers copy a text and scan a list once for each vote. The threshold must be a
     /// percentage, because readers multiply the committee's weight by it.
     pub fn is_plausible(&self) -> bool {
@@ -14,29 +16,40 @@ impl Governance {
             (self.members.len(), GovernanceLimits::MEMBERS),
             (self.seats.len(), GovernanceLimits::SEATS),
             (self.line.len(), GovernanceLimits::SEATS),
-            (self.approved.len(), GovernanceLimits::APPROVED),
+            (self.approved.len(), GovernanceLimits::MEMBERS),
+            (self.passed.len(), GovernanceLimits::PASSED),
+            (
+                self.proposals.len(),
+                self.seats.len().max(1) * GovernanceLimits::VOTES_OF_AN_ACCOUNT,
+            ),
         ];
-        let voters = self.votes.values().map(|votes| (votes.len(), GovernanceLimits::SEATS));
-        let mut votes = self.votes.values().flat_map(|votes| votes.values());
-        // Allow twice the limit: it is checked at the vote, and changes that are already approved can exceed it.
-        voters.chain(counts).all(|(count, limit)| count <= 2 * limit)
+        let is_plausible_change = |change: &StoredChange| match &change.subject {
+            Subject::Config(key) => is_short(key) && change.value.len() <= GovernanceLimits::REASON_BYTES,
+            _ => true,
+        };
+        let is_plausible_proposal = |stored: &StoredProposal| {
+            stored.votes.len() <= GovernanceLimits::SEATS
+                && stored.changes.len() <= GovernanceLimits::CHANGES
+                && stored.changes.iter().all(is_plausible_change)
+        };
+        counts.into_iter().all(|(count, limit)| count <= limit)
             && self.threshold <= 100
             && self
                 .config
                 .iter()
                 .all(|(key, setting)| is_short(key) && is_short(&setting.value))
-            && !self
-                .votes
-                .keys()
-                .any(|subject| matches!(subject, Subject::Config(key) if !is_short(key)))
-            && !votes.any(|vote| matches!(&vote.to, Value::Text(text) if !is_short(text)))
+            && self.proposals.iter().all(is_plausible_proposal)
+            && self.passed.iter().all(|passed| is_valid_title(&passed.title))
             && self.lease.iter().all(|lease| is_short(&lease.reason))
     }
 
-    /// Estimates the state's size in memory, in bytes. That can be twenty times the size of its encoding, because each
-    /// subject with votes has its own map.
+    /// Estimates the state's size in memory, in bytes. That can be many times the size of its encoding, because each
+    /// proposal has its own map of votes.
     pub fn memory_bytes(&self) -> usize {
-        let votes: usize = self.votes.values().map(|votes| votes.len()).sum();
+        let proposal_bytes = |stored: &StoredProposal| {
+            768 + stored.bytes() + map_bytes(&stored.votes) + size_of::<StoredChange>() * stored.changes.len()
+        };
+        let proposals: usize = self.proposals.iter().map(proposal_bytes).sum();
         let rows = map_bytes(&self.members)
             + map_bytes(&self.proofs)
             + map_bytes(&self.seats)
@@ -47,13 +60,9 @@ impl Governance {
             + map_bytes(&self.lapsed)
             + map_bytes(&self.operators);
         let short = self.frozen.len() + self.line.len() + self.recoveries.len();
-        let lists = self
-            .permissions
-            .stated()
-            .map(|(_, grantees)| grantees)
-            .chain(self.proposed_grantees());
-        let grantees: usize = lists.map(|grantees| grantees.entries().len()).sum();
-        768 * (self.votes.len() + self.approved.len()) + 256 * (votes + grantees) + 64 * short + rows
+        let lists = self.permissions.stated();
+        let grantees: usize = lists.map(|(_, grantees)| grantees.entries().len()).sum();
+        proposals + 256 * (self.approved.len() + self.passed.len() + grantees) + 64 * short + rows
     }
 }
 
@@ -68,9 +77,9 @@ mod tests {
     use crate::Setting;
 
     fn empty_state() -> Governance {
-        // The layout, then a list of the genesis hash and fourteen empty fields.
-        let fields = alloy_primitives::hex!("c0c0c08080c0c0c0c0c0c0c08080");
-        Governance::decode(&[&[1, 0xef, 0xa0][..], &[0; 32], &fields].concat()).unwrap()
+        // The layout, then a list of the genesis hash and twenty-one empty fields.
+        let fields = alloy_primitives::hex!("80c0c0c0c0c0c0c08080808080c0c0c0c0c0c0c0c0");
+        Governance::decode(&[&[1, 0xf6, 0xa0][..], &[0; 32], &fields].concat()).unwrap()
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The governance state of a group, its limits and its expiry.
+//! The governance state of a group, and its expiry.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -7,38 +7,12 @@ use althing_types::permissions::Permissions;
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, Genesis, NodeId, SealerSet};
 
-use crate::config::PROTOCOL_VERSION;
-use crate::records::{ApprovedChange, LapsedChange, Lease, LeaseWaiter, Proven, Vote};
-use crate::{Ballot, BlockTime, Event, GovernanceRefusal, LapseReason, Role, Setting, Subject, Value};
-
-/// Bounds on the state, so that no account can make the state large.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct GovernanceLimits;
-
-impl GovernanceLimits {
-    /// The maximum number of members of a group, counting sealers and observers.
-    pub const MEMBERS: usize = 1_024;
-    /// The maximum number of committee seats, which is the same as in a genesis.
-    pub const SEATS: usize = 256;
-    /// The maximum number of subjects (such as a node's role or a setting) on which one account has votes that
-    /// are open or have recently ended.
-    pub const VOTES_OF_AN_ACCOUNT: usize = 16;
-    /// The maximum number of role changes that are approved but not yet applied.
-    pub const APPROVED: usize = 64;
-    /// Maximum number of operator accounts (permitted contract deployers).
-    pub const OPERATORS: usize = 256;
-    /// The maximum number of change counters (the sequence numbers that prevent replayed votes) for accounts'
-    /// permission to deploy and their frozen status. These counters are never deleted.
-    pub const ACCOUNTS: usize = 4_096;
-    /// The maximum number of different grantee lists that open votes may propose for one permission.
-    pub const PROPOSALS: usize = 3;
-    /// The maximum length of the reason in a node-restart lease request, in bytes.
-    pub const REASON_BYTES: usize = 128;
-    /// The maximum size of the encoded governance state, in bytes. It fits everything else at its limit; only the
-    /// sequence numbers that prevent replayed votes can take more room, with one for every node and committee seat that
-    /// was ever changed.
-    pub const BYTES: usize = 1 << 20;
-}
+use crate::change::PROTOCOL_VERSION;
+use crate::open::{Scope, StoredProposal};
+use crate::records::{ApprovedChange, LapsedChange, Lease, LeaseWaiter, Proven};
+use crate::{
+    BlockTime, ChangeRequest, Event, GovernanceRefusal, LapseReason, PassedProposal, Role, Setting, Subject, Value,
+};
 
 /// A group's membership and pending decisions after a given block.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,13 +32,17 @@ pub struct Governance {
     /// The number of changes of access rules that have passed. These subjects have no entry in `counters`, which would
     /// otherwise grow with every contract and table.
     pub(crate) access_changes: u64,
-    pub(crate) votes: BTreeMap<Subject, BTreeMap<Address, Vote>>,
-    /// Recently withdrawn or expired votes, each with the last height at which the account acted on the subject (the
-    /// node, account or setting voted on).
-    pub(crate) ended: BTreeMap<(Subject, Address), u64>,
+    /// The open proposals, oldest first. Each has at least one vote.
+    pub(crate) proposals: Vec<StoredProposal>,
+    /// The latest passed proposals that have a title, oldest first.
+    pub(crate) passed: VecDeque<PassedProposal>,
+    /// Recently withdrawn votes, each with the last height at which the account acted on a proposal with
+    /// these subjects.
+    pub(crate) ended: BTreeMap<(Scope, Address), u64>,
     /// The seats that have recently voided their earlier calls, each with the height of the block in which it did.
     pub(crate) voided: BTreeMap<Address, u64>,
-    /// The role changes that are approved but not yet fully applied, in the order in which they passed.
+    /// The role changes that are approved but not yet fully applied, in the order in which they are applied. Each
+    /// is for another member.
     pub(crate) approved: VecDeque<ApprovedChange>,
     /// For each node, its latest approved role change, if that expired before it was applied.
     pub(crate) lapsed: BTreeMap<NodeId, LapsedChange>,
@@ -107,7 +85,8 @@ impl Governance {
             config: version.into_iter().collect(),
             counters: BTreeMap::new(),
             access_changes: 0,
-            votes: BTreeMap::new(),
+            proposals: vec![],
+            passed: VecDeque::new(),
             ended: BTreeMap::new(),
             voided: BTreeMap::new(),
             approved: VecDeque::new(),
@@ -124,7 +103,7 @@ impl Governance {
         }
     }
 
-    /// Returns the group's genesis hash, which distinguishes its change ids and signatures from those of other groups.
+    /// Returns the group's genesis hash, which distinguishes its proposals' ids and signatures from those of other groups.
     pub const fn genesis(&self) -> B256 {
         self.genesis
     }
@@ -216,19 +195,10 @@ impl Governance {
         if let Subject::Access(_) = subject {
             // A change keeps its number while it has votes, even if other rules change meanwhile. When it passes, the shared
             // counter moves beyond every number that a vote can have carried.
-            let open = self.newest_vote(subject).and_then(|vote| vote.number);
+            let open = self.open_changes(subject).next().map(|change| change.number);
             return open.unwrap_or_else(|| self.access_changes.saturating_add(1));
         }
         self.counters.get(subject).copied().unwrap_or(0).saturating_add(1)
-    }
-
-    fn newest_vote(&self, subject: &Subject) -> Option<&Vote> {
-        self.votes.get(subject)?.values().max_by_key(|vote| vote.at.height)
-    }
-
-    /// Returns the open votes, by subject (the node, account or setting voted on) and voting account.
-    pub const fn votes(&self) -> &BTreeMap<Subject, BTreeMap<Address, Vote>> {
-        &self.votes
     }
 
     /// Returns the state without the records that have expired at `now`. Readers need this, because only a call removes
@@ -240,18 +210,6 @@ impl Governance {
         self
     }
 
-    /// Returns the open vote of `account` on `subject`, if it has one.
-    pub fn vote_of(&self, subject: &Subject, account: &Address) -> Option<&Vote> {
-        self.votes.get(subject)?.get(account)
-    }
-
-    /// Returns whether `account` has an open vote with the same subject (the node, account or setting voted on), value
-    /// and `force` flag as `ballot`.
-    pub fn has_voted(&self, account: &Address, ballot: &Ballot) -> bool {
-        let vote = self.vote_of(&ballot.request.subject(), account);
-        vote.is_some_and(|vote| vote.to == ballot.request.to() && vote.force == ballot.force)
-    }
-
     /// Returns the committee weight that a change needs: the smallest that is strictly above the threshold. Returns 0
     /// in a group without a committee, where any one vote is enough.
     pub fn required_weight(&self) -> u64 {
@@ -260,6 +218,12 @@ impl Governance {
             // A state from an untrusted node can have any weights and any threshold.
             all => all.saturating_mul(u64::from(self.threshold)) / 100 + 1,
         }
+    }
+
+    /// Returns whether no proposal can pass without the vote of `account`.
+    pub fn is_indispensable(&self, account: &Address) -> bool {
+        let others = self.seats.iter().filter(|(seat, _)| *seat != account);
+        others.map(|(_, weight)| u64::from(*weight)).sum::<u64>() < self.required_weight()
     }
 
     /// Returns the group's node-restart lease, if one is requested or granted.
@@ -285,10 +249,25 @@ impl Governance {
         approved.map_or_else(|| self.value(subject), |found| Value::Role(found.to))
     }
 
+    /// Returns whether `request` would change nothing, because its subject has that value or is approved to get it.
+    /// This is false for an access rule, because those are stored outside this state.
+    pub fn is_in_force(&self, request: &ChangeRequest) -> bool {
+        // Compare with the target, not the current role: a vote for the current role cancels a pending change.
+        !matches!(request, ChangeRequest::Access(..)) && self.target_value(&request.subject()) == request.to()
+    }
+
+    /// Returns the value that `request` would replace. For an access rule this is the opposite of the requested value,
+    /// because the system contracts refuse a vote that would change nothing.
+    pub fn replaced_value(&self, request: &ChangeRequest) -> Value {
+        match request {
+            ChangeRequest::Access(_, is_set) => Value::Flag(!is_set),
+            _ => self.value(&request.subject()),
+        }
+    }
+
     /// Returns the current value of `subject`, ignoring changes that are approved but not yet applied.
     ///
-    /// Access rules are stored outside this state. For such a subject, this returns the value that its newest open vote
-    /// would replace, and the result has no meaning if there is no open vote.
+    /// Access rules are stored outside this state, so the result has no meaning for them.
     pub fn value(&self, subject: &Subject) -> Value {
         match subject {
             Subject::Node(node) => Value::Role(self.role(node)),
@@ -297,10 +276,7 @@ impl Governance {
             Subject::Config(key) => Value::Text(self.config(key).unwrap_or_default().to_owned()),
             Subject::Operator(account) => Value::Flag(self.operators.contains_key(account)),
             Subject::Account(account) => Value::Flag(self.frozen.contains(account)),
-            Subject::Access(_) => Value::Flag(
-                self.newest_vote(subject)
-                    .is_some_and(|vote| vote.to == Value::Flag(false)),
-            ),
+            Subject::Access(_) => Value::Flag(false),
             Subject::Permission(permission) => Value::Grantees(self.permissions.get(*permission).clone()),
         }
     }
@@ -322,15 +298,16 @@ impl Governance {
 
     /// Removes expired records. Nothing runs at the end of a block, so every call does this first.
     pub(crate) fn expire(&mut self, now: BlockTime) {
-        for (subject, votes) in &mut self.votes {
-            for (account, vote) in votes.extract_if(.., |_, vote| vote.at.is_expired(now)) {
-                self.ended.insert((subject.clone(), account), vote.at.height);
-            }
+        for stored in &mut self.proposals {
+            // A copy of an expired vote needs no record in `ended`, because it names a block of a week ago.
+            stored.votes.retain(|_, at| !at.is_expired(now));
         }
-        self.votes.retain(|_, votes| !votes.is_empty());
+        self.proposals.retain(|stored| !stored.votes.is_empty());
         self.prune_replay_records(now);
+        // A removal never expires, or a node could stay by obstructing it for long enough.
+        let approved = std::mem::take(&mut self.approved).into_iter();
         let (kept, old): (VecDeque<_>, VecDeque<_>) =
-            self.approved.drain(..).partition(|found| !found.at.is_expired(now));
+            approved.partition(|found| !found.at.is_expired(now) || self.is_removal(found));
         self.approved = kept;
         for found in old {
             let lapsed = LapsedChange {

@@ -1,6 +1,7 @@
 //! Block time, and the ages at which records expire.
 
-/// The age at which a vote, or an approval that is not carried out, expires, in milliseconds of block time: seven days.
+/// The age at which a vote, or an approved promotion that is not carried out, expires, in milliseconds of block time:
+/// seven days.
 pub const VOTE_MS: u64 = 7 * 24 * 3_600 * 1_000;
 /// How long a blocked role change or a requested node-restart lease waits for liveness attestations, in milliseconds of
 /// block time.

@@ -4,8 +4,9 @@
 use althing_types::NodeId;
 use althing_types::genesis::PROTOCOL_VERSION_DEFAULT;
 
-use crate::config::PROTOCOL_VERSION;
-use crate::{BlockTime, ChangeRequest, Governance, GovernanceRefusal, Subject, Value};
+use crate::change::PROTOCOL_VERSION;
+use crate::open::StoredProposal;
+use crate::{BlockTime, Governance, GovernanceRefusal, LapseReason, Subject, Value};
 
 /// A protocol upgrade that has enough votes, and waits for all sealers to attest that they support it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -14,10 +15,6 @@ pub struct AwaitedVersion {
     /// The sealers that hold up the upgrade, in ascending order. Each comes with the newest version that it supports,
     /// or `None` if it has no current liveness attestation.
     pub sealers: Vec<(NodeId, Option<u32>)>,
-}
-
-pub(crate) fn subject() -> Subject {
-    Subject::Config(PROTOCOL_VERSION.to_owned())
 }
 
 impl Governance {
@@ -59,15 +56,26 @@ impl Governance {
     /// attest their support for the version from that time on. Later votes therefore must not move it, or one account
     /// could keep invalidating those attestations.
     pub(crate) fn agreed_version(&self) -> Option<(u32, u64)> {
-        let mut votes: Vec<_> = self.votes.get(&subject())?.iter().collect();
-        votes.sort_by_key(|(_, vote)| vote.at.height);
+        self.agreed_upgrade().map(|(_, version, since_ms)| (version, since_ms))
+    }
+
+    /// Returns the proposal of a protocol version that has enough votes, with that version and the time of the deciding
+    /// vote. There is at most one, because a seat has one vote on the version.
+    fn agreed_upgrade(&self) -> Option<(&StoredProposal, u32, u64)> {
+        let subject = Subject::protocol_version();
         let needed = self.required_weight();
-        let mut weights = std::collections::BTreeMap::new();
-        votes.into_iter().find_map(|(account, vote)| {
-            let Value::Text(text) = &vote.to else { return None };
-            let weight: &mut u64 = weights.entry(text).or_default();
-            *weight += u64::from(self.seats.get(account).copied().unwrap_or(0));
-            (*weight >= needed).then_some((text.parse().ok()?, vote.at.unix_ms))
+        self.proposals.iter().find_map(|stored| {
+            let Value::Text(text) = stored.only_value(&subject)? else {
+                return None;
+            };
+            let mut votes: Vec<_> = stored.votes.iter().collect();
+            votes.sort_by_key(|(_, at)| at.height);
+            let mut weight = 0;
+            let (_, deciding) = votes.into_iter().find(|(account, _)| {
+                weight += u64::from(self.seats.get(*account).copied().unwrap_or(0));
+                weight >= needed
+            })?;
+            Some((stored, text.parse().ok()?, deciding.unix_ms))
         })
     }
 
@@ -89,18 +97,17 @@ impl Governance {
     /// account can vote there, and only votes on the version stay open, so they would otherwise grow without bound.
     pub(crate) fn make_room_for_version_vote(&mut self) {
         if self.seats.is_empty() {
-            let subject = subject();
-            self.votes.remove(&subject);
-            self.ended.retain(|(found, _), _| *found != subject);
+            self.void_proposals(LapseReason::Superseded, |_| true);
+            self.ended.clear();
         }
     }
 
     pub(crate) fn try_pass_version(&mut self, now: BlockTime) {
-        if let Some(awaited) = self.awaited_version(now).filter(|it| it.sealers.is_empty()) {
-            let request = ChangeRequest::Config(PROTOCOL_VERSION.to_owned(), awaited.version.to_string());
-            let change = self.change(&request, false);
-            let id = self.id_of(&change);
-            self.pass(now, change, id);
+        if let Some(awaited) = self.awaited_version(now).filter(|it| it.sealers.is_empty())
+            && let Some((stored, ..)) = self.agreed_upgrade()
+            && let Some(proposal) = stored.proposal(&self.permissions)
+        {
+            self.pass(now, &proposal, stored.id);
             // Observers with older programs halt here, and must not be made sealers on the strength of their last
             // attestations.
             self.proofs.retain(|_, it| it.version >= awaited.version);

@@ -4,7 +4,7 @@ use alloy_primitives::{LogData, hex};
 use alloy_sol_types::SolEvent;
 use althing_governance::Event;
 use althing_governance::logs::{
-    Done, Lapsed, LeaseEnded, LeaseGranted, Passed, Recovered, Stepped, Voted, Withdrawn, subject_name,
+    Done, Lapsed, LeaseEnded, LeaseGranted, Passed, Proposed, Recovered, Stepped, Voted, Withdrawn,
 };
 use althing_types::{HashFn, Log};
 
@@ -14,6 +14,14 @@ use super::addresses::GOVERNANCE;
 /// contracts.
 pub(super) fn log(event: &Event, hash: HashFn) -> Log {
     let data = match event {
+        Event::Proposed { id, proposal } => data(
+            hash,
+            &Proposed {
+                id: *id,
+                title: proposal.title().to_owned(),
+                changes: proposal.changes_text(),
+            },
+        ),
         Event::Voted { account, id } => data(
             hash,
             &Voted {
@@ -21,11 +29,11 @@ pub(super) fn log(event: &Event, hash: HashFn) -> Log {
                 id: *id,
             },
         ),
-        Event::Withdrawn { account, subject } => data(
+        Event::Withdrawn { account, id } => data(
             hash,
             &Withdrawn {
                 account: *account,
-                subject: subject_name(subject),
+                id: *id,
             },
         ),
         Event::Passed { id } => data(hash, &Passed { id: *id }),

@@ -1,7 +1,7 @@
 //! Loads and stores the governance state during a call to a system contract. Only contracts that need it load it, and
 //! the caller pays for each slot.
 
-use althing_governance::{ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal};
+use althing_governance::{ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal};
 use althing_types::{Address, U256};
 use revm::context::{ContextTr, JournalTr};
 use revm::interpreter::InstructionResult;
@@ -10,7 +10,7 @@ use super::account_index::AccountSnapshot;
 use super::addresses::GOVERNANCE;
 use super::budget::{Budget, ContractError};
 use super::call::{Call, Reply};
-use super::governance_layout::MalformedGovernance;
+use super::governance_layout::{Layout, MalformedGovernance};
 use super::permits::VotedPermits;
 use super::storage::{AddressKind, READ_GAS};
 use super::{events, governance_layout};
@@ -60,56 +60,51 @@ pub(super) fn update(
 
 /// Returns the storage slots of block 0 that hold the initial governance state and its permissions.
 pub(crate) fn genesis_storage(governance: &Governance) -> impl Iterator<Item = ((Address, U256), U256)> {
-    let words = governance_layout::words(&governance.encode()).into_iter();
+    // The limits of a genesis are far below those of the layout.
+    let words = Layout::default().changes(&governance.encode()).unwrap_or_default();
     words
-        .filter(|(_, word)| !word.is_zero())
+        .into_iter()
         .map(|(slot, word)| ((GOVERNANCE, slot), word))
         .chain(VotedPermits::of(governance).genesis_storage())
 }
 
-/// Loads the governance state, charging for each slot. Also returns the slots and values read, so that only differences
+/// Loads the governance state, charging for each slot. Also returns the slots read, so that only differences
 /// need to be written back.
-fn read(context: &mut Host<'_>, budget: &mut Budget) -> Result<(Governance, Vec<(U256, U256)>), ContractError> {
-    let mut before = vec![];
+fn read(context: &mut Host<'_>, budget: &mut Budget) -> Result<(Governance, Layout), ContractError> {
     let journal = context.journal_mut();
     journal.load_account(GOVERNANCE).map_err(|error| error.0)?;
     let found = governance_layout::load(|slot| {
         // Charge before each read, so that a call with little gas cannot cause many reads.
         budget.charge(READ_GAS)?;
-        let value = journal.sload(GOVERNANCE, slot).map_err(|error| error.0)?.data;
-        before.push((slot, value));
-        Ok::<_, ContractError>(value)
+        Ok::<_, ContractError>(journal.sload(GOVERNANCE, slot).map_err(|error| error.0)?.data)
     })?;
-    let found = found.ok_or(ContractError::Halt(InstructionResult::PrecompileError))?;
-    Ok((found, before))
+    found.ok_or(ContractError::Halt(InstructionResult::PrecompileError))
 }
 
 /// Stores the slots of the governance state that differ from `before`, and emits its pending events as logs.
 fn write(
     context: &mut Host<'_>,
     governance: &mut Governance,
-    before: &[(U256, U256)],
+    before: &Layout,
     budget: &mut Budget,
 ) -> Result<(), ContractError> {
     let events = governance.take_events();
     let encoded = governance.encode();
-    let after = governance_layout::words(&encoded);
     // A state that could not be read again is never written.
-    if after.len() > GovernanceLimits::BYTES / 32 || Governance::decode(&encoded).is_err() {
-        return Err(ContractError::Halt(InstructionResult::PrecompileError));
-    }
-    // Both list the same slots in the same order, as far as the shorter one goes.
-    let gone = before.iter().skip(after.len()).map(|(slot, _)| (*slot, U256::ZERO));
-    let words = after.iter().copied().chain(gone).enumerate();
-    let changed: Vec<_> = words.filter(|(index, word)| before.get(*index) != Some(word)).collect();
+    let changed = before
+        .changes(&encoded)
+        .filter(|_| Governance::decode(&encoded).is_ok());
+    let changed = changed.ok_or(ContractError::Halt(InstructionResult::PrecompileError))?;
     budget.charge(WRITE_GAS * changed.len() as u64)?;
     let hash = context.chain.hash;
     let journal = context.journal_mut();
-    for (_, (slot, word)) in changed {
+    for (slot, word) in changed {
         journal.sstore(GOVERNANCE, slot, word).map_err(|error| error.0)?;
     }
     for event in events {
-        journal.log(events::log(&event, hash));
+        let log = events::log(&event, hash);
+        budget.charge(prices::event_work(log.data.data.len()))?;
+        journal.log(log);
     }
     Ok(())
 }

@@ -132,17 +132,20 @@ pub(super) fn check_frozen(
 }
 
 /// Returns FISCO's error code if `account` cannot be added to (`is_manager`) or removed from the contract's managers.
+/// `others` is the number of managers that the other changes of the same proposal add, less those that they remove.
 pub(super) fn check_manager(
     storage: &mut Storage<'_, '_>,
     contract: Address,
     account: Address,
     is_manager: bool,
+    others: i64,
 ) -> Result<Option<i32>, ContractError> {
     let managers = list(storage, contract)?;
+    let count = (managers.len() as u64).saturating_add_signed(others);
     Ok(match (managers.contains(&account), is_manager) {
         (true, true) => Some(MANAGER_ALREADY),
-        (false, true) if managers.len() as u64 >= MANAGERS_MAX => Some(NO_PERMISSION),
-        (_, false) if managers.len() == 1 => Some(LAST_MANAGER),
+        (false, true) if count >= MANAGERS_MAX => Some(NO_PERMISSION),
+        (_, false) if count == 1 => Some(LAST_MANAGER),
         (false, false) => Some(NO_MANAGER),
         _ => None,
     })
@@ -196,7 +199,7 @@ pub(super) fn revoke(storage: &mut Storage<'_, '_>, contract: Address, account: 
     let Some(index) = managers.iter().position(|manager| *manager == account) else {
         return Ok(());
     };
-    // The last manager moves into the freed position. At least one manager remains.
+    // The last manager moves into the freed position.
     managers.swap_remove(index);
     let record = Record::load(storage, contract)?;
     let left = managers.len() as u64;

@@ -4,11 +4,14 @@
 //! Contracts can read them, so they are part of the protocol. They must not include human-readable messages or text
 //! from libraries.
 
-use althing_governance::{BlockedReason, GovernanceRefusal, LapseReason, RecoveryRefusal};
+use althing_governance::{
+    BlockedReason, ChangeSyntaxError, GovernanceLimits, GovernanceRefusal, LapseReason, ProposalError, RecoveryRefusal,
+};
 
 pub(super) fn of_refusal(refusal: &GovernanceRefusal) -> String {
     use GovernanceRefusal as Refusal;
     match refusal {
+        Refusal::InChange { index, refusal } => with_position(of_refusal(refusal), Some(index + 1)),
         Refusal::NoSeat(_) => "NoSeat".into(),
         Refusal::Number { next, .. } => format!("WrongNumber next={next}"),
         Refusal::NoChange => "NoChange".into(),
@@ -39,6 +42,35 @@ pub(super) fn of_refusal(refusal: &GovernanceRefusal) -> String {
     }
 }
 
+/// Appends the position of the refused change, counted from 1, to a reason.
+pub(super) fn with_position(reason: String, position: Option<usize>) -> String {
+    match position {
+        Some(position) => format!("{reason} change={position}"),
+        None => reason,
+    }
+}
+
+pub(super) fn of_proposal(error: &ProposalError) -> String {
+    match error {
+        ProposalError::Empty => "EmptyProposal".into(),
+        ProposalError::TooLong => format!("LimitReached limit={}", GovernanceLimits::CHANGES),
+        ProposalError::Title => "InvalidTitle".into(),
+        ProposalError::Repeated(_) => "RepeatedSubject".into(),
+        ProposalError::Force => "InvalidForce".into(),
+        ProposalError::Version => "VersionNotAlone".into(),
+        ProposalError::Malformed { position, error } => {
+            let reason = match error {
+                ChangeSyntaxError::Form => "InvalidChange",
+                ChangeSyntaxError::NodeId => "InvalidNodeId",
+                ChangeSyntaxError::Role => "InvalidRole",
+                ChangeSyntaxError::Permission(_) => "InvalidPermission",
+                ChangeSyntaxError::Rule(_) => "InvalidRule",
+            };
+            with_position(reason.into(), Some(*position))
+        }
+    }
+}
+
 fn of_recovery(refusal: &RecoveryRefusal) -> String {
     match refusal {
         RecoveryRefusal::NotFirstCall => "NotFirstCall".into(),
@@ -61,6 +93,8 @@ pub(super) fn of_lapse(reason: &LapseReason) -> String {
         LapseReason::Expired => "Expired".into(),
         LapseReason::Superseded => "Superseded".into(),
         LapseReason::Recovered => "Recovered".into(),
+        LapseReason::Outdated => "Outdated".into(),
+        LapseReason::CommitteeChanged => "CommitteeChanged".into(),
     }
 }
 
@@ -75,7 +109,7 @@ mod tests {
         assert!(reasons.len() > 30, "{reasons:?}");
         for reason in reasons {
             let without_values: String = reason.split(['{', '}']).step_by(2).collect();
-            assert!(page.contains(&format!("`{without_values}`")), "{reason}");
+            assert!(page.contains(&format!("`{}`", without_values.trim())), "{reason}");
         }
     }
 }

@@ -38,12 +38,14 @@ pub(super) fn full_name(table: &str) -> Option<String> {
 }
 
 /// Returns FISCO's error code if `account` cannot be added to (`is_writer`) or removed from the writers of `table`.
+/// `others` is the number of writers that the other changes of the same proposal add, less those that they remove.
 pub(super) fn check(
     governance: &Governance,
     storage: &mut Storage<'_, '_>,
     table: &str,
     account: Address,
     is_writer: bool,
+    others: i64,
 ) -> Result<Option<i32>, ContractError> {
     if VOTED.contains(&table) {
         return Ok(Some(NEEDS_ANOTHER_VOTE));
@@ -55,7 +57,7 @@ pub(super) fn check(
     Ok(match (list.has(storage, account)?, is_writer) {
         (_, true) if is_of_operators && governance.seats().contains_key(&account) => Some(SEAT_IS_NO_OPERATOR),
         (true, true) => Some(ROW_EXISTS),
-        (false, true) => (list.len(storage)? >= WRITERS_MAX).then_some(NO_PERMISSION),
+        (false, true) => (list.len(storage)?.saturating_add_signed(others) >= WRITERS_MAX).then_some(NO_PERMISSION),
         (false, false) => Some(ROW_MISSING),
         // An operator keeps its rows until `revokeOperator` passes.
         (true, false) => {

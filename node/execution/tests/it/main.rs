@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used)] // In the helpers too, not only in test functions.
 
 mod delegation;
+mod long;
 mod parallel;
 mod sender;
 mod sm_compiler;

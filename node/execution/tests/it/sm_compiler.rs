@@ -101,7 +101,7 @@ fn it_calls_system_contracts_without_its_caller_s_seat() {
     };
     let refusal = I256::try_from(-50_000).unwrap().abi_encode();
     assert_eq!(ok(&mut chain, 1, contract, &observe)[..], refusal);
-    assert!(chain.group().votes().is_empty());
+    assert!(chain.group().proposals().next().is_none());
     let data = Bytes::from_static(b"abc");
     assert_eq!(ok(&mut chain, 7, contract, &sm3Call { data })[..], sm3_of(b"abc")[..]);
 }

@@ -1,7 +1,7 @@
 //! Votes on the access rules of contracts and tables.
 
 use althing_governance::{
-    AccessRule, ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, VOTE_MS,
+    AccessRule, ChangeRequest, Governance, GovernanceLimits, GovernanceOutcome, GovernanceRefusal, Proposal, VOTE_MS,
 };
 
 use crate::fixture::{Fixture, account};
@@ -48,7 +48,7 @@ fn passed_changes_leave_no_state_and_open_votes_are_limited() {
 #[test]
 fn change_keeps_its_id_while_it_is_open_and_never_has_it_again() {
     let mut fixture = Fixture::new(4, 4);
-    let id = |group: &Governance| group.id_of(&group.change(&freeze(7), false));
+    let id = |group: &Governance| group.id_of(&Proposal::single(group.next_change(freeze(7))));
     let first = id(&fixture.group);
     fixture.vote(4, freeze(7)).unwrap();
     fixture.agree(&freeze(8));

@@ -101,26 +101,6 @@ fn without_a_committee_anybody_freezes_and_thaws() {
     );
 }
 
-#[test]
-fn encoded_accounts_stay_in_place_when_other_state_changes() {
-    let mut fixture = Fixture::new(4, 4);
-    for number in 20..120 {
-        fixture.agree(&freeze(number));
-    }
-    let before = fixture.group.encode();
-    fixture.prove(1..=4);
-    fixture.vote(1, operator(7)).unwrap();
-    fixture.agree(&ChangeRequest::Config("tx_gas_limit".to_owned(), "20000000".to_owned()));
-    let after = fixture.group.encode();
-    // The length in front, the genesis hash, then 100 rows.
-    let same = before
-        .iter()
-        .zip(&after)
-        .skip(4)
-        .take_while(|(one, other)| one == other);
-    assert!(same.count() > 100 * 22);
-}
-
 fn nth(number: u64) -> Address {
     Address::left_padding_from(&number.to_be_bytes())
 }

@@ -1,7 +1,7 @@
 //! The state as bytes.
 
 use althing_governance::{
-    Ballot, BlockTime, ChangeRequest, DecodeError, Governance, GovernanceLimits, LeaseRequest, Role, Subject, VOTE_MS,
+    BlockTime, Change, ChangeRequest, DecodeError, Governance, GovernanceLimits, LeaseRequest, Proposal, Role, VOTE_MS,
 };
 use althing_types::genesis::{ConsensusKind, Seat};
 use althing_types::{Address, B256, NodeId, SealerSet};
@@ -23,10 +23,8 @@ fn a_state_with_everything_in_it_comes_back_as_it_was() {
     fixture.vote(1, ChangeRequest::Threshold(70)).unwrap();
     fixture.vote(3, ChangeRequest::Threshold(70)).unwrap();
     let voted_in = fixture.now.height;
-    fixture
-        .group
-        .withdraw(fixture.now, account(3), &Subject::Threshold, voted_in)
-        .unwrap();
+    let id = fixture.id(ChangeRequest::Threshold(70));
+    fixture.group.withdraw(fixture.now, account(3), id, voted_in).unwrap();
     let request = LeaseRequest {
         node: node(4),
         reason: "upgrade".to_owned(),
@@ -42,7 +40,7 @@ fn a_state_with_everything_in_it_comes_back_as_it_was() {
     // A week later what was approved has lapsed.
     fixture.next_block(VOTE_MS);
     fixture.prove([1]);
-    let sealer = Ballot {
+    let sealer = Change {
         request: ChangeRequest::Role(node(9), Role::Sealer),
         number: 1,
         force: false,
@@ -75,21 +73,21 @@ fn everything_at_its_limit_fits() {
     // As many open votes as there may be, none of which passes.
     for seat in 1..=256_u32 {
         for subject in 0..16 {
-            let ballot = Ballot {
+            let ballot = Change {
                 request: ChangeRequest::Role(node(seat % 64 * 16 + subject + 1), Role::Observer),
                 number: 1,
                 force: false,
             };
-            drop(group.vote(now, account(seat), &ballot, now.height));
+            drop(group.vote(now, account(seat), &Proposal::single(ballot), now.height));
         }
     }
-    let open: usize = group.votes().values().map(|votes| votes.len()).sum();
+    let open: usize = group.proposals().map(|open| open.votes.len()).sum();
     assert!(open > 4_000, "{open}");
     let bytes = group.encode().len();
     // Beside them are the accounts (`accounts.rs`).
     assert!(bytes + 128 * 1_024 < GovernanceLimits::BYTES, "{bytes}");
     assert!(group.is_plausible());
-    // At least 256 bytes for each of 4,096 votes, and within the largest response that the operator accepts.
+    // At least 1 KiB for each of 1,024 proposals, and within the largest response that the operator accepts.
     assert!((1 << 20..8 << 20).contains(&group.memory_bytes()));
 }
 

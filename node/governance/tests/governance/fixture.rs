@@ -1,7 +1,8 @@
 //! A group whose blocks come when a test says so.
 
 use althing_governance::{
-    Ballot, BlockTime, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Proof, Role,
+    BlockTime, Change, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Proof, Proposal, ProposalId,
+    Role,
 };
 use althing_types::genesis::{Committee, Genesis, Seat};
 use althing_types::{Address, B256, GroupId, NodeId, SealerSet};
@@ -70,8 +71,29 @@ impl Fixture {
         number: u64,
         force: bool,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
-        let ballot = Ballot { request, number, force };
-        self.group.vote(self.now, account(seat), &ballot, self.now.height)
+        self.vote_for(seat, &Proposal::single(Change { request, number, force }))
+    }
+
+    /// Returns the proposal without a title that gives each request the next number of its subject.
+    pub(crate) fn proposal(&self, requests: impl IntoIterator<Item = ChangeRequest>) -> Proposal {
+        let changes = requests.into_iter().map(|request| self.group.next_change(request));
+        Proposal::new("", changes.collect()).unwrap()
+    }
+
+    /// Returns the id of the proposal that has only `request`, with the next number.
+    pub(crate) fn id(&self, request: ChangeRequest) -> ProposalId {
+        self.group.id_of(&self.proposal([request]))
+    }
+
+    pub(crate) fn vote_for(&mut self, seat: u8, proposal: &Proposal) -> Result<GovernanceOutcome, GovernanceRefusal> {
+        self.group.vote(self.now, account(seat), proposal, self.now.height)
+    }
+
+    /// Lets seats 1, 2 and 3 pass a proposal, which is enough of four.
+    pub(crate) fn pass(&mut self, proposal: &Proposal) {
+        assert_eq!(self.vote_for(1, proposal), Ok(GovernanceOutcome::Recorded));
+        assert_eq!(self.vote_for(2, proposal), Ok(GovernanceOutcome::Recorded));
+        assert_eq!(self.vote_for(3, proposal), Ok(GovernanceOutcome::Passed));
     }
 
     /// A copy of a vote that was decided after the block of this height.
@@ -81,20 +103,13 @@ impl Fixture {
         request: ChangeRequest,
         seen: u64,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
-        let number = self.group.next_number(&request.subject());
-        let ballot = Ballot {
-            request,
-            number,
-            force: false,
-        };
-        self.group.vote(self.now, account(seat), &ballot, seen)
+        let proposal = self.proposal([request]);
+        self.group.vote(self.now, account(seat), &proposal, seen)
     }
 
     /// Seats 1 and 2 and 3 vote: enough of four.
     pub(crate) fn agree(&mut self, request: &ChangeRequest) {
-        assert_eq!(self.vote(1, request.clone()), Ok(GovernanceOutcome::Recorded));
-        assert_eq!(self.vote(2, request.clone()), Ok(GovernanceOutcome::Recorded));
-        assert_eq!(self.vote(3, request.clone()), Ok(GovernanceOutcome::Passed));
+        self.pass(&self.proposal([request.clone()]));
     }
 
     /// These nodes prove that they hold the last block.

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_governance::{
-    Ballot, BlockTime, ChangeRequest, Governance, LeaseRequest, PROOF_AGE_MS_MAX, Proof, Role, Subject, Value,
+    BlockTime, Change, ChangeRequest, Governance, LeaseRequest, PROOF_AGE_MS_MAX, Proof, Proposal, Role, Subject, Value,
 };
 use althing_types::{Address, FaultModel, NodeId, SealerSet};
 use proptest::prelude::*;
@@ -14,16 +14,16 @@ const NODES: u8 = 8;
 
 #[derive(Clone, Debug)]
 enum Action {
-    /// A seat votes on a node's role, or on a seat.
+    /// A seat votes for a list of changes. The number of the first is `ahead` too high.
     Vote {
         seat: u8,
-        request: ChangeRequest,
+        requests: Vec<ChangeRequest>,
         ahead: u64,
         force: bool,
     },
     Withdraw {
         seat: u8,
-        subject: Subject,
+        index: usize,
     },
     /// Every node that lives proves it.
     Prove,
@@ -64,12 +64,42 @@ fn request() -> impl Strategy<Value = ChangeRequest> {
     ]
 }
 
+/// Requests for different subjects. Some lists expel a seat with its node.
+fn requests() -> impl Strategy<Value = Vec<ChangeRequest>> {
+    let expulsion = (1..=4_u8).prop_map(|number| {
+        vec![
+            ChangeRequest::Role(node(number), Role::Free),
+            ChangeRequest::Weight(account(number), 0),
+            ChangeRequest::Frozen(account(number), true),
+        ]
+    });
+    let lists = prop_oneof![
+        6 => request().prop_map(|request| vec![request]),
+        6 => prop::collection::vec(request(), 2..5),
+        1 => expulsion,
+    ];
+    lists.prop_map(|mut requests| {
+        requests.sort_by_key(ChangeRequest::subject);
+        requests.dedup_by_key(|request| request.subject());
+        requests
+    })
+}
+
+fn proposal(group: &Governance, requests: &[ChangeRequest], ahead: u64, force: bool) -> Proposal {
+    let changes = requests.iter().enumerate().map(|(index, request)| Change {
+        request: request.clone(),
+        number: group.next_number(&request.subject()) + if index == 0 { ahead } else { 0 },
+        force: force && matches!(request, ChangeRequest::Role(..)),
+    });
+    Proposal::new("", changes.collect()).unwrap()
+}
+
 fn act() -> impl Strategy<Value = Action> {
     let seat = || 1..=6_u8;
     prop_oneof![
-        12 => (seat(), request(), prop_oneof![9 => Just(0_u64), 1 => 0..3_u64], prop::bool::weighted(0.1))
-            .prop_map(|(seat, request, ahead, force)| Action::Vote { seat, request, ahead, force }),
-        1 => (seat(), request()).prop_map(|(seat, request)| Action::Withdraw { seat, subject: request.subject() }),
+        12 => (seat(), requests(), prop_oneof![9 => Just(0_u64), 1 => 0..3_u64], prop::bool::weighted(0.1))
+            .prop_map(|(seat, requests, ahead, force)| Action::Vote { seat, requests, ahead, force }),
+        1 => (seat(), 0..4_usize).prop_map(|(seat, index)| Action::Withdraw { seat, index }),
         8 => Just(Action::Prove),
         2 => (1..=NODES).prop_map(Action::Turn),
         2 => (seat(), 1..=NODES, any::<bool>()).prop_map(|(seat, number, pause)| Action::Lease { seat, number, pause }),
@@ -82,10 +112,10 @@ fn act() -> impl Strategy<Value = Action> {
 
 /// Acts, among them all seats agreeing on something.
 fn acts() -> impl Strategy<Value = Vec<Action>> {
-    let agree = request().prop_map(|request| {
+    let agree = requests().prop_map(|requests| {
         let vote = |seat| Action::Vote {
             seat,
-            request: request.clone(),
+            requests: requests.clone(),
             ahead: 0,
             force: false,
         };
@@ -111,20 +141,17 @@ impl Model {
         match act {
             Action::Vote {
                 seat,
-                request,
+                requests,
                 ahead,
                 force,
             } => {
-                let ballot = Ballot {
-                    request: request.clone(),
-                    number: group.next_number(&request.subject()) + ahead,
-                    force: *force,
-                };
-                drop(group.vote(now, account(*seat), &ballot, now.height));
+                let proposal = proposal(group, requests, *ahead, *force);
+                drop(group.vote(now, account(*seat), &proposal, now.height));
             }
-            Action::Withdraw { seat, subject } => {
-                let voted_in = group.vote_of(subject, &account(*seat)).map_or(0, |vote| vote.at.height);
-                drop(group.withdraw(now, account(*seat), subject, voted_in));
+            Action::Withdraw { seat, index } => {
+                let id = group.proposals().nth(*index).map_or_default(|open| open.id);
+                let voted_in = group.vote_of(&id, &account(*seat)).map_or(0, |at| at.height);
+                drop(group.withdraw(now, account(*seat), id, voted_in));
             }
             Action::Prove => {
                 for number in (1..=NODES).filter(|number| !self.dead.contains(number)) {
@@ -186,12 +213,14 @@ impl Model {
 }
 
 /// The seats that voted for it, by weight, must be above the threshold: looked up in the value before the act.
-fn majority_of(before: &Governance, seat: Address, request: &ChangeRequest, force: bool, now: BlockTime) -> bool {
-    let votes = before.votes().get(&request.subject()).cloned().unwrap_or_default();
+fn majority_of(before: &Governance, seat: Address, proposal: &Proposal, now: BlockTime) -> bool {
+    let votes = before
+        .proposals()
+        .filter(|open| open.proposal == *proposal)
+        .flat_map(|open| open.votes);
     let is_old = |at: BlockTime| now.unix_ms - at.unix_ms >= althing_governance::VOTE_MS;
     let mut agreed: BTreeSet<Address> = votes
-        .into_iter()
-        .filter(|(_, vote)| vote.to == request.to() && vote.force == force && !is_old(vote.at))
+        .filter(|(_, at)| !is_old(*at))
         .map(|(account, _)| account)
         .collect();
     agreed.insert(seat);
@@ -222,13 +251,16 @@ proptest! {
             }
             model.act(act);
             let after = &mut model.fixture.group;
+            let mut passed = vec![];
             for event in after.take_events() {
                 use althing_governance::Event;
                 if let Event::Passed { id } = event {
-                    let Action::Vote { seat, request, force, .. } = act else {
+                    let Action::Vote { seat, requests, ahead, force } = act else {
                         return Err(TestCaseError::fail(format!("{act:?} passed a change")));
                     };
-                    prop_assert!(majority_of(&before, account(*seat), request, *force, now), "{act:?} over {before:?}");
+                    let proposal = proposal(&before, requests, *ahead, *force);
+                    prop_assert!(majority_of(&before, account(*seat), &proposal, now), "{act:?} over {before:?}");
+                    passed.clone_from(requests);
                     if *force {
                         forced.insert(id);
                     }
@@ -253,6 +285,19 @@ proptest! {
             for seat in group.seats().keys() {
                 prop_assert!(!group.frozen().contains(seat) && !group.operators().contains_key(seat), "{act:?}");
             }
+            prop_assert!(passed.iter().all(|request| group.is_in_force(request)), "a part of {act:?} is missing");
+            prop_assert!(group.lease().iter().map(|it| it.holder).chain(group.line()).all(|it| group.may_decide(&it)));
+            let subjects = (1..=NODES).flat_map(|it| [Subject::Node(node(it)), Subject::Seat(account(it))]);
+            for subject in subjects.chain([Subject::Threshold]) {
+                let has_passed = passed.iter().any(|request| request.subject() == subject);
+                prop_assert_eq!(group.next_number(&subject), before.next_number(&subject) + u64::from(has_passed));
+                // Only a promotion can expire.
+                let target = before.target_value(&subject);
+                let may_expire = target == Value::Role(Role::Sealer);
+                prop_assert!(has_passed || may_expire || group.target_value(&subject) == target, "{act:?} changed {subject}");
+            }
+            let is_current = |change: &Change| change.number == group.next_number(&change.request.subject());
+            prop_assert!(group.proposals().all(|open| open.proposal.changes().iter().all(is_current)));
             for number in 1..=8 {
                 let account = account(number);
                 for (subject, of) in [(Subject::Account(account), &mut frozen), (Subject::Operator(account), &mut operators)] {

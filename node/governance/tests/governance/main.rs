@@ -5,11 +5,13 @@
 mod access;
 mod accounts;
 mod encoding;
+mod expulsions;
 mod fixture;
 mod histories;
 mod leases;
 mod membership;
 mod permissions;
+mod proposals;
 mod recovery;
 mod versions;
 mod votes;

@@ -1,7 +1,7 @@
 //! spec/ledger.md 4: the ways in which chains were lost, each as a test.
 
 use althing_governance::{
-    Ballot, BlockedReason, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, LapseReason, Proof, Role,
+    BlockedReason, Change, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, LapseReason, Proof, Role,
     VOTE_MS, WAIT_MS_MAX,
 };
 use althing_types::NodeId;
@@ -97,15 +97,19 @@ fn the_last_sealer_stays() {
 #[test]
 fn queued_removals_leave_one_sealer() {
     let mut fixture = Fixture::new(3, 4);
+    // The vote counts a new sealer, which then never becomes live.
+    fixture.agree(&role(9, Role::Sealer));
     for (number, seat) in (1..=3).flat_map(|number| (1..=3).map(move |seat| (number, seat))) {
         fixture.ballot(seat, role(number, Role::Observer), 1, true).unwrap();
     }
+    fixture.next_block(WAIT_MS_MAX);
     for _ in 0..3 {
         fixture.next_block(SECOND);
         fixture.prove([3]);
     }
     assert_eq!(fixture.sealers(), [3]);
-    assert_eq!(blocked(&fixture), Some(BlockedReason::LastSealer));
+    let pending = fixture.group.pending(fixture.now);
+    assert_eq!(pending[1].blocked_by, Some(BlockedReason::LastSealer));
 }
 
 #[test]
@@ -163,13 +167,14 @@ fn a_proof_is_about_a_late_block_and_by_a_member() {
 fn step_yields_after_ten_blocked_minutes_and_can_be_advanced() {
     let mut fixture = Fixture::new(4, 4);
     fixture.agree(&role(9, Role::Sealer));
-    fixture.agree(&role(8, Role::Observer));
-    assert_eq!(fixture.role(8), Role::Free, "one change at a time");
+    fixture.agree(&role(8, Role::Sealer));
+    fixture.prove([1, 2, 3, 4, 8]);
+    assert_eq!(fixture.role(8), Role::Observer, "one change of the sealers at a time");
     let id = fixture.group.pending(fixture.now)[0].id;
     fixture.group.take_events();
     fixture.next_block(WAIT_MS_MAX);
-    fixture.prove(1..=4);
-    assert_eq!(fixture.role(8), Role::Observer);
+    fixture.prove([1, 2, 3, 4, 8]);
+    assert_eq!(fixture.role(8), Role::Sealer);
     let lapsed = Event::Lapsed {
         id,
         why: LapseReason::Step(BlockedReason::NotLive(node(9))),
@@ -230,8 +235,8 @@ fn an_approval_lasts_a_week_of_any_number_of_blocks() {
     assert_eq!(fixture.role(9), Role::Sealer);
 }
 
-fn ballot(request: ChangeRequest, number: u64, force: bool) -> Ballot {
-    Ballot { request, number, force }
+fn ballot(request: ChangeRequest, number: u64, force: bool) -> Change {
+    Change { request, number, force }
 }
 
 #[test]
@@ -289,14 +294,18 @@ fn ballot_does_not_lapse_when_applied_or_superseded() {
 fn pending_removal_of_last_sealer_can_be_voted_down() {
     let mut fixture = Fixture::new(2, 4);
     fixture.agree(&role(1, Role::Free));
+    assert_eq!(fixture.vote(1, role(2, Role::Free)), Err(GovernanceRefusal::LastSealer));
+    fixture.agree(&role(9, Role::Sealer));
     for seat in [1, 2, 3] {
-        drop(fixture.ballot(seat, role(2, Role::Free), 1, true));
+        fixture.ballot(seat, role(2, Role::Free), 1, true).unwrap();
     }
     assert_eq!(fixture.sealers(), [1, 2], "the first that passed waits for proofs");
     fixture.next_block(WAIT_MS_MAX);
     fixture.prove([1]);
+    fixture.next_block(WAIT_MS_MAX);
+    fixture.prove([1]);
     assert_eq!(fixture.sealers(), [1]);
-    fixture.agree(&role(1, Role::Sealer));
+    fixture.pass(&fixture.proposal([role(1, Role::Sealer), role(9, Role::Free)]));
     assert!(!fixture.group.needs_proofs());
     assert_eq!(fixture.sealers(), [1]);
 }
@@ -339,7 +348,7 @@ fn vote_is_refused_when_sealers_would_exceed_the_limit() {
     let extra = ChangeRequest::Role(NodeId::new(std::array::from_fn(|index| index as u8)), Role::Sealer);
     let full = Err(GovernanceRefusal::Full {
         what: "current and approved sealers",
-        found: SEALERS_MAX,
+        found: SEALERS_MAX + 1,
         accepted: SEALERS_MAX,
     });
     fixture.vote(1, role(0, Role::Sealer)).unwrap();

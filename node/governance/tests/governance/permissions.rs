@@ -26,15 +26,28 @@ fn a_proposal_is_stored_once_and_reads_back() {
 }
 
 #[test]
-fn a_fourth_proposal_waits_but_its_seat_can_join_another() {
+fn every_seat_can_propose_other_entries() {
     let mut fixture = Fixture::new(4, 4);
-    for seat in 1..=3 {
+    for seat in 1..=4 {
         fixture.vote(seat, senders(seat)).unwrap();
     }
-    let refusal = fixture.vote(4, senders(4));
-    assert!(matches!(refusal, Err(GovernanceRefusal::Full { accepted: 3, .. })));
-    fixture.vote(3, senders(4)).unwrap();
-    fixture.vote(4, senders(4)).unwrap();
+    assert_eq!(fixture.group.proposals().count(), 4);
+}
+
+#[test]
+fn open_proposal_stores_only_the_difference_and_shows_all_entries() {
+    let mut fixture = Fixture::new(4, 4);
+    fixture.agree(&senders(0));
+    let before = fixture.group.encode().len();
+    let proposal = fixture.proposal([
+        senders(1),
+        ChangeRequest::Permission(Permission::Read, Grantees::new([]).unwrap()),
+    ]);
+    fixture.vote_for(1, &proposal).unwrap();
+    let bytes = fixture.group.encode();
+    assert!(bytes.len() - before < 200, "{}", bytes.len() - before);
+    let open = Governance::decode(&bytes).unwrap().proposals().next().unwrap();
+    assert_eq!((open.id, open.proposal), (fixture.group.id_of(&proposal), proposal));
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use althing_governance::{
-    Ballot, ChangeRequest, Event, Governance, GovernanceOutcome, LapseReason, RecoveryRefusal, Role,
+    Change, ChangeRequest, Event, Governance, GovernanceOutcome, LapseReason, RecoveryRefusal, Role,
 };
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, GroupId, NodeId, Recovery, SealerSet};
@@ -106,9 +106,11 @@ fn recovery_sets_sealers_demotes_others_and_voids_pending() {
     );
     assert_eq!(fixture.sealers(), [1, 5]);
     assert_eq!([2, 3, 4].map(|number| fixture.role(number)), [Role::Observer; 3]);
-    assert!(fixture.group.votes().is_empty() && !fixture.group.needs_proofs() && fixture.group.lease().is_none());
+    assert!(
+        fixture.group.proposals().next().is_none() && !fixture.group.needs_proofs() && fixture.group.lease().is_none()
+    );
     assert!(fixture.group.live(fixture.now).is_empty());
-    let void = Ballot {
+    let void = Change {
         request: ChangeRequest::Role(node(4), Role::Observer),
         number: 1,
         force: false,
@@ -164,4 +166,19 @@ fn later_recovery_must_list_the_earlier_ones() {
     assert_eq!(check(&fixture, &second, &[1]), Err(RecoveryRefusal::Earlier));
     second.earlier = vec![RecoveredHeight { height, digest: ID }];
     assert_eq!(check(&fixture, &second, &[1]), Ok(()));
+}
+
+#[test]
+fn approved_removal_survives_unless_the_document_names_the_node() {
+    let mut fixture = Fixture::new(4, 4);
+    fixture.pass(&fixture.proposal([3, 4].map(|number| ChangeRequest::Role(node(number), Role::Free))));
+    fixture.next_block(SECOND);
+    fixture
+        .group
+        .recover(fixture.now, &recovery(&fixture, &[1, 3]), ID)
+        .unwrap();
+    fixture.next_block(SECOND);
+    fixture.prove([1, 3]);
+    assert_eq!([3, 4].map(|number| fixture.role(number)), [Role::Sealer, Role::Free]);
+    assert!(!fixture.group.needs_proofs());
 }

@@ -57,7 +57,7 @@ fn version_passes_with_the_last_sealer_and_names_the_others() {
     assert_eq!(fixture.group.protocol_version(), 2);
     let since = fixture.group.setting("protocol_version").unwrap().since;
     assert_eq!(since, fixture.now.height + 1);
-    assert!(!fixture.group.needs_proofs() && fixture.group.votes().is_empty());
+    assert!(!fixture.group.needs_proofs() && fixture.group.proposals().next().is_none());
 }
 
 #[test]
@@ -102,8 +102,8 @@ fn sealer_that_goes_back_or_falls_silent_holds_the_version() {
 fn withdrawn_or_expired_votes_raise_nothing() {
     let mut fixture = voted();
     let now = fixture.now;
-    let subject = raise(2).subject();
-    fixture.group.withdraw(now, account(1), &subject, now.height).unwrap();
+    let id = fixture.id(raise(2));
+    fixture.group.withdraw(now, account(1), id, now.height).unwrap();
     prove(&mut fixture, 1..=4, 2);
     assert_eq!(fixture.group.protocol_version(), 1);
 
@@ -151,7 +151,7 @@ fn without_a_committee_only_the_newest_vote_is_kept() {
     let mut fixture = Fixture::new(1, 0);
     fixture.vote(1, raise(9)).unwrap();
     vote(&mut fixture, 2..=50);
-    assert_eq!(fixture.group.votes()[&raise(2).subject()].len(), 1);
+    assert_eq!(fixture.group.single_votes(&raise(2).subject()).len(), 1);
     prove(&mut fixture, [1], 9);
     assert_eq!(fixture.group.protocol_version(), 2);
 }

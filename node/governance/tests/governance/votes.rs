@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use althing_governance::{
-    Change, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, Role, SEEN_BLOCKS, Subject, SystemConfig,
-    VOTE_MS, Value,
+    Change, ChangeRequest, Event, GovernanceOutcome, GovernanceRefusal, Proposal, Role, SEEN_BLOCKS, SeenBlock,
+    Subject, SystemConfig, VOTE_MS, Value,
 };
 use althing_types::B256;
 
@@ -69,7 +69,7 @@ fn passed_change_advances_counter_and_voids_rivals() {
     fixture.vote(4, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
     fixture.agree(&observer(9));
     assert_eq!(fixture.group.next_number(&Subject::Node(node(9))), 2);
-    assert!(fixture.group.votes().is_empty());
+    assert!(fixture.group.proposals().next().is_none());
 }
 
 #[test]
@@ -95,9 +95,9 @@ fn a_vote_that_was_withdrawn_does_not_count() {
     let mut fixture = Fixture::new(4, 4);
     fixture.vote(1, observer(9)).unwrap();
     fixture.vote(2, observer(9)).unwrap();
-    let subject = Subject::Node(node(9));
+    let id = fixture.id(observer(9));
     let voted_in = fixture.now.height;
-    let withdraw = |fixture: &mut Fixture| fixture.group.withdraw(fixture.now, account(1), &subject, voted_in);
+    let withdraw = |fixture: &mut Fixture| fixture.group.withdraw(fixture.now, account(1), id, voted_in);
     assert_eq!(withdraw(&mut fixture), Ok(GovernanceOutcome::Recorded));
     assert_eq!(withdraw(&mut fixture), Err(GovernanceRefusal::Unknown("vote")));
     assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
@@ -108,15 +108,15 @@ fn stale_withdrawal_leaves_newer_vote_in_place() {
     let mut fixture = Fixture::new(4, 4);
     fixture.vote(1, observer(9)).unwrap();
     let seen = fixture.now.height;
-    let subject = Subject::Node(node(9));
+    let id = fixture.id(observer(9));
     fixture.next_block(1_000);
-    fixture.vote(1, ChangeRequest::Role(node(9), Role::Sealer)).unwrap();
-    let refused = fixture.group.withdraw(fixture.now, account(1), &subject, seen);
+    fixture.vote(1, observer(9)).unwrap();
+    let refused = fixture.group.withdraw(fixture.now, account(1), id, seen);
     let found = fixture.now.height;
     let what = "vote";
     assert_eq!(refused, Err(GovernanceRefusal::VersionMismatch { what, seen, found }));
-    assert!(fixture.group.vote_of(&subject, &account(1)).is_some());
-    let taken = fixture.group.withdraw(fixture.now, account(1), &subject, found);
+    assert!(fixture.group.vote_of(&id, &account(1)).is_some());
+    let taken = fixture.group.withdraw(fixture.now, account(1), id, found);
     assert_eq!(taken, Ok(GovernanceOutcome::Recorded));
 }
 
@@ -124,15 +124,12 @@ fn stale_withdrawal_leaves_newer_vote_in_place() {
 fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
     let mut fixture = Fixture::new(4, 4);
     let seen = fixture.now.height;
-    let subject = Subject::Node(node(9));
+    let id = fixture.id(observer(9));
     fixture.next_block(1_000);
     fixture.vote(1, observer(9)).unwrap();
     let voted_in = fixture.now.height;
     fixture.next_block(1_000);
-    fixture
-        .group
-        .withdraw(fixture.now, account(1), &subject, voted_in)
-        .unwrap();
+    fixture.group.withdraw(fixture.now, account(1), id, voted_in).unwrap();
     let height = fixture.now.height;
     for blocks in [0, 1, SEEN_BLOCKS - 2] {
         fixture.now.height = height + blocks;
@@ -143,7 +140,7 @@ fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
                 Err(GovernanceRefusal::StaleVote { seen, height, what })
             );
         }
-        assert!(fixture.group.votes().is_empty());
+        assert!(fixture.group.proposals().next().is_none());
     }
     // Others' votes are their own, and who decided anew may.
     assert_eq!(
@@ -160,13 +157,10 @@ fn a_late_copy_of_a_vote_that_was_taken_back_is_no_vote() {
 fn ended_vote_is_kept_while_earlier_votes_are_accepted() {
     let mut fixture = Fixture::new(4, 4);
     let seen = fixture.now.height - 1;
-    let subject = Subject::Node(node(9));
+    let id = fixture.id(observer(9));
     fixture.vote(1, observer(9)).unwrap();
     let height = fixture.now.height;
-    fixture
-        .group
-        .withdraw(fixture.now, account(1), &subject, height)
-        .unwrap();
+    fixture.group.withdraw(fixture.now, account(1), id, height).unwrap();
     fixture.now.height = height + SEEN_BLOCKS - 1;
     assert!(matches!(
         fixture.vote_as_of(1, observer(9), seen),
@@ -203,8 +197,8 @@ fn a_late_copy_of_a_vote_does_not_overwrite_a_newer_one() {
         fixture.vote_as_of(1, observer(9), seen),
         Err(GovernanceRefusal::StaleVote { seen, height, what })
     );
-    let vote = fixture.group.vote_of(&Subject::Node(node(9)), &account(1)).unwrap();
-    assert_eq!(vote.to, Value::Role(Role::Sealer));
+    let votes = fixture.group.single_votes(&Subject::Node(node(9)));
+    assert_eq!(votes, [(account(1), Value::Role(Role::Sealer))].into());
 }
 
 #[test]
@@ -216,11 +210,17 @@ fn a_late_copy_of_a_vote_that_expired_is_no_vote() {
     let height = fixture.now.height;
     // An idle group: a week and one block.
     fixture.next_block(VOTE_MS);
-    let what = "this account's vote on it ended";
-    assert_eq!(
-        fixture.vote_as_of(1, observer(9), seen),
-        Err(GovernanceRefusal::StaleVote { seen, height, what })
-    );
+    let check = |height| {
+        let hash = B256::ZERO;
+        let ancestor = |_| Ok::<_, ()>(Some((hash, fixture.now.unix_ms - VOTE_MS)));
+        let seen = SeenBlock { height, hash };
+        fixture
+            .group
+            .check_seen(fixture.now, &account(1), seen, ancestor)
+            .unwrap()
+    };
+    assert_eq!(check(seen), Err(GovernanceRefusal::CallExpired(seen)));
+    assert_eq!(check(height), Ok(()));
     // A ballot signed after seeing the vote's block is a new decision.
     assert_eq!(
         fixture.vote_as_of(1, observer(9), height),
@@ -253,12 +253,12 @@ fn votes_that_ended_lately_take_the_room_of_open_ones() {
     for number in 100..116 {
         fixture.vote(1, observer(number)).unwrap();
         let now = fixture.now;
-        let subject = Subject::Node(node(number));
-        fixture.group.withdraw(now, account(1), &subject, now.height).unwrap();
+        let id = fixture.id(observer(number));
+        fixture.group.withdraw(now, account(1), id, now.height).unwrap();
     }
     let refused = fixture.vote(1, observer(200)).unwrap_err();
     assert!(
-        matches!(refused, GovernanceRefusal::Full { found: 16, .. }),
+        matches!(refused, GovernanceRefusal::Full { found: 17, .. }),
         "{refused}"
     );
     // On the same subjects there is room.
@@ -290,34 +290,26 @@ fn a_vote_counts_for_a_week_of_any_number_of_blocks() {
 }
 
 #[test]
-fn change_id_depends_on_every_part_but_not_on_vote_order() {
+fn proposal_id_depends_on_every_part_but_not_on_vote_order() {
     let fixture = Fixture::new(4, 4);
-    let first = fixture.group.change(&observer(9), false);
+    let first = fixture.proposal([observer(9)]);
     let mut all = vec![fixture.group.id_of(&first)];
-    let seal = ChangeRequest::Role(node(9), Role::Sealer);
-    let others = [
-        Change {
-            request: observer(8),
-            ..first.clone()
-        },
-        Change {
-            request: seal,
-            ..first.clone()
-        },
-        Change {
-            number: 2,
-            ..first.clone()
-        },
-        Change {
-            from: Value::Role(Role::Sealer),
-            ..first.clone()
-        },
-        Change {
-            force: true,
-            ..first.clone()
-        },
-    ];
-    all.extend(others.iter().map(|change| fixture.group.id_of(change)));
+    let other = |title: &str, last: Change| {
+        let proposal = Proposal::new(title, vec![first.changes()[0].clone(), last]).unwrap();
+        fixture.group.id_of(&proposal)
+    };
+    let change = |request, number, force| Change { request, number, force };
+    all.extend([
+        other("", change(observer(10), 1, false)),
+        other("a", change(observer(10), 1, false)),
+        other("b", change(observer(10), 1, false)),
+        other("", change(observer(11), 1, false)),
+        other("", change(ChangeRequest::Role(node(10), Role::Sealer), 1, false)),
+        other("", change(observer(10), 2, false)),
+        other("", change(observer(10), 1, true)),
+        other("", change(ChangeRequest::Frozen(account(9), true), 1, false)),
+        other("", change(ChangeRequest::Operator(account(9), true), 1, false)),
+    ]);
     all.push(first.id(fixture.group.genesis(), fixture.group.epoch() + 1));
     all.push(first.id(B256::ZERO, fixture.group.epoch()));
     let different: BTreeSet<_> = all.iter().collect();
@@ -348,25 +340,21 @@ fn tally_uses_current_weights() {
         Ok(GovernanceOutcome::Passed)
     );
     assert_eq!(fixture.vote(1, observer(8)), Ok(GovernanceOutcome::Recorded));
-    assert_eq!(
-        fixture
-            .group
-            .tally(&observer(8).subject(), &Value::Role(Role::Observer), false),
-        (1, 4)
-    );
+    assert_eq!(fixture.group.weight_for(&fixture.id(observer(8))), 1);
+    assert_eq!(fixture.group.required_weight(), 3);
 }
 
 #[test]
 fn a_committee_change_voids_all_open_votes_and_every_identity() {
     let mut fixture = Fixture::new(4, 4);
-    let change = fixture.group.change(&observer(9), false);
+    let change = fixture.proposal([observer(9)]);
     let id = fixture.group.id_of(&change);
     fixture.vote(1, observer(9)).unwrap();
     fixture.vote(2, observer(9)).unwrap();
     fixture.vote(4, ChangeRequest::Threshold(60)).unwrap();
     fixture.agree(&ChangeRequest::Weight(account(7), 1));
     assert_eq!(fixture.group.epoch(), 1);
-    assert!(fixture.group.votes().is_empty());
+    assert!(fixture.group.proposals().next().is_none());
     assert_eq!(fixture.vote(3, observer(9)), Ok(GovernanceOutcome::Recorded));
     assert_ne!(fixture.group.id_of(&change), id);
 }
@@ -398,7 +386,7 @@ fn a_threshold_below_half_is_refused() {
     fixture.agree(&ChangeRequest::Threshold(80));
     assert_eq!(fixture.group.threshold(), 80);
     assert_eq!(
-        (fixture.group.epoch(), fixture.group.votes().len()),
+        (fixture.group.epoch(), fixture.group.proposals().count()),
         (1, 0),
         "it is a change of the committee"
     );
@@ -478,7 +466,7 @@ fn an_account_cannot_open_votes_without_end() {
     }
     let refused = fixture.vote(1, observer(200)).unwrap_err();
     assert!(
-        matches!(refused, GovernanceRefusal::Full { found: 16, .. }),
+        matches!(refused, GovernanceRefusal::Full { found: 17, .. }),
         "{refused}"
     );
     // Others still can, and it can still say otherwise about what it has voted on.
@@ -494,6 +482,7 @@ fn events_are_reported_once_and_in_order() {
     let names: Vec<_> = told
         .iter()
         .map(|event| match event {
+            Event::Proposed { .. } => "proposed",
             Event::Voted { .. } => "voted",
             Event::Passed { .. } => "passed",
             Event::Stepped { .. } => "stepped",
@@ -501,6 +490,9 @@ fn events_are_reported_once_and_in_order() {
             other => panic!("{other:?}"),
         })
         .collect();
-    assert_eq!(names, ["voted", "voted", "voted", "passed", "stepped", "done"]);
+    assert_eq!(
+        names,
+        ["proposed", "voted", "voted", "voted", "passed", "stepped", "done"]
+    );
     assert!(fixture.group.take_events().is_empty());
 }

@@ -1,7 +1,9 @@
 //! The committee, which changes members, the snapshot interval and the protocol version by votes on the chain.
 
-use althing_governance::{Ballot, ChangeRequest, Governance, PROTOCOL_VERSION, Role, SNAPSHOT_INTERVAL, Subject};
-use althing_types::NodeId;
+use althing_governance::{
+    Change, ChangeRequest, Governance, PROTOCOL_VERSION, Proposal, Role, SNAPSHOT_INTERVAL, Subject,
+};
+use althing_types::{Address, NodeId};
 
 use super::committee_calls::{ABSENT_NODE, seen};
 use super::process::NEXT_RELEASE;
@@ -44,13 +46,25 @@ impl Cluster {
                 .all(|node| node.record.highest <= head.height() || !self.recoveries.is_empty())
         {
             self.wanted_role = self.draw_role_change(state);
+            let is_removal = self.wanted_role.is_some_and(|(_, role)| role != Role::Sealer);
+            let is_expulsion = is_removal && self.phase == Phase::Faults && self.random.per_mille(500);
+            self.expelled_seat = self.draw_expelled_seat(state).filter(|_| is_expulsion);
         }
         if let Some((identity, role)) = self.wanted_role
             && self.phase != Phase::Healing
             && self.is_acceptable(state, identity, role)
         {
-            self.vote(ChangeRequest::Role(self.plan.ids[identity], role), false);
+            let role = ChangeRequest::Role(self.plan.ids[identity], role);
+            let seat = self.expelled_seat.filter(|_| state.seats().len() > 1);
+            self.vote_for_all(seat.into_iter().flat_map(expulsion).chain([role]), false);
         }
+    }
+
+    /// Draws a seat to remove, preferably one that holds or awaits the lease.
+    pub(super) fn draw_expelled_seat(&mut self, state: &Governance) -> Option<Address> {
+        let holder = state.lease().map(|it| it.holder);
+        let interested = self.random.choose(holder.into_iter().chain(state.line()));
+        interested.or_else(|| self.random.choose(state.seats().keys().copied()))
     }
 
     /// The nodes that have yet to be admitted for the first time.
@@ -113,10 +127,20 @@ impl Cluster {
 
     /// Submits the votes of a majority of the committee.
     pub(crate) fn vote(&mut self, request: ChangeRequest, force: bool) {
+        self.vote_for_all([request], force);
+    }
+
+    /// Submits the votes of a majority for one proposal, which has those of the requests that are not in force yet.
+    pub(super) fn vote_for_all(&mut self, requests: impl IntoIterator<Item = ChangeRequest>, force: bool) {
         let Some(head) = self.best_head() else { return };
-        let ballot = ballot(&head, request, force);
-        let accounts = self.majority(&head, |seat| head.governance.has_voted(seat, &ballot));
-        self.submit_votes(&head, accounts, &ballot);
+        let state = &head.governance;
+        let missing = requests.into_iter().filter(|it| !state.is_in_force(it));
+        let Some(proposal) = proposal(state, missing, force) else {
+            return;
+        };
+        let id = state.id_of(&proposal);
+        let accounts = self.majority(&head, |seat| state.vote_of(&id, seat).is_some());
+        self.submit_votes(&head, accounts, &proposal);
     }
 
     /// Lets a minority and strangers vote for a node that the committee does not want. Returns whether a pool has taken a vote.
@@ -124,19 +148,19 @@ impl Cluster {
         let Some(head) = self.best_head() else { return false };
         let accounts = self.minority(&head);
         let request = ChangeRequest::Role(ABSENT_NODE, Role::Observer);
-        self.submit_votes(&head, accounts, &ballot(&head, request, false))
+        let state = &head.governance;
+        !state.is_in_force(&request)
+            && self.submit_votes(&head, accounts, &Proposal::single(state.next_change(request)))
     }
 
     /// Submits the votes of those accounts that have not voted yet.
-    fn submit_votes(&mut self, head: &Decided, mut accounts: Vec<u64>, ballot: &Ballot) -> bool {
+    fn submit_votes(&mut self, head: &Decided, mut accounts: Vec<u64>, proposal: &Proposal) -> bool {
         let state = &head.governance;
-        if state.target_value(&ballot.request.subject()) == ballot.request.to() {
-            return false;
-        }
-        accounts.retain(|account| !state.has_voted(&self.address(*account), ballot));
+        let id = state.id_of(proposal);
+        accounts.retain(|account| state.vote_of(&id, &self.address(*account)).is_none());
         let calls = accounts.into_iter().map(|account| Call {
             account,
-            action: Action::Vote(ballot.clone()),
+            action: Action::Vote(proposal.clone()),
             seen: seen(head),
         });
         self.submit_calls(head, calls.collect())
@@ -159,10 +183,20 @@ impl Cluster {
     }
 }
 
-fn ballot(head: &Decided, request: ChangeRequest, force: bool) -> Ballot {
-    Ballot {
-        number: head.governance.next_number(&request.subject()),
-        request,
-        force,
-    }
+/// Returns the changes that take a seat away and freeze its account.
+pub(super) const fn expulsion(seat: Address) -> [ChangeRequest; 2] {
+    [ChangeRequest::Weight(seat, 0), ChangeRequest::Frozen(seat, true)]
+}
+
+/// Gives the requests their next numbers. Returns `None` if they cannot be combined, or there are none.
+pub(super) fn proposal(
+    state: &Governance,
+    requests: impl IntoIterator<Item = ChangeRequest>,
+    force: bool,
+) -> Option<Proposal> {
+    let changes = requests.into_iter().map(|request| Change {
+        force: force && matches!(request, ChangeRequest::Role(..)),
+        ..state.next_change(request)
+    });
+    Proposal::new("", changes.collect()).ok()
 }

@@ -3,9 +3,10 @@
 
 use alloy_primitives::TxKind;
 use althing_execution::GOVERNANCE;
-use althing_governance::{Ballot, ChangeRequest, Role, SeenBlock};
+use althing_governance::{ChangeRequest, Governance, Proposal, Role, SeenBlock};
 use althing_types::{Address, NodeId};
 
+use super::committee::{expulsion, proposal};
 use super::{Cluster, Phase};
 use crate::invariants::committee::{Action, Call};
 use crate::invariants::history::Decided;
@@ -83,11 +84,7 @@ impl Cluster {
             1 => self.minority(&head),
             _ => vec![any],
         };
-        let open = state
-            .votes()
-            .iter()
-            .flat_map(|(subject, votes)| votes.iter().map(move |it| (subject, it)));
-        let open = self.random.choose(open);
+        let open = self.random.choose(state.proposals());
         let mut action = match (self.random.below(12), open) {
             // A copy in a new transaction stands for a call that its signer has sent twice, or that arrives late.
             (0..3, _) => {
@@ -100,31 +97,35 @@ impl Cluster {
                 accounts = vec![any];
                 Action::WithdrawAll
             }
-            (4 | 5, Some((subject, (voter, vote)))) => {
-                accounts = SEAT_ACCOUNTS.filter(|it| self.address(*it) == *voter).collect();
-                Action::Withdraw(subject.clone(), vote.at.height)
+            (4 | 5, Some(open)) => {
+                let Some((voter, at)) = self.random.choose(open.votes) else {
+                    return;
+                };
+                accounts = SEAT_ACCOUNTS.filter(|it| self.address(*it) == voter).collect();
+                Action::Withdraw(open.id, at.height)
             }
-            (choice, _) => {
+            (choice, open) => {
                 // The sealers must stay such that the group tolerates its liars, so votes on real nodes are not joined.
-                let joined = open.and_then(|(subject, (_, vote))| ChangeRequest::of(subject, &vote.to));
                 let is_harmless =
                     |it: &ChangeRequest| !matches!(it, ChangeRequest::Role(node, _) if *node != ABSENT_NODE);
-                let request = joined
-                    .filter(|it| choice < 9 && is_harmless(it))
-                    .unwrap_or_else(|| self.draw_request());
-                Action::Vote(Ballot {
-                    number: state.next_number(&request.subject()),
-                    force: matches!(request, ChangeRequest::Role(_, Role::Free | Role::Observer))
-                        && self.random.per_mille(400),
-                    request,
-                })
+                let open = open.map(|it| it.proposal).filter(|it| it.requests().all(is_harmless));
+                let proposal = match open {
+                    Some(open) if choice < 9 => Some(open),
+                    open => self.draw_proposal(state, open.as_ref()),
+                };
+                let Some(proposal) = proposal else { return };
+                Action::Vote(proposal)
             }
         };
         let mut seen = seen(&head);
         match (self.random.below(20), &mut action) {
-            (0, Action::Vote(Ballot { number, .. }) | Action::Withdraw(_, number)) => {
-                *number = self.random.near(*number)
+            (0, Action::Vote(proposal)) => {
+                let mut changes = proposal.changes().to_vec();
+                let index = self.random.index(changes.len());
+                changes[index].number = self.random.near(changes[index].number);
+                *proposal = Proposal::new(proposal.title(), changes).expect("only a number differs");
             }
+            (0, Action::Withdraw(_, height)) => *height = self.random.near(*height),
             (1, _) => seen.height = self.random.near(seen.height),
             (2, _) => self.random.flip_bit(seen.hash.as_mut_slice()),
             (3 | 4, _) => {
@@ -148,11 +149,35 @@ impl Cluster {
         }
         let force = self.random.per_mille(500);
         let share = [500, 1_000][self.random.index(2)];
-        for sealer in head.governance.sealers().as_slice() {
-            if self.random.per_mille(share) {
-                self.vote(ChangeRequest::Role(*sealer, Role::Observer), force);
-            }
+        let mut sealers = head.governance.sealers().as_slice().to_vec();
+        sealers.retain(|_| self.random.per_mille(share));
+        let requests = sealers.into_iter().map(|it| ChangeRequest::Role(it, Role::Observer));
+        if self.random.per_mille(500) {
+            self.vote_for_all(requests, force);
+        } else {
+            requests.for_each(|request| self.vote(request, force));
         }
+    }
+
+    /// Draws a proposal that leaves the sealers alone. It may be an expulsion, or share a subject with `rival`.
+    fn draw_proposal(&mut self, state: &Governance, rival: Option<&Proposal>) -> Option<Proposal> {
+        let mut requests = Vec::from_iter((0..[1, 1, 2, 3][self.random.index(4)]).map(|_| self.draw_request()));
+        match (self.random.below(6), rival) {
+            (0, _) => {
+                requests = expulsion(self.draw_expelled_seat(state)?).into();
+                requests.push(ChangeRequest::Role(ABSENT_NODE, Role::Free));
+                requests.retain(|it| !state.is_in_force(it));
+            }
+            (1..4, Some(rival)) => requests.extend(self.random.choose(rival.requests().cloned())),
+            _ => {}
+        }
+        // Most lists would otherwise be refused for a change that has no effect.
+        if requests.len() > 1 && self.random.per_mille(800) {
+            requests.retain(|it| !state.is_in_force(it));
+        }
+        let force = !requests.contains(&ChangeRequest::Role(ABSENT_NODE, Role::Sealer)) && self.random.per_mille(400);
+        let changes = proposal(state, requests, force)?.changes().to_vec();
+        Proposal::new(["", "", "a", "b"][self.random.index(4)], changes).ok()
     }
 
     /// Draws a change that leaves the sealers alone. Its value may be out of range.

@@ -79,6 +79,8 @@ pub(crate) struct Cluster {
     backups: Vec<(usize, Disk)>,
     /// The change of a role that the committee is voting for.
     wanted_role: Option<(usize, Role)>,
+    /// The seat that is removed by the same proposal as the wanted role.
+    expelled_seat: Option<Address>,
     /// The recoveries that the committee has signed and not withdrawn, oldest first.
     recoveries: Vec<Arc<Recovery>>,
     /// The height at the end of the setup.
@@ -133,6 +135,7 @@ impl Cluster {
             greatest_clock_offset_ms: 0,
             backups: Vec::new(),
             wanted_role: None,
+            expelled_seat: None,
             recoveries: Vec::new(),
             setup_height: 0,
             contracts: Vec::new(),

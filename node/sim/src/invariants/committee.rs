@@ -1,14 +1,15 @@
 //! The committee's rules, as a second implementation that counts the votes of each block (spec/governance.md 1).
 //!
 //! It takes from the receipts which calls were accepted, and requires that each of them was allowed. The node's seats, votes, change
-//! numbers, values and approved changes must then equal its own.
+//! numbers, values and approved changes must then equal its own. So no part of a proposal takes effect alone, and no removal
+//! that has passed is dropped.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use althing_execution::GOVERNANCE;
 use althing_governance::{
-    Ballot, BlockTime, ChangeId, ChangeRequest, Governance, LeaseRequest, PROTOCOL_VERSION, Role, SeenBlock, Subject,
-    Value, abi,
+    BlockTime, ChangeRequest, Governance, LeaseRequest, PROTOCOL_VERSION, Proposal, ProposalId, Role, SeenBlock,
+    Subject, Value, abi, setting_names,
 };
 use althing_types::{Address, B256, Bytes, NodeId};
 
@@ -40,11 +41,11 @@ const AUTHORISATION_REASONS: [&str; 9] = [
 
 #[derive(Clone, Debug)]
 pub(crate) enum Action {
-    Vote(Ballot),
-    /// Withdraws the vote on a subject that was cast at this height.
-    Withdraw(Subject, u64),
+    Vote(Proposal),
+    /// Withdraws the vote for a proposal that was cast at this height.
+    Withdraw(ProposalId, u64),
     WithdrawAll,
-    Advance(ChangeId),
+    Advance(ProposalId),
     AskLease(LeaseRequest),
     /// Returns the lease on a node that was requested at this height.
     ReturnLease(NodeId, u64),
@@ -62,8 +63,8 @@ pub(crate) struct Call {
 impl Call {
     pub(crate) fn input(&self) -> Bytes {
         match &self.action {
-            Action::Vote(ballot) => abi::vote(ballot, self.seen),
-            Action::Withdraw(subject, height) => abi::withdraw(subject, *height, self.seen),
+            Action::Vote(proposal) => abi::vote(proposal, self.seen),
+            Action::Withdraw(id, height) => abi::withdraw(*id, *height, self.seen),
             Action::WithdrawAll => abi::withdraw_all(self.seen),
             Action::Advance(id) => abi::advance(*id, self.seen),
             Action::AskLease(request) => abi::ask_lease(request, self.seen),
@@ -72,10 +73,13 @@ impl Call {
     }
 }
 
+/// The subjects of a proposal. A seat has one vote among the proposals with the same subjects.
+type Scope = Vec<Subject>;
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct OpenVote {
-    to: Value,
-    force: bool,
+    id: ProposalId,
+    proposal: Proposal,
     at: BlockTime,
 }
 
@@ -92,11 +96,15 @@ struct Approval {
 pub(crate) struct Tally {
     pub(crate) seats: BTreeMap<Address, u32>,
     threshold: u32,
-    votes: BTreeMap<(Subject, Address), OpenVote>,
+    genesis: B256,
+    epoch: u64,
+    votes: BTreeMap<(Scope, Address), OpenVote>,
     /// The number and the value of each subject's last change.
     passed: BTreeMap<Subject, (u64, Value)>,
-    /// The height at which each account has last voted on a subject, or withdrawn that vote.
-    acted: BTreeMap<(Subject, Address), u64>,
+    /// The height at which each account has withdrawn its last vote on these subjects.
+    withdrawn: BTreeMap<(Scope, Address), u64>,
+    /// The accounts that have lost a seat in this block.
+    unseated: BTreeSet<Address>,
     /// The height at which each account has last voided its calls.
     voided: BTreeMap<Address, u64>,
     /// The height of the last change of the committee, or of the last recovery.
@@ -116,6 +124,8 @@ pub(super) struct Transition<'a> {
     pub(super) after: &'a Governance,
     /// The accepted calls of the block, with their signers.
     pub(super) calls: &'a [(Address, &'a Action)],
+    /// The accounts that have lost a seat in the block, even if they have got one again.
+    pub(super) unseated: &'a BTreeSet<Address>,
 }
 
 impl Transition<'_> {
@@ -158,6 +168,7 @@ impl Tallies {
             let first = Tally {
                 seats: committee.seats.iter().map(|it| (it.account, it.weight)).collect(),
                 threshold: committee.threshold,
+                genesis: block.governance.genesis(),
                 ..Tally::default()
             };
             self.by_block.insert(block.hash, first);
@@ -241,11 +252,13 @@ impl Tally {
             }
         }
         let [before, after] = [parent, block].map(|it| it.governance.clone().as_of(now));
+        let unseated = std::mem::take(&mut self.unseated);
         let transition = Transition {
             now,
             before: &before,
             after: &after,
             calls: &accepted,
+            unseated: &unseated,
         };
         leases::check(plan, &transition, &self.attestations)?;
         if block.carried_recovery().is_none() {
@@ -254,7 +267,8 @@ impl Tally {
         // A protocol version passes later than its votes, when all sealers have attested it.
         if after.protocol_version() != before.protocol_version() {
             self.check_version(&transition, version_agreed_ms)?;
-            self.pass(now, version(), after.value(&version()), false);
+            let request = ChangeRequest::Config(PROTOCOL_VERSION.to_owned(), after.protocol_version().to_string());
+            self.pass(now, &Proposal::single(before.next_change(request)));
             self.note_version_majority(now);
         }
         self.approved.retain(|node, it| after.role(node) != it.to);
@@ -270,17 +284,20 @@ impl Tally {
         (sender, call): (Address, &Call),
         reason: &str,
     ) -> Verdict {
-        let subject = match &call.action {
-            Action::Vote(ballot) => Some(ballot.request.subject()),
-            Action::Withdraw(subject, _) => Some(subject.clone()),
-            Action::WithdrawAll => None,
+        let is_version = match &call.action {
+            Action::Vote(proposal) => proposal.subjects().eq([version()]),
+            Action::Withdraw(id, _) => self
+                .votes
+                .iter()
+                .any(|((scope, _), it)| it.id == *id && *scope == [version()]),
+            Action::WithdrawAll => false,
             Action::Advance(_) | Action::AskLease(_) | Action::ReturnLease(..) => return Ok(()),
         };
         let is_judged = AUTHORISATION_REASONS.contains(&reason.split(' ').next().unwrap_or_default());
         // A version may have passed earlier in this block, which the tally learns only at its end.
         require(
             !is_judged
-                || subject == Some(version())
+                || is_version
                 || check_seen(history, block, call.seen).is_err()
                 || self.clone().apply(time_of(block), sender, call).is_err(),
             NAME,
@@ -293,7 +310,8 @@ impl Tally {
         let now = time_of(block);
         let is_fresh = |at: BlockTime| now.unix_ms.saturating_sub(at.unix_ms) < VOTE_MS;
         self.votes.retain(|_, vote| is_fresh(vote.at));
-        self.approved.retain(|_, approval| is_fresh(approval.at));
+        self.approved
+            .retain(|node, it| is_fresh(it.at) || it.to < parent.governance.role(node));
         let ended = parent
             .governance
             .lease()
@@ -303,7 +321,9 @@ impl Tally {
             .discard(|node| ended.is_some_and(|it| it.node == *node));
         if block.carried_recovery().is_some() {
             self.begin_epoch(now);
-            self.approved.clear();
+            let sealers = block.governance.sealers();
+            self.approved
+                .retain(|node, it| it.to == Role::Free && !sealers.contains(node));
             self.attestations.discard(|_| true);
         }
         self.note_version_majority(now);
@@ -362,17 +382,14 @@ impl Tally {
         100 * weights.sum::<u32>() > self.threshold * self.seats.values().sum::<u32>()
     }
 
-    fn has_majority(&self, subject: &Subject, to: &Value, force: bool) -> bool {
-        let agreeing = self
-            .votes
-            .iter()
-            .filter(|((of, _), vote)| (of, &vote.to, vote.force) == (subject, to, force));
+    fn has_majority(&self, proposal: &Proposal) -> bool {
+        let agreeing = self.votes.iter().filter(|(_, vote)| vote.proposal == *proposal);
         self.is_majority(agreeing.map(|((_, account), _)| *account))
     }
 
     fn has_majority_for_version(&self) -> bool {
-        let mut votes = self.votes.iter().filter(|((subject, _), _)| *subject == version());
-        votes.any(|((subject, _), vote)| self.has_majority(subject, &vote.to, false))
+        let mut votes = self.votes.iter().filter(|((scope, _), _)| *scope == [version()]);
+        votes.any(|(_, vote)| self.has_majority(&vote.proposal))
     }
 
     fn next_number(&self, subject: &Subject) -> u64 {
@@ -382,39 +399,40 @@ impl Tally {
     fn apply(&mut self, now: BlockTime, account: Address, call: &Call) -> Verdict {
         let accepts = |holds, what| require(holds, NAME, format_args!("it accepts {what}: {call:?}"));
         let is_seen = |height: Option<&u64>| height.is_none_or(|height| *height <= call.seen.height);
-        // The holder of a lease may return it after losing its seat.
-        let needs_seat = !matches!(call.action, Action::ReturnLease(..));
-        accepts(
-            !needs_seat || self.seats.contains_key(&account),
-            "a call of an account without a seat",
-        )?;
+        accepts(self.seats.contains_key(&account), "a call of an account without a seat")?;
         accepts(is_seen(self.voided.get(&account)), "a voided call")?;
         match &call.action {
-            Action::Vote(Ballot { request, number, force }) => {
-                let subject = request.subject();
-                let key = (subject.clone(), account);
-                accepts(*number == self.next_number(&subject), "a vote with a wrong number")?;
-                accepts(is_seen(self.acted.get(&key)), "a replayed vote")?;
+            Action::Vote(proposal) => {
+                let key = (Vec::from_iter(proposal.subjects()), account);
+                let mut changes = proposal.changes().iter();
+                accepts(
+                    changes.all(|it| it.number == self.next_number(&it.request.subject())),
+                    "a vote with a wrong number",
+                )?;
+                let acted = self.votes.get(&key).map(|it| it.at.height);
+                accepts(
+                    is_seen(acted.as_ref().or_else(|| self.withdrawn.get(&key))),
+                    "a replayed vote",
+                )?;
                 accepts(is_seen(Some(&self.epoch_since)), "a vote for an earlier committee")?;
                 let vote = OpenVote {
-                    to: request.to(),
-                    force: *force,
+                    id: proposal.id(self.genesis, self.epoch),
+                    proposal: proposal.clone(),
                     at: now,
                 };
-                self.acted.insert(key.clone(), now.height);
+                let is_version = key.0 == [version()];
+                self.withdrawn.remove(&key);
                 self.votes.insert(key, vote);
-                if subject != version() && self.has_majority(&subject, &request.to(), *force) {
-                    self.pass(now, subject, request.to(), *force);
+                if !is_version && self.has_majority(proposal) {
+                    self.pass(now, proposal);
                 }
             }
-            Action::Withdraw(subject, height) => {
-                let key = (subject.clone(), account);
-                let withdrawn = self.votes.remove(&key);
-                accepts(
-                    withdrawn.is_some_and(|it| it.at.height == *height),
-                    "the withdrawal of another vote",
-                )?;
-                self.acted.insert(key, now.height);
+            Action::Withdraw(id, height) => {
+                let is_meant =
+                    |key: &(Scope, Address), it: &mut OpenVote| (key.1, it.id, it.at.height) == (account, *id, *height);
+                let withdrawn = self.votes.extract_if(.., is_meant).next();
+                accepts(withdrawn.is_some(), "the withdrawal of another vote")?;
+                self.withdrawn.extend(withdrawn.map(|(key, _)| (key, now.height)));
             }
             Action::WithdrawAll => {
                 self.votes.retain(|(_, voter), _| *voter != account);
@@ -425,28 +443,38 @@ impl Tally {
         Ok(())
     }
 
-    fn pass(&mut self, now: BlockTime, subject: Subject, to: Value, force: bool) {
-        self.votes.retain(|(of, _), _| *of != subject);
-        self.acted.retain(|(of, _), _| *of != subject);
-        match ChangeRequest::of(&subject, &to) {
-            Some(ChangeRequest::Weight(account, weight)) => {
-                self.seats.insert(account, weight);
-                self.seats.retain(|_, weight| *weight > 0);
-                self.begin_epoch(now);
+    fn pass(&mut self, now: BlockTime, proposal: &Proposal) {
+        let subjects = Vec::from_iter(proposal.subjects());
+        self.votes
+            .retain(|(scope, _), _| !scope.iter().any(|it| subjects.contains(it)));
+        self.withdrawn.retain(|(scope, _), _| *scope != subjects);
+        for change in proposal.changes() {
+            let force = change.force;
+            match change.request {
+                ChangeRequest::Weight(account, 0) => {
+                    self.seats.remove(&account);
+                    self.unseated.insert(account);
+                }
+                ChangeRequest::Weight(account, weight) => drop(self.seats.insert(account, weight)),
+                ChangeRequest::Role(node, to) => drop(self.approved.insert(node, Approval { to, force, at: now })),
+                ChangeRequest::Threshold(percent) => self.threshold = percent,
+                _ => {}
             }
-            Some(ChangeRequest::Role(node, to)) => drop(self.approved.insert(node, Approval { to, force, at: now })),
-            Some(ChangeRequest::Threshold(percent)) => {
-                self.threshold = percent;
-                self.begin_epoch(now);
-            }
-            _ => {}
+            self.passed
+                .insert(change.request.subject(), (change.number, change.request.to()));
         }
-        let number = self.next_number(&subject);
-        self.passed.insert(subject, (number, to));
+        if subjects
+            .iter()
+            .any(|it| matches!(it, Subject::Seat(_) | Subject::Threshold))
+        {
+            self.begin_epoch(now);
+        }
     }
 
     fn begin_epoch(&mut self, now: BlockTime) {
         self.votes.clear();
+        self.withdrawn.clear();
+        self.epoch += 1;
         self.epoch_since = now.height;
     }
 
@@ -466,10 +494,25 @@ impl Tally {
             NAME,
             "it passes a change that is not allowed",
         )?;
-        let votes = state.votes().iter().flat_map(|(subject, votes)| {
-            votes.iter().map(|(account, vote)| {
-                let (to, force, at) = (vote.to.clone(), vote.force, vote.at);
-                ((subject.clone(), *account), OpenVote { to, force, at })
+        let frozen = state.frozen().iter().map(|it| Subject::Account(*it));
+        let operators = state.operators().keys().map(|it| Subject::Operator(*it));
+        let settings = setting_names().map(|it| Subject::Config(it.to_owned()));
+        let mut changed = frozen
+            .chain(operators)
+            .chain(settings.filter(|it| state.next_number(it) > 1));
+        require(
+            changed.all(|it| self.passed.contains_key(&it)),
+            NAME,
+            "it applies a change of a proposal that has not passed",
+        )?;
+        let votes = state.proposals().flat_map(|open| {
+            open.votes.into_iter().map(move |(account, at)| {
+                let vote = OpenVote {
+                    id: open.id,
+                    proposal: open.proposal.clone(),
+                    at,
+                };
+                ((Vec::from_iter(open.proposal.subjects()), account), vote)
             })
         });
         let votes = BTreeMap::from_iter(votes);

@@ -22,6 +22,12 @@ pub(super) fn check(plan: &Plan, block: &Transition<'_>, attestations: &Attestat
     if let Some(old) = old.filter(|_| !is_same && !is_returned) {
         check_renewal(block, old, new)?;
     }
+    let mut accounts = block.after.line().chain(new.map(|it| it.holder));
+    require(
+        accounts.all(|it| block.after.seats().contains_key(&it)),
+        NAME,
+        "it keeps the lease, or the place in line, of an account without a seat",
+    )?;
     let Some(new) = new else { return Ok(()) };
     require(
         (1..=LEASE_MS).contains(&new.until_ms.saturating_sub(block.now.unix_ms))
@@ -47,12 +53,13 @@ pub(super) fn check(plan: &Plan, block: &Transition<'_>, attestations: &Attestat
     )
 }
 
-/// Returns whether the holder has returned a lease, or the removal of its node or a recovery has ended it.
+/// Returns whether the holder has returned a lease, or a recovery or the removal of its node or its seat has ended it.
 fn is_returned(block: &Transition<'_>, lease: &Lease) -> bool {
     // A renewal earlier in this block has this block's height.
     let heights = [lease.asked.height, block.now.height];
     let returns = |action: &Action| matches!(action, Action::ReturnLease(node, height) if *node == lease.node && heights.contains(height));
     block.calls_of(lease.holder).any(returns)
+        || block.unseated.contains(&lease.holder)
         || block.after.role(&lease.node) == Role::Free
         || block.after.recoveries() != block.before.recoveries()
 }
@@ -67,7 +74,7 @@ fn check_renewal(block: &Transition<'_>, old: &Lease, new: Option<&Lease>) -> Ve
         "it ends or changes a lease without a call of the holder that names it",
     )?;
     require(
-        new.is_none_or(|it| it.until_ms <= old.until_ms) || block.before.line().next().is_none(),
+        new.is_none_or(|it| it.until_ms <= old.until_ms) || block.before.line().all(|it| block.unseated.contains(&it)),
         NAME,
         "it extends a lease while an account is in line",
     )

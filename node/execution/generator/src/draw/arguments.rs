@@ -5,7 +5,7 @@ use alloy_primitives::keccak256;
 use althing_crypto::{SmSuite, Suite};
 use althing_execution::{alive_call, alive_digest, recover_call};
 use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
-use althing_governance::setting_names;
+use althing_governance::{GovernanceLimits, Proposal, setting_names};
 use althing_types::genesis::handle_address;
 use althing_types::text::shortened;
 use althing_types::{Address, B256, GroupId, Recovery, SealerSet, U256};
@@ -80,7 +80,7 @@ fn argument(choices: &mut Choices<'_>, scope: &Scope, parameter: Parameter) -> D
         Parameter::Flag => (!choices.one_in(3)).into(),
         Parameter::Integer(_) => word(choices).into(),
         Parameter::Percent(_) => number(choices.mostly(&[50, 66, 99], &[0, 49, 100, u64::MAX])),
-        Parameter::ChangeNumber => number(choices.mostly(&[1, 1, 1, 2], &[0, u64::MAX])),
+        Parameter::ProposalId => DynSolValue::FixedBytes(proposal_id(choices, scope), 32),
         Parameter::Height => number(choices.mostly(&[scope.height, scope.height + 1], &[0, 1_000, u64::MAX])),
         Parameter::SeenHeight => number(choices.mostly(&[scope.height], &[scope.height + 1, 0, u64::MAX])),
         Parameter::SeenHash => DynSolValue::FixedBytes(choices.mostly(&[scope.block_hash], &[B256::ZERO]), 32),
@@ -116,8 +116,8 @@ fn text(choices: &mut Choices<'_>, scope: &Scope, parameter: Parameter) -> Strin
         Parameter::Node => return choices.pick(&scope.keys.nodes).0.to_string(),
         Parameter::EntryJson => return entry_json(choices, scope),
         Parameter::ConditionJson => return condition_json(choices),
-        Parameter::Grantees => return grantees(choices, scope),
-        Parameter::AccessRule => return access_rule(choices, scope),
+        Parameter::Changes => return changes(choices, scope),
+        Parameter::Title => choices.mostly(&["", "", "a title"], &["é", "a\nb"]),
         Parameter::TableName => choices.mostly(&[TABLES[0]], &[TABLES[1], TABLES[1], DEPLOY_TABLE]),
         Parameter::GuardedTable => choices.pick(&[
             TABLES[0],
@@ -184,6 +184,55 @@ fn condition_json(choices: &mut Choices<'_>) -> String {
         format!("\"{field}\":{{\"{operation}\":\"{value}\"}}")
     });
     format!("{{{}}}", members.join(","))
+}
+
+/// Draws the changes of a proposal. Short lists prevail, because one refused change refuses them all.
+fn changes(choices: &mut Choices<'_>, scope: &Scope) -> String {
+    if choices.one_in(24) && !scope.is_cheap {
+        let count = GovernanceLimits::CHANGES + choices.index(2);
+        let accounts = (0..count).map(|index| Address::left_padding_from(&[0xaa, index as u8]));
+        return Vec::from_iter(accounts.map(|account| format!("1 frozen {account:#x} true"))).join(";");
+    }
+    let count = choices.mostly(&[1, 1, 1, 2, 2, 3], &[0, 6]);
+    choices.list(count..=count, |choices| change(choices, scope)).join("; ")
+}
+
+fn change(choices: &mut Choices<'_>, scope: &Scope) -> String {
+    let number = choices.mostly(&[1, 1, 1, 1, 2], &[0, u64::MAX]);
+    let flag = !choices.one_in(3);
+    let request = match choices.index(9) {
+        0 => {
+            let node = text(choices, scope, Parameter::Node);
+            let role = choices.mostly(&["free", "observer", "sealer"], &["2"]);
+            format!("node {node} {role}{}", if flag { "" } else { " force" })
+        }
+        1 => {
+            let weight = choices.mostly(&[0, 1, 3], &[1_000_001, u64::MAX]);
+            format!("seat {:#x} {weight}", account(choices, scope))
+        }
+        2 => format!(
+            "threshold {}",
+            choices.mostly(&["50", "66", "99"], &["49", "100", "60 force"])
+        ),
+        3 => {
+            let key = text(choices, scope, Parameter::SettingName);
+            format!("configuration {key} {}", text(choices, scope, Parameter::SettingValue))
+        }
+        4 => format!("operator {:#x} {flag}", account(choices, scope)),
+        5 => format!("frozen {:#x} {flag}", account(choices, scope)),
+        6 => {
+            let permission = text(choices, scope, Parameter::PermissionName);
+            format!("permission {permission} {}", grantees(choices, scope))
+        }
+        _ => format!("access {} {flag}", access_rule(choices, scope)),
+    };
+    format!("{number} {request}")
+}
+
+/// Draws the id of a proposal that an earlier vote may have opened.
+fn proposal_id(choices: &mut Choices<'_>, scope: &Scope) -> B256 {
+    let proposal = Proposal::parse("", &change(choices, scope));
+    proposal.map_or(B256::ZERO, |proposal| proposal.id(scope.genesis_hash, 0))
 }
 
 /// Draws the list of those who hold a permission. Not every list suits every permission.

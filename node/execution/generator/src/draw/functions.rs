@@ -41,8 +41,11 @@ pub(crate) enum Parameter {
     Integer(&'static str),
     /// A percentage of this Solidity type.
     Percent(&'static str),
-    /// The sequence number of a change that is voted on.
-    ChangeNumber,
+    /// The title of a proposal.
+    Title,
+    /// The list of changes of a proposal.
+    Changes,
+    ProposalId,
     Height,
     /// The height of the block that a call of a seat names.
     SeenHeight,
@@ -66,8 +69,6 @@ pub(crate) enum Parameter {
     SettingName,
     SettingValue,
     PermissionName,
-    Grantees,
-    AccessRule,
     FunctionSignature,
 }
 
@@ -78,8 +79,8 @@ impl Parameter {
             Self::Accounts => "address[]",
             Self::Flag => "bool",
             Self::Integer(name) | Self::Percent(name) => name,
-            Self::ChangeNumber | Self::Height | Self::SeenHeight | Self::Time => "uint64",
-            Self::Hash | Self::SeenHash => "bytes32",
+            Self::Height | Self::SeenHeight | Self::Time => "uint64",
+            Self::Hash | Self::SeenHash | Self::ProposalId => "bytes32",
             Self::Data => "bytes",
             _ => "string",
         }
@@ -254,20 +255,9 @@ const INTERFACES: &[Interface] = {
             ("getAccountStatus", &[Account]),
         ]),
         (Receiver::Contract(GOVERNANCE), &[Focus::Governance], &[
-            ("voteRole", &[Node, Integer("uint8"), ChangeNumber, Flag, SeenHeight, SeenHash]),
-            ("voteWeight", &[Account, Integer("uint32"), ChangeNumber, SeenHeight, SeenHash]),
-            ("voteThreshold", &[Percent("uint32"), ChangeNumber, SeenHeight, SeenHash]),
-            ("voteSetting", &[SettingName, SettingValue, ChangeNumber, SeenHeight, SeenHash]),
-            ("withdrawRole", &[Node, Height, SeenHeight, SeenHash]),
-            ("withdrawWeight", &[Account, Height, SeenHeight, SeenHash]),
-            ("withdrawThreshold", &[Height, SeenHeight, SeenHash]),
-            ("withdrawSetting", &[SettingName, Height, SeenHeight, SeenHash]),
-            ("withdrawOperator", &[Account, Height, SeenHeight, SeenHash]),
-            ("withdrawAccount", &[Account, Height, SeenHeight, SeenHash]),
-            ("withdrawPermission", &[PermissionName, Height, SeenHeight, SeenHash]),
-            ("withdrawAccess", &[AccessRule, Height, SeenHeight, SeenHash]),
+            ("withdraw", &[ProposalId, Height, SeenHeight, SeenHash]),
             ("withdrawAll", &[SeenHeight, SeenHash]),
-            ("advance", &[Hash, SeenHeight, SeenHash]),
+            ("advance", &[ProposalId, SeenHeight, SeenHash]),
             ("alive", &[Node, Height, Hash, Integer("uint32"), Data]),
             ("askLease", &[Node, Text, Time, Flag, Height, SeenHeight, SeenHash]),
             ("returnLease", &[Node, Height, SeenHeight, SeenHash]),
@@ -275,10 +265,7 @@ const INTERFACES: &[Interface] = {
             ("state", &[]),
         ]),
         (Receiver::Contract(GOVERNANCE), &[Focus::Governance, Focus::Access], &[
-            ("voteOperator", &[Account, Flag, ChangeNumber, SeenHeight, SeenHash]),
-            ("voteAccount", &[Account, Flag, ChangeNumber, SeenHeight, SeenHash]),
-            ("votePermission", &[PermissionName, Grantees, ChangeNumber, SeenHeight, SeenHash]),
-            ("voteAccess", &[AccessRule, Flag, ChangeNumber, SeenHeight, SeenHash]),
+            ("vote", &[Title, Changes, SeenHeight, SeenHash]),
         ]),
         (Receiver::Contract(PARALLEL_CONFIG), &[], &[
             ("registerParallelFunctionInternal", &[Contract, FunctionSignature, UINT]),

@@ -146,15 +146,16 @@ fn list(governance: &Governance) -> String {
     format!("[{}]", rows.join(","))
 }
 
-/// Returns the pending governance votes on `subject` as pairs of the voter and the proposed number.
+/// Returns the open votes on `subject` alone, as pairs of the voter and the proposed number. FISCO's format cannot express
+/// a vote for a list.
 fn open_votes(governance: &Governance, subject: &Subject) -> Vec<(Address, u32)> {
-    let votes = governance.votes().get(subject).into_iter().flatten();
+    let votes = governance.single_votes(subject).into_iter();
     let number = |value: &Value| match value {
         Value::Number(number) => Some(*number),
         Value::Role(_) | Value::Text(_) | Value::Flag(_) | Value::Grantees(_) => None,
     };
     votes
-        .filter_map(|(account, vote)| Some((*account, number(&vote.to)?)))
+        .filter_map(|(account, value)| Some((account, number(&value)?)))
         .collect()
 }
 

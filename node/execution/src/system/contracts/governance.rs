@@ -9,7 +9,7 @@ use althing_governance::abi::{aliveCall, recoverCall, stateCall};
 use althing_governance::{Governance, GovernanceOutcome, GovernanceRefusal, PROOF_BLOCKS, Proof, RecoveryRefusal};
 use althing_types::{B256, Bytes, HashFn, NodeId, StateError};
 
-use super::seat_calls::{self, CallResult, NO_NODE_ID};
+use super::seat_calls::{self, CallResult, parse_node};
 use crate::system::addresses::GOVERNANCE;
 use crate::system::budget::ContractError;
 use crate::system::call::{Call, Contract, Reply, selector};
@@ -82,7 +82,7 @@ fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Res
         None => Reply::Unknown,
         Some(Ok(outcome @ Ok(_))) => Reply::GovernanceChanged(encode_result(code(&outcome), "")),
         Some(Ok(Err(refusal))) => Reply::Output(encode_result(refusal.code(), &reasons::of_refusal(&refusal))),
-        Some(Err((code, reason))) => Reply::Output(encode_result(code, reason)),
+        Some(Err((code, reason))) => Reply::Output(encode_result(code, &reason)),
     })
 }
 
@@ -93,8 +93,9 @@ fn encode_result(code: i32, reason: &str) -> Vec<u8> {
 /// Handles a node's signed statement that it is running. Verifies that it names a recent block of this chain and has a
 /// valid signature, and then passes it to `Governance::alive`.
 fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) -> Result<CallResult, StateError> {
-    let Ok(node) = call.node.parse::<NodeId>() else {
-        return Ok(Err(NO_NODE_ID));
+    let node = match parse_node(&call.node) {
+        Ok(node) => node,
+        Err(invalid) => return Ok(Err(invalid)),
     };
     let now = env.now();
     if call.height >= now.height || now.height - call.height > PROOF_BLOCKS {
@@ -105,14 +106,14 @@ fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) 
         })));
     }
     let Some((hash, unix_ms)) = env.ancestor(call.height)? else {
-        return Ok(Err((NO_PERMISSION, "NotFound")));
+        return Ok(Err((NO_PERMISSION, "NotFound".into())));
     };
     if hash != call.blockHash {
-        return Ok(Err((NO_PERMISSION, "WrongBlock")));
+        return Ok(Err((NO_PERMISSION, "WrongBlock".into())));
     }
     let signed = alive_bytes(&governance.genesis(), &node, call.height, &hash, call.version);
     if !env.is_signed(&node, &env.hash(&signed), &call.signature) {
-        return Ok(Err((NO_PERMISSION, "InvalidSignature")));
+        return Ok(Err((NO_PERMISSION, "InvalidSignature".into())));
     }
     let proof = Proof {
         node,

@@ -5,39 +5,42 @@
 
 use alloy_sol_types::SolInterface;
 use althing_governance::abi::InterfaceCalls;
-use althing_governance::{Ballot, ChangeId, ChangeRequest, Governance, LeaseRequest, Role, SeenBlock, Subject};
-use althing_types::permissions::Grantees;
+use althing_governance::{
+    ChangeRequest, ChangeSyntaxError, Governance, GovernanceOutcome, LeaseRequest, Proposal, ProposalError, ProposalId,
+    SeenBlock,
+};
 use althing_types::{Address, NodeId};
 
 use crate::prices::DISK_READ_WORK;
-use crate::system::access_rules::AccessChange;
+use crate::system::access_rules::AccessChanges;
 use crate::system::budget::ContractError;
 use crate::system::call::Call;
 use crate::system::codes::{BAD_NODE_ID, NO_ACCOUNT, NO_PERMISSION};
 use crate::system::governance_state::{VoteResult, check_new_seat};
+use crate::system::reasons;
 use crate::system::storage::AddressKind;
 
 /// The gas for reading the headers of the block that a call names and of its successor.
 const HEADERS_GAS: u64 = 2 * DISK_READ_WORK;
+/// The gas for checking and hashing one change of a proposal. Parsing it is paid for by the length of the input.
+const CHANGE_GAS: u64 = 3_000;
 
 /// The code and reason for arguments that were rejected before any governance rule was applied.
-type Invalid = (i32, &'static str);
+type Invalid = (i32, String);
 /// The result of a function of 0x1100.
 pub(super) type CallResult = Result<VoteResult, Invalid>;
 
-/// The code and reason for a malformed nodeID.
-pub(super) const NO_NODE_ID: Invalid = (BAD_NODE_ID, "InvalidNodeId");
-/// The result code and reason for an unknown permission or an invalid list of those who should have it.
-const INVALID_PERMISSION: Invalid = (NO_PERMISSION, "InvalidPermission");
-/// The result code and reason for a malformed access rule.
-const INVALID_RULE: Invalid = (NO_PERMISSION, "InvalidRule");
+/// Parses a nodeID.
+pub(super) fn parse_node(text: &str) -> Result<NodeId, Invalid> {
+    text.parse().map_err(|_| (BAD_NODE_ID, "InvalidNodeId".into()))
+}
 
 /// What a seat asks for, with its arguments parsed.
 enum Action {
-    Vote(Ballot),
-    Withdraw { subject: Subject, voted_in: u64 },
+    Vote(Proposal),
+    Withdraw { id: ProposalId, voted_in: u64 },
     WithdrawAll,
-    Advance(ChangeId),
+    Advance(ProposalId),
     AskLease(LeaseRequest),
     ReturnLease { node: NodeId, asked_in: u64 },
 }
@@ -74,8 +77,8 @@ fn act(
         return Ok(Ok(Err(refusal)));
     }
     Ok(Ok(match action {
-        Action::Vote(ballot) => return vote(governance, env, account, &ballot, seen.height),
-        Action::Withdraw { subject, voted_in } => governance.withdraw(now, account, &subject, voted_in),
+        Action::Vote(proposal) => return vote(governance, env, account, &proposal, seen.height),
+        Action::Withdraw { id, voted_in } => governance.withdraw(now, account, id, voted_in),
         Action::WithdrawAll => governance.withdraw_all(now, account),
         Action::Advance(id) => governance.advance(now, account, id),
         Action::AskLease(request) => governance.ask_lease(now, account, &request),
@@ -83,125 +86,75 @@ fn act(
     }))
 }
 
-/// Casts a vote, after the checks that need more than the governance state.
+/// Casts a vote, after the checks that need more than the governance state. They run for every change before anything
+/// is stored, so that no part of a proposal takes effect alone.
 fn vote(
     governance: &mut Governance,
     env: &mut Call<'_, '_>,
     account: Address,
-    ballot: &Ballot,
+    proposal: &Proposal,
     seen: u64,
 ) -> Result<CallResult, ContractError> {
-    let now = env.now();
-    let cast = |governance: &mut Governance| governance.vote(now, account, ballot, seen);
-    Ok(match &ballot.request {
-        // Unlike in FISCO's interface, the call is a vote even if the voter manages the contract.
-        ChangeRequest::Access(rule, is_set) => {
-            let change = AccessChange {
-                rule: rule.clone(),
-                is_set: *is_set,
-            };
-            let result = change.vote_with(governance, env, |governance, _, _| Ok(cast(governance)))?;
-            result.map_err(|code| (code, "NotApplicable"))
-        }
+    env.charge(CHANGE_GAS * proposal.changes().len() as u64)?;
+    let invalid = |code, reason: &str, index| {
+        let position = (proposal.changes().len() > 1).then_some(index + 1);
+        Ok(Err((code, reasons::with_position(reason.to_owned(), position))))
+    };
+    for (index, request) in proposal.requests().enumerate() {
         // Unlike FISCO's interface, this accepts an account that is not in the state, so a stolen key can be frozen before
         // it is used.
-        ChangeRequest::Frozen(target, _) => match env.address_kind(*target)? {
-            AddressKind::Contract | AddressKind::System => Err((NO_ACCOUNT, "NotAnAccount")),
-            AddressKind::Empty | AddressKind::Account => Ok(cast(governance)),
-        },
-        request => Ok(check_new_seat(governance, env, request)?.and_then(|()| cast(governance))),
-    })
+        if let ChangeRequest::Frozen(target, _) = request
+            && matches!(env.address_kind(*target)?, AddressKind::Contract | AddressKind::System)
+        {
+            return invalid(NO_ACCOUNT, "NotAnAccount", index);
+        }
+        if let Err(refusal) = check_new_seat(governance, env, request)? {
+            return Ok(Ok(Err(refusal.in_change(proposal, index))));
+        }
+    }
+    // Unlike in FISCO's interface, the call is a vote even if the voter manages the contract.
+    let access = AccessChanges::of(proposal);
+    if let Some((index, code)) = access.check(governance, &mut env.storage())? {
+        return invalid(code, "NotApplicable", index);
+    }
+    let outcome = governance.vote(env.now(), account, proposal, seen);
+    if outcome == Ok(GovernanceOutcome::Passed) {
+        access.apply(&mut env.storage())?;
+    }
+    Ok(Ok(outcome))
+}
+
+fn invalid_proposal(error: &ProposalError) -> Invalid {
+    let code = match error {
+        ProposalError::Malformed {
+            error: ChangeSyntaxError::NodeId,
+            ..
+        } => BAD_NODE_ID,
+        _ => NO_PERMISSION,
+    };
+    (code, reasons::of_proposal(error))
 }
 
 /// Parses the arguments of a call. Returns `None` if the function is not one for seats.
 fn parse(call: InterfaceCalls) -> Result<Option<(Action, SeenBlock)>, Invalid> {
     use InterfaceCalls as Calls;
-    let node = |text: &str| text.parse::<NodeId>().map_err(|_| NO_NODE_ID);
-    let permission = |text: &str| text.parse().map_err(|_| INVALID_PERMISSION);
-    let rule = |text: &str| text.parse().map_err(|_| INVALID_RULE);
-    let vote = |request, number| {
-        Action::Vote(Ballot {
-            request,
-            number,
-            force: false,
-        })
-    };
-    let withdraw = |subject, voted_in| Action::Withdraw { subject, voted_in };
     let (height, hash, action) = match call {
-        Calls::voteRole(it) => {
-            let node = node(&it.node)?;
-            let role = Role::from_number(it.role).ok_or((NO_PERMISSION, "InvalidRole"))?;
-            let ballot = Ballot {
-                request: ChangeRequest::Role(node, role),
-                number: it.number,
-                force: it.force,
+        Calls::vote(it) => {
+            let proposal = Proposal::parse(&it.title, &it.changes).map_err(|error| invalid_proposal(&error))?;
+            (it.seen, it.seenHash, Action::Vote(proposal))
+        }
+        Calls::withdraw(it) => {
+            let action = Action::Withdraw {
+                id: it.id,
+                voted_in: it.votedIn,
             };
-            (it.seen, it.seenHash, Action::Vote(ballot))
+            (it.seen, it.seenHash, action)
         }
-        Calls::voteWeight(it) => {
-            let request = ChangeRequest::Weight(it.account, it.weight);
-            (it.seen, it.seenHash, vote(request, it.number))
-        }
-        Calls::voteThreshold(it) => {
-            let request = ChangeRequest::Threshold(it.percent);
-            (it.seen, it.seenHash, vote(request, it.number))
-        }
-        Calls::voteSetting(it) => {
-            let request = ChangeRequest::Config(it.key, it.value);
-            (it.seen, it.seenHash, vote(request, it.number))
-        }
-        Calls::voteOperator(it) => {
-            let request = ChangeRequest::Operator(it.account, it.operator);
-            (it.seen, it.seenHash, vote(request, it.number))
-        }
-        Calls::voteAccount(it) => {
-            let request = ChangeRequest::Frozen(it.account, it.frozen);
-            (it.seen, it.seenHash, vote(request, it.number))
-        }
-        Calls::voteAccess(it) => {
-            let request = ChangeRequest::Access(rule(&it.rule)?, it.isSet);
-            (it.seen, it.seenHash, vote(request, it.number))
-        }
-        Calls::votePermission(it) => {
-            let permission = permission(&it.permission)?;
-            let grantees = Grantees::parse(permission, &it.entries).map_err(|_| INVALID_PERMISSION)?;
-            let request = ChangeRequest::Permission(permission, grantees);
-            (it.seen, it.seenHash, vote(request, it.number))
-        }
-        Calls::withdrawRole(it) => {
-            let subject = Subject::Node(node(&it.node)?);
-            (it.seen, it.seenHash, withdraw(subject, it.votedIn))
-        }
-        Calls::withdrawWeight(it) => {
-            let subject = Subject::Seat(it.account);
-            (it.seen, it.seenHash, withdraw(subject, it.votedIn))
-        }
-        Calls::withdrawSetting(it) => {
-            let subject = Subject::Config(it.key);
-            (it.seen, it.seenHash, withdraw(subject, it.votedIn))
-        }
-        Calls::withdrawOperator(it) => {
-            let subject = Subject::Operator(it.account);
-            (it.seen, it.seenHash, withdraw(subject, it.votedIn))
-        }
-        Calls::withdrawAccount(it) => {
-            let subject = Subject::Account(it.account);
-            (it.seen, it.seenHash, withdraw(subject, it.votedIn))
-        }
-        Calls::withdrawPermission(it) => {
-            let subject = Subject::Permission(permission(&it.permission)?);
-            (it.seen, it.seenHash, withdraw(subject, it.votedIn))
-        }
-        Calls::withdrawAccess(it) => {
-            let subject = Subject::Access(rule(&it.rule)?);
-            (it.seen, it.seenHash, withdraw(subject, it.votedIn))
-        }
-        Calls::withdrawThreshold(it) => (it.seen, it.seenHash, withdraw(Subject::Threshold, it.votedIn)),
         Calls::withdrawAll(it) => (it.seen, it.seenHash, Action::WithdrawAll),
         Calls::advance(it) => (it.seen, it.seenHash, Action::Advance(it.id)),
         Calls::askLease(it) => {
             let request = LeaseRequest {
-                node: node(&it.node)?,
+                node: parse_node(&it.node)?,
                 reason: it.reason,
                 until_ms: it.untilMs,
                 pause: it.pause,
@@ -210,7 +163,7 @@ fn parse(call: InterfaceCalls) -> Result<Option<(Action, SeenBlock)>, Invalid> {
             (it.seen, it.seenHash, Action::AskLease(request))
         }
         Calls::returnLease(it) => {
-            let node = node(&it.node)?;
+            let node = parse_node(&it.node)?;
             let asked_in = it.askedIn;
             (it.seen, it.seenHash, Action::ReturnLease { node, asked_in })
         }

@@ -3,11 +3,10 @@
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_execution::{CHAIN_GOVERNANCE, CONSENSUS, GOVERNANCE, PERMISSION, status};
 use althing_governance::abi;
-use althing_governance::{Ballot, ChangeRequest, Subject};
-use althing_types::Address;
+use althing_types::{Address, B256};
 
 use super::support::*;
-use super::system::{Chain, block_at};
+use super::system::{Chain, block_at, first_id, vote_call};
 
 sol! {
     function grantCommitteeMember(address user) returns (int256);
@@ -125,12 +124,7 @@ fn the_status_of_an_account_is_told_in_fisco_s_words() {
 #[test]
 fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
     let mut chain = Chain::new();
-    let ballot = Ballot {
-        request: ChangeRequest::Frozen(sender(99), true),
-        number: 1,
-        force: false,
-    };
-    let vote = abi::vote(&ballot, block_at(chain.height)).to_vec();
+    let vote = vote_call(&format!("1 frozen {} true", sender(99)), chain.height);
     for (seat, code) in [(1, 0), (2, 0), (3, 1)] {
         assert_eq!(chain.code_and_reason(seat, vote.clone()), (code, String::new()));
     }
@@ -143,11 +137,8 @@ fn a_stolen_key_can_be_frozen_before_it_was_ever_used() {
         "frozen: its transactions are refused until a vote unfreezes it"
     );
     chain.agree(CHAIN_GOVERNANCE, &unfreeze(sender(99)));
-    let ballot = Ballot {
-        request: ChangeRequest::Frozen(place(1), true),
-        ..ballot
-    };
-    let (code, reason) = chain.code_and_reason(1, abi::vote(&ballot, block_at(chain.height)).to_vec());
+    let vote = vote_call(&format!("1 frozen {} true", place(1)), chain.height);
+    let (code, reason) = chain.code_and_reason(1, vote);
     assert_eq!(code, -52_009);
     assert!(reason == "NotAnAccount", "{reason}");
 }
@@ -190,20 +181,18 @@ fn operator_change_returns_fisco_code_when_refused() {
     ] {
         assert_eq!(chain.code(seat, CHAIN_GOVERNANCE, input), code);
     }
-    assert!(chain.group().votes().is_empty());
+    assert!(chain.group().proposals().next().is_none());
 }
 
 #[test]
 fn a_vote_on_an_account_can_be_withdrawn() {
     let mut chain = Chain::new();
     let account = chain.existing_account(7);
-    for (input, subject) in [
-        (freeze(account), Subject::Account(account)),
-        (grant(account), Subject::Operator(account)),
-    ] {
+    for (input, subject) in [(freeze(account), "frozen"), (grant(account), "operator")] {
         assert_eq!(chain.code(1, CHAIN_GOVERNANCE, input.clone()), 0);
         assert_eq!(chain.code(2, CHAIN_GOVERNANCE, input.clone()), 0);
-        let withdrawn = abi::withdraw(&subject, chain.height, block_at(chain.height)).to_vec();
+        let id = first_id(&format!("1 {subject} {account} true"));
+        let withdrawn = abi::withdraw(id, chain.height, block_at(chain.height)).to_vec();
         assert_eq!(chain.code_and_reason(2, withdrawn.clone()), (0, String::new()));
         assert_eq!(chain.code_and_reason(2, withdrawn).0, -50_000);
         assert_eq!(chain.code(3, CHAIN_GOVERNANCE, input), 0);
@@ -215,14 +204,7 @@ fn a_vote_on_an_account_can_be_withdrawn() {
 fn an_operator_is_voted_on_at_the_contract_of_our_own_by_number() {
     let mut chain = Chain::new();
     let seen = chain.height;
-    let vote = |number| {
-        let ballot = Ballot {
-            request: ChangeRequest::Operator(sender(7), true),
-            number,
-            force: false,
-        };
-        abi::vote(&ballot, block_at(seen)).to_vec()
-    };
+    let vote = |number| vote_call(&format!("{number} operator {} true", sender(7)), seen);
     assert_eq!(chain.code_and_reason(1, vote(1)), (0, String::new()));
     assert!(chain.code_and_reason(2, vote(2)).1.contains("WrongNumber"));
     chain.code_and_reason(2, vote(1));
@@ -286,6 +268,6 @@ fn account_call_fails_when_input_is_truncated() {
             status::PRECOMPILED_ERROR
         );
     }
-    let cut = cut(abi::withdraw(&Subject::Account(sender(7)), 1, block_at(1)).to_vec());
+    let cut = cut(abi::withdraw(B256::ZERO, 1, block_at(1)).to_vec());
     assert_eq!(chain.call(sender(1), GOVERNANCE, cut).0, status::PRECOMPILED_ERROR);
 }

@@ -13,7 +13,7 @@ use super::genesis::genesis;
 use super::lifecycle::{freeze, grant, revoke, unfreeze};
 use super::permission::{grant_write, insert, remove, revoke_write};
 use super::support::*;
-use super::system::{BLOCK, Chain, GENESIS, NEWEST, observer};
+use super::system::{Chain, GENESIS, NEWEST, observer, vote_call};
 
 const PAGE: &str = include_str!("../../../../../docs/reference/system-contracts.md");
 
@@ -37,8 +37,7 @@ fn attempt(chain: &mut Chain, signers: &[u8], (to, input): &Call) -> bool {
 }
 
 fn permission(name: &str, entries: String) -> Call {
-    let call = abi::votePermissionCall::new((name.into(), entries, 1, NEWEST, BLOCK));
-    (GOVERNANCE, call.abi_encode())
+    (GOVERNANCE, vote_call(&format!("1 permission {name} {entries}"), NEWEST))
 }
 
 /// Returns the calls that a row of the table stands for. Each is valid once the earlier ones have taken effect.

@@ -3,17 +3,15 @@
 use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_execution::{GOVERNANCE, SYSTEM_CONFIG, status};
-use althing_governance::SystemConfig;
+use althing_governance::{SystemConfig, abi};
 
 use super::genesis::genesis;
 use super::support::sender;
-use super::system::{BLOCK, Chain};
+use super::system::{Chain, block_at, first_id, vote_call};
 
 sol! {
     function setValueByKey(string key, string value) returns (int256);
     function getValueByKey(string key) view returns (string, int256);
-    function voteSetting(string key, string value, uint64 number, uint64 seen, bytes32 seenHash) returns (int256 code, string reason);
-    function withdrawSetting(string key, uint64 votedIn, uint64 seen, bytes32 seenHash) returns (int256 code, string reason);
 }
 
 fn set(key: &str, value: &str) -> Vec<u8> {
@@ -78,29 +76,15 @@ fn bad_value_or_no_seat_returns_fisco_code_without_change() {
 #[test]
 fn own_contract_accepts_and_withdraws_numbered_votes() {
     let mut chain = Chain::new();
-    let vote = |value: &str, number, seen| {
-        let key = "consensus_timeout".to_owned();
-        let value = value.to_owned();
-        voteSettingCall {
-            key,
-            value,
-            number,
-            seen,
-            seenHash: BLOCK,
-        }
-        .abi_encode()
-    };
+    let vote =
+        |value: &str, number, seen| vote_call(&format!("{number} configuration consensus_timeout {value}"), seen);
     let seen = chain.height;
     assert_eq!(chain.code_and_reason(1, vote("10", 1, seen)), (0, String::new()));
-    let withdraw = withdrawSettingCall {
-        key: "consensus_timeout".to_owned(),
-        votedIn: chain.height,
-        seen: chain.height,
-        seenHash: BLOCK,
-    };
-    assert_eq!(chain.code_and_reason(1, withdraw.abi_encode()), (0, String::new()));
-    assert!(chain.group().votes().is_empty());
-    assert_eq!(chain.code_and_reason(1, withdraw.abi_encode()).0, -50_000);
+    let id = first_id("1 configuration consensus_timeout 10");
+    let withdraw = abi::withdraw(id, chain.height, block_at(chain.height));
+    assert_eq!(chain.code_and_reason(1, withdraw.to_vec()), (0, String::new()));
+    assert!(chain.group().proposals().next().is_none());
+    assert_eq!(chain.code_and_reason(1, withdraw.to_vec()).0, -50_000);
     // The transaction that gave the vote, signed again: it says nothing of what was said since.
     let (code, reason) = chain.code_and_reason(1, vote("10", 1, seen));
     assert_eq!(code, -50_000);
@@ -117,7 +101,7 @@ fn own_contract_accepts_and_withdraws_numbered_votes() {
     assert_eq!(code, -51_300);
     assert!(reason.contains("InvalidSetting"), "{reason}");
     let (.., executed) = chain.call(sender(1), GOVERNANCE, vote("20", 2, seen));
-    assert_eq!(executed.receipts[0].logs.len(), 1);
+    assert_eq!(executed.receipts[0].logs.len(), 2, "Proposed and Voted");
     let (code, reason) = chain.code_and_reason(2, vote("20", 2, chain.height + 2));
     assert_eq!((code, reason.as_str()), (-50_000, "WrongBlock"));
 }

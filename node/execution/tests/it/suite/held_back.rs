@@ -5,21 +5,21 @@ use althing_execution::{
     CHAIN_GOVERNANCE, CONSENSUS, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG, decode_revert_reason, status,
 };
 use althing_governance::fisco_abi::{Accounts, Committee, Configuration};
-use althing_governance::{Ballot, ChangeRequest, LeaseRequest, SEEN_BLOCKS, SEEN_MS, SeenBlock, Subject, abi};
+use althing_governance::{Change, ChangeRequest, LeaseRequest, Proposal, SEEN_BLOCKS, SEEN_MS, SeenBlock, abi};
 use althing_types::B256;
 
 use super::lifecycle::freeze;
 use super::permission::insert;
 use super::support::*;
-use super::system::{BLOCK, Chain, NOW, block_at, node, observer};
+use super::system::{BLOCK, Chain, NOW, block_at, first_id, node, observer};
 
 fn first_vote(request: ChangeRequest, seen: SeenBlock) -> Vec<u8> {
-    let ballot = Ballot {
+    let change = Change {
         request,
         number: 1,
         force: false,
     };
-    abi::vote(&ballot, seen).to_vec()
+    abi::vote(&Proposal::single(change), seen).to_vec()
 }
 
 fn vote(seen: SeenBlock) -> Vec<u8> {
@@ -38,7 +38,7 @@ fn assert_refused(chain: &mut Chain, seen: SeenBlock, reason: &str) {
     let before = chain.group();
     for call in [
         vote(seen).into(),
-        abi::withdraw(&Subject::Threshold, seen.height, seen),
+        abi::withdraw(first_id("1 threshold 60"), seen.height, seen),
         abi::withdraw_all(seen),
         abi::advance(B256::ZERO, seen),
         abi::ask_lease(&lease, seen),
@@ -111,7 +111,8 @@ fn withdraw_all_ends_the_open_votes_of_one_seat_and_voids_its_earlier_calls() {
         let request = ChangeRequest::Operator(sender(number), true);
         assert_eq!(chain.code_and_reason(1, first_vote(request, first)).0, 0);
     }
-    let withdrawal = abi::withdraw(&Subject::Operator(sender(115)), chain.height, first);
+    let id = first_id(&format!("1 operator {} true", sender(115)));
+    let withdrawal = abi::withdraw(id, chain.height, first);
     assert_eq!(chain.code_and_reason(1, withdrawal.to_vec()).0, 0);
 
     let seen = block_at(chain.height);
@@ -120,7 +121,8 @@ fn withdraw_all_ends_the_open_votes_of_one_seat_and_voids_its_earlier_calls() {
     let (.., executed) = chain.call(sender(1), GOVERNANCE, abi::withdraw_all(seen));
     assert_eq!(executed.receipts[0].logs.len(), 15);
     let voided_in = chain.height;
-    assert_eq!(Vec::from_iter(chain.group().votes().keys()), [&Subject::Threshold]);
+    let open = Vec::from_iter(chain.group().proposals().map(|open| open.id));
+    assert_eq!(open, [first_id("1 threshold 60")]);
     assert_refused(&mut chain, seen, &format!("Voided height={voided_in}"));
 
     assert_eq!(
@@ -175,5 +177,5 @@ fn contract_gets_no_seat() {
     assert_eq!(chain.code_and_reason(1, vote).1, "IsContract");
     let grant = Committee::grantCommitteeMemberCall::new((place(1),)).abi_encode();
     assert_eq!(chain.code(1, CHAIN_GOVERNANCE, grant), -50_000);
-    assert!(chain.group().votes().is_empty());
+    assert!(chain.group().proposals().next().is_none());
 }

@@ -3,12 +3,12 @@
 use alloy_primitives::{I256, hex};
 use alloy_sol_types::{SolCall, SolValue, sol};
 use althing_execution::{LIFE_CYCLE, PERMISSION, status};
-use althing_governance::{AccessRule, Subject, abi};
+use althing_governance::{AccessRule, abi};
 use althing_types::Address;
 
 use super::permission::{grant_write, revoke_write};
 use super::support::*;
-use super::system::{BLOCK, Chain, block_at};
+use super::system::{Chain, block_at, first_id, vote_call};
 
 sol! {
     function freeze(address target) returns (int256);
@@ -36,7 +36,7 @@ pub(crate) fn revoke(target: Address, account: Address) -> Vec<u8> {
 }
 
 impl Chain {
-    fn managers(&mut self, target: Address) -> (i64, Vec<Address>) {
+    pub(super) fn managers(&mut self, target: Address) -> (i64, Vec<Address>) {
         let (_, output, _) = self.call(sender(200), LIFE_CYCLE, listManagerCall { target }.abi_encode());
         let (code, managers) = <(I256, Vec<Address>)>::abi_decode_params(&output).unwrap();
         (code.as_i64(), managers)
@@ -268,7 +268,7 @@ fn new_manager_replaces_a_stolen_writer_before_the_unfreeze() {
 }
 
 fn first_vote(chain: &Chain, rule: &AccessRule) -> Vec<u8> {
-    abi::voteAccessCall::new((rule.to_string(), true, 1, chain.height, BLOCK)).abi_encode()
+    vote_call(&format!("1 access {rule} true"), chain.height)
 }
 
 #[test]
@@ -279,7 +279,8 @@ fn both_interfaces_count_towards_one_change_that_cannot_be_replayed() {
     let vote = first_vote(&chain, &rule);
     assert_eq!(chain.code_and_reason(9, vote.clone()).1, "NoSeat");
     assert_eq!(chain.code(4, LIFE_CYCLE, grant(contract, sender(8))), 0);
-    let withdrawal = abi::withdraw(&Subject::Access(rule), chain.height, block_at(chain.height));
+    let id = first_id(&format!("1 access {rule} true"));
+    let withdrawal = abi::withdraw(id, chain.height, block_at(chain.height));
     assert_eq!(chain.code_and_reason(4, withdrawal.to_vec()).0, 0);
     assert!(chain.code_and_reason(4, vote.clone()).1.starts_with("StaleVote"));
 

@@ -2,27 +2,19 @@
 
 use alloy_sol_types::SolCall;
 use althing_execution::{CHAIN_GOVERNANCE, CONSENSUS, alive_call, alive_digest};
-use althing_governance::abi::{askLeaseCall, returnLeaseCall, voteRoleCall, withdrawRoleCall};
+use althing_governance::abi::{askLeaseCall, returnLeaseCall, withdraw};
 use althing_governance::{Role, VOTE_MS};
 use althing_types::B256;
 
 use super::support::sender;
 use super::support::suite;
 use super::system::{
-    BLOCK, Chain, GENESIS, NEWEST, NOW, grantCommitteeMemberCall, key, node, observer, revokeCommitteeMemberCall,
-    updateCommitteeMemberWeightCall,
+    BLOCK, Chain, GENESIS, NEWEST, NOW, block_at, first_id, grantCommitteeMemberCall, key, node, observer,
+    revokeCommitteeMemberCall, updateCommitteeMemberWeightCall, vote_call,
 };
 
-fn vote(node: &str, role: u8) -> Vec<u8> {
-    let call = voteRoleCall {
-        node: node.to_owned(),
-        role,
-        number: 1,
-        force: false,
-        seen: NEWEST,
-        seenHash: BLOCK,
-    };
-    call.abi_encode()
+fn vote(node: &str, role: &str) -> Vec<u8> {
+    vote_call(&format!("1 node {node} {role}"), NEWEST)
 }
 
 #[test]
@@ -48,14 +40,6 @@ fn malformed_node_id_is_refused_in_every_call() {
             seenHash: BLOCK,
         };
         let calls = [
-            vote(bad, 1),
-            withdrawRoleCall {
-                node: node.clone(),
-                votedIn: 1,
-                seen: NEWEST,
-                seenHash: BLOCK,
-            }
-            .abi_encode(),
             lease.abi_encode(),
             returnLeaseCall {
                 node,
@@ -69,6 +53,8 @@ fn malformed_node_id_is_refused_in_every_call() {
             let told = chain.code_and_reason(1, call);
             assert_eq!(told, (-51_100, "InvalidNodeId".to_owned()), "{bad}");
         }
+        let told = chain.code_and_reason(1, vote(&format!("x{bad}x"), "observer"));
+        assert_eq!(told, (-51_100, "InvalidNodeId change=1".to_owned()), "{bad}");
     }
     assert_eq!(chain.group(), before);
 }
@@ -76,16 +62,16 @@ fn malformed_node_id_is_refused_in_every_call() {
 #[test]
 fn a_role_that_there_is_not_is_refused() {
     let mut chain = Chain::new();
-    let (code, reason) = chain.code_and_reason(1, vote(&node(7).to_string(), 3));
+    let (code, reason) = chain.code_and_reason(1, vote(&node(7).to_string(), "3"));
     assert_eq!(code, -50_000);
     assert!(reason.contains("InvalidRole"), "{reason}");
-    assert!(chain.group().votes().is_empty());
+    assert!(chain.group().proposals().next().is_none());
 }
 
 #[test]
 fn account_cannot_vote_withdraw_or_lease_without_a_seat() {
     let mut chain = Chain::new();
-    assert_eq!(chain.code_and_reason(1, vote(&node(7).to_string(), 1)).0, 0);
+    assert_eq!(chain.code_and_reason(1, vote(&node(7).to_string(), "observer")).0, 0);
     let before = chain.group();
     let named = node(1).to_string();
     let lease = askLeaseCall {
@@ -98,14 +84,13 @@ fn account_cannot_vote_withdraw_or_lease_without_a_seat() {
         seenHash: BLOCK,
     };
     for call in [
-        vote(&node(7).to_string(), 1),
-        withdrawRoleCall {
-            node: node(7).to_string(),
-            votedIn: chain.height,
-            seen: NEWEST,
-            seenHash: BLOCK,
-        }
-        .abi_encode(),
+        vote(&node(7).to_string(), "observer"),
+        withdraw(
+            first_id(&format!("1 node {} observer", node(7))),
+            chain.height,
+            block_at(NEWEST),
+        )
+        .to_vec(),
         lease.abi_encode(),
     ] {
         let (code, reason) = chain.code_and_reason(9, call);

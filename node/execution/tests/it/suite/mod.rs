@@ -20,6 +20,7 @@ mod membership;
 mod options;
 pub(crate) mod permission;
 mod permissions;
+mod proposals;
 mod recovery;
 mod rights;
 mod seats;

@@ -11,7 +11,7 @@ use althing_execution::{
 };
 use althing_governance::abi::Lists::{addAccountsCall, isPermittedCall, listAccountsCall, removeAccountsCall};
 use althing_governance::fisco_abi::{Accounts, Committee, TABLE_FACTORY, TableFactory};
-use althing_governance::{Ballot, ChangeRequest, Subject, abi};
+use althing_governance::{ChangeRequest, Proposal, abi};
 use althing_types::call::CallRequest;
 use althing_types::genesis::Seat;
 use althing_types::permissions::Grantees;
@@ -29,12 +29,9 @@ const STRICT_FACTORY: &[u8] = &hex!("365f5f37 365f5ff0 600e57 5f5ffd 5b00");
 impl Chain {
     /// Three of the four seats vote.
     pub(crate) fn permit(&mut self, permission: Permission, entries: &str) {
-        let ballot = Ballot {
-            request: ChangeRequest::Permission(permission, Grantees::parse(permission, entries).unwrap()),
-            number: self.group().next_number(&Subject::Permission(permission)),
-            force: false,
-        };
-        let input = abi::vote(&ballot, block_at(self.height)).to_vec();
+        let request = ChangeRequest::Permission(permission, Grantees::parse(permission, entries).unwrap());
+        let proposal = Proposal::single(self.group().next_change(request));
+        let input = abi::vote(&proposal, block_at(self.height)).to_vec();
         let codes = [1, 2, 3].map(|seat| self.code_and_reason(seat, input.clone()).0);
         assert_eq!(codes, [0, 0, 1]);
     }

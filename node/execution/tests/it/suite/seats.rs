@@ -8,14 +8,14 @@ use althing_execution::{
     genesis_changes, status,
 };
 use althing_governance::fisco_abi::{Accounts, Committee, Configuration, LifeCycle, Permission};
-use althing_governance::{LeaseRequest, Subject, abi};
+use althing_governance::{LeaseRequest, abi};
 use althing_types::{Address, B256};
 
 use super::genesis::genesis;
 use super::lifecycle::{freeze, grant, revoke, unfreeze};
 use super::permission::{grant_write, insert, revoke_write};
 use super::support::*;
-use super::system::{BLOCK, Chain, GENESIS, NOW, block_at, key, node, observer};
+use super::system::{BLOCK, Chain, GENESIS, NOW, block_at, first_id, key, node, observer, vote_call};
 
 /// Calls the address in its first word with the rest of its input, and returns the output.
 const RELAY: &[u8] = &hex!("60203603 8060205f37 5f5f825f5f5f355af1 3d5f5f3e 3d5ff3");
@@ -62,27 +62,19 @@ fn seat_acts_directly_and_never_through_a_contract() {
         &abi::return_lease(&node(1), asked_in, block_at(seen)),
         -50_000,
     );
-    let voted_in = check(
+    let voted_in = check(GOVERNANCE, &vote_call("1 threshold 60", seen), -50_000);
+    check(
         GOVERNANCE,
-        &abi::voteThresholdCall::new((60, 1, seen, BLOCK)).abi_encode(),
+        &abi::withdraw(first_id("1 threshold 60"), voted_in, block_at(seen)),
         -50_000,
     );
     check(
         GOVERNANCE,
-        &abi::withdraw(&Subject::Threshold, voted_in, block_at(seen)),
-        -50_000,
-    );
-    check(
-        GOVERNANCE,
-        &abi::voteAccountCall::new((sender(8), true, 1, seen, BLOCK)).abi_encode(),
+        &vote_call(&format!("1 frozen {} true", sender(8)), seen),
         -50_000,
     );
     let rule = format!("frozen/{relay}");
-    check(
-        GOVERNANCE,
-        &abi::voteAccessCall::new((rule, true, 2, seen, BLOCK)).abi_encode(),
-        -50_000,
-    );
+    check(GOVERNANCE, &vote_call(&format!("2 access {rule} true"), seen), -50_000);
     let setting = Configuration::setValueByKeyCall::new(("tx_count_limit".into(), "77".into()));
     check(SYSTEM_CONFIG, &setting.abi_encode(), -50_000);
     check(CONSENSUS, &observer(7), -50_000);

@@ -86,7 +86,7 @@ fn system_events_and_errors_use_the_evm_hash() {
         node: node(7).to_string(),
     };
     let (_, _, executed) = chain.call(sender(1), CONSENSUS, vote.abi_encode());
-    let topics = executed.receipts[0].logs[0].topics().to_vec();
+    let topics = executed.receipts[0].logs[1].topics().to_vec();
     assert_eq!(topics[0], evm_hash(Voted::SIGNATURE.as_bytes()));
     assert_eq!(topics[1], to_b256(sender(1)));
 

@@ -11,7 +11,7 @@ use althing_execution::{
     SYSTEM_CONFIG, alive_call, alive_digest, changed_governance, execute_block, genesis_changes, governance,
     intrinsic_gas, status,
 };
-use althing_governance::{Governance, Role, SeenBlock};
+use althing_governance::{Governance, Proposal, ProposalId, Role, SeenBlock, abi};
 use althing_types::genesis::{Committee, Seat};
 use althing_types::{
     Account, Address, B256, Bytes, FiscoRequest, NodeId, RecoveredTransaction, SealerSet, StateError, StateReader, U256,
@@ -33,7 +33,6 @@ sol! {
     function revokeCommitteeMember(address user) returns (int256);
     function updateThreshold(int256 threshold) returns (int256);
     function listCommitteeMembers() view returns (string);
-    function voteRole(string node, uint8 role, uint64 number, bool force, uint64 seen, bytes32 seenHash) returns (int256 code, string reason);
     function state() view returns (bytes);
 }
 
@@ -47,6 +46,16 @@ pub(crate) const NEWEST: u64 = 1_000;
 /// Returns the block at `height`, as a call of a seat names it.
 pub(crate) const fn block_at(height: u64) -> SeenBlock {
     SeenBlock { height, hash: BLOCK }
+}
+
+/// Encodes a vote for a proposal without a title, on the basis of the block at `seen`. The changes are not checked.
+pub(crate) fn vote_call(changes: &str, seen: u64) -> Vec<u8> {
+    abi::voteCall::new((String::new(), changes.to_owned(), seen, BLOCK)).abi_encode()
+}
+
+/// Returns the id of a proposal without a title, before the first change of the committee.
+pub(crate) fn first_id(changes: &str) -> ProposalId {
+    Proposal::parse("", changes).unwrap().id(GENESIS, 0)
 }
 
 pub(crate) fn key(number: u8) -> Arc<dyn NodeKey> {
@@ -308,17 +317,7 @@ fn now(chain: &Chain) -> althing_governance::BlockTime {
 #[test]
 fn the_contract_of_our_own_says_why_it_refuses() {
     let mut chain = Chain::new();
-    let vote = |number, seen| {
-        voteRoleCall {
-            node: node(7).to_string(),
-            role: 1,
-            number,
-            force: false,
-            seen,
-            seenHash: BLOCK,
-        }
-        .abi_encode()
-    };
+    let vote = |number, seen| vote_call(&format!("{number} node {} observer", node(7)), seen);
     assert_eq!(chain.code_and_reason(1, vote(1, NEWEST)), (0, String::new()));
     for (number, seen, why) in [
         (5, NEWEST, "WrongNumber next=1"),
@@ -366,7 +365,7 @@ fn invalid_weight_is_refused_rather_than_converted() {
         .abi_encode();
         assert_eq!(chain.code(1, CHAIN_GOVERNANCE, call), -52_003, "{weight}");
     }
-    assert!(chain.group().votes().is_empty());
+    assert!(chain.group().proposals().next().is_none());
 }
 
 #[test]
@@ -504,7 +503,7 @@ fn consensus_call_fails_when_input_is_malformed() {
         let (status, ..) = chain.call(sender(1), CONSENSUS, input);
         assert_eq!(status, status::PRECOMPILED_ERROR);
     }
-    assert!(chain.group().votes().is_empty());
+    assert!(chain.group().proposals().next().is_none());
 }
 
 #[test]
