@@ -153,9 +153,9 @@ spec:
                     maxItems: 64
                     type: array
                   governanceAccount:
-                    description: >-
-                      The account with which the agency votes on the chain, as `0x` and 40 hex
-                      digits. Immutable once accepted.
+                    description: |-
+                      The account with which the agency votes on the chain, as `0x` and 40 hex digits. Once accepted, it changes only to
+                      an account in `spec.confirmedKeys` of the Consortium.
                     maxLength: 42
                     minLength: 42
                     nullable: true
@@ -190,6 +190,15 @@ spec:
                 x-kubernetes-validations:
                 - message: certificate or certificateSigningRequest must be given
                   rule: has(self.certificate) || has(self.certificateSigningRequest)
+              governanceKey:
+                description: |-
+                  The number of the agency's governance key. Defaults to 1. The command `replace-key` raises it to `status.unusedCaKey`, which generates a new
+                  governance key and a new CA key. The agency's seats and rights then wait for a vote in each group. Lowering it has no effect.
+                format: int64
+                maximum: 999.0
+                minimum: 1.0
+                nullable: true
+                type: integer
               hsm:
                 description: |-
                   The hardware security module in which new keys are generated: those of the agency's CA, governance account, nodes
@@ -644,6 +653,8 @@ spec:
               rule: "!has(self.external) || !has(self.tokens)"
             - message: "spec.external excludes spec.caKey: confirm a partner's new key with bundle import --new-key"
               rule: "!has(self.external) || !has(self.caKey)"
+            - message: "spec.external excludes spec.governanceKey: confirm a partner's new key with vote --phrase"
+              rule: "!has(self.external) || !has(self.governanceKey)"
             - message: "spec.external excludes spec.hsm: the agency has no keys here"
               rule: "!has(self.external) || !has(self.hsm)"
           status:
@@ -707,6 +718,15 @@ spec:
                 maxLength: 66
                 nullable: true
                 type: string
+              announcedKeys:
+                description: |-
+                  For an agency that is managed elsewhere, signing requests and certificates in PEM that claim a new governance key for it.
+                  They may be forged, and count only when a person has confirmed one by its phrase.
+                items:
+                  maxLength: 16384
+                  type: string
+                maxItems: 4
+                type: array
               attestation:
                 description: |-
                   The agency's signature over its public data. For an agency that is managed elsewhere, the latest signature that
@@ -817,11 +837,27 @@ spec:
                 maxLength: 64
                 nullable: true
                 type: string
+              formerAccounts:
+                description: >-
+                  The accounts of the agency's replaced governance keys, from the oldest to the
+                  newest.
+                items:
+                  maxLength: 42
+                  type: string
+                maxItems: 1000
+                type: array
               governanceAccount:
                 description: The account with which the agency votes on the chain.
                 maxLength: 42
                 nullable: true
                 type: string
+              governanceKey:
+                description: |-
+                  The number of the key of `governanceAccount`, for an agency that is managed in this namespace. It is omitted for the
+                  first key.
+                format: int64
+                nullable: true
+                type: integer
               governanceProof:
                 description: The governance account's signature over the agency's CA key.
                 maxLength: 4096
@@ -869,6 +905,77 @@ spec:
                 format: int64
                 nullable: true
                 type: integer
+              offers:
+                description: |-
+                  For an agency that is managed elsewhere, its offers to open a private group with an agency of this namespace.
+                  `althing approvals` shows them.
+                items:
+                  description: >-
+                    An offer to open a private group, which an agency that is managed elsewhere has
+                    signed.
+                  properties:
+                    genesisHash:
+                      description: >-
+                        The hash of the group's genesis that the agency has signed. It covers the
+                        founders' keys.
+                      maxLength: 66
+                      type: string
+                    obstacle:
+                      description: The reason why this namespace cannot accept the offer. Absent if it can.
+                      maxLength: 1024
+                      nullable: true
+                      type: string
+                    terms:
+                      description: The terms of the group.
+                      properties:
+                        founders:
+                          description: >-
+                            The agencies that found the group, sorted by name. Each gets one seat, and
+                            nobody else may read, send or deploy.
+                          items:
+                            description: One founder of an offered group.
+                            properties:
+                              agency:
+                                description: The name of the Agency.
+                                maxLength: 40
+                                type: string
+                              sealers:
+                                description: The names of the agency's Nodes that become sealers (validators), sorted.
+                                items:
+                                  maxLength: 40
+                                  type: string
+                                maxItems: 64
+                                type: array
+                            required:
+                            - agency
+                            - sealers
+                            type: object
+                          maxItems: 16
+                          type: array
+                        group:
+                          description: The name of the Group.
+                          maxLength: 40
+                          type: string
+                        groupId:
+                          description: The group's number.
+                          format: int32
+                          type: integer
+                        timestamp:
+                          description: The time of block 0, at which the offer was made.
+                          format: date-time
+                          type: string
+                      required:
+                      - founders
+                      - group
+                      - groupId
+                      - timestamp
+                      type: object
+                  required:
+                  - genesisHash
+                  - terms
+                  type: object
+                maxItems: 8
+                type: array
               requests:
                 description: |-
                   An external agency's signed requests for node roles or a committee seat, as received by gossip. While `source`
@@ -898,7 +1005,7 @@ spec:
                 nullable: true
                 type: string
               unusedCaKey:
-                description: "The value of `spec.caKey` that generates a new key: the lowest later number under which no key is stored."
+                description: "The value of `spec.caKey` or `spec.governanceKey` that generates a new key: the lowest later number under which no key is stored."
                 format: int64
                 nullable: true
                 type: integer
@@ -912,8 +1019,8 @@ spec:
           rule: >-
             self.metadata.name.size() <= 40 &&
             self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-        - message: "spec.external.governanceAccount is written once: it is part of every genesis that names the agency"
-          rule: "!has(self.spec.external) || !has(oldSelf.spec.external) || !has(oldSelf.spec.external.governanceAccount) || !has(oldSelf.status) || !has(oldSelf.status.governanceAccount) || oldSelf.spec.external.governanceAccount.lowerAscii() != oldSelf.status.governanceAccount.lowerAscii() || (has(self.spec.external.governanceAccount) && self.spec.external.governanceAccount.lowerAscii() == oldSelf.spec.external.governanceAccount.lowerAscii())"
+        - message: "spec.external.governanceAccount is written once: it changes only with the certificate, when the agency replaces its governance key"
+          rule: "!has(self.spec.external) || !has(oldSelf.spec.external) || !has(oldSelf.spec.external.governanceAccount) || !has(oldSelf.status) || !has(oldSelf.status.governanceAccount) || oldSelf.spec.external.governanceAccount.lowerAscii() != oldSelf.status.governanceAccount.lowerAscii() || (has(self.spec.external.certificate) && (!has(oldSelf.spec.external.certificate) || self.spec.external.certificate != oldSelf.spec.external.certificate)) || (has(self.spec.external.governanceAccount) && self.spec.external.governanceAccount.lowerAscii() == oldSelf.spec.external.governanceAccount.lowerAscii())"
     served: true
     storage: true
     subresources:

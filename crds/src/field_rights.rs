@@ -49,6 +49,7 @@ const GUARDS: [FieldGuard; 8] = [
         fields: &[
             "approval",
             "caKey",
+            "governanceKey",
             "certificate",
             "external",
             "consortium",

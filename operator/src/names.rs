@@ -274,6 +274,7 @@ pub fn key_secret(identity: &Identity) -> String {
         Identity::AgencyCa(name) => format!("{name}-ca-key"),
         Identity::ReplacementCa(key) => format!("{}-ca-key.{}", key.agency(), key.number()),
         Identity::Governance(name) => format!("{name}-governance"),
+        Identity::ReplacementGovernance(key) => format!("{}-governance.{}", key.agency(), key.number()),
         Identity::Sdk(name) => format!("{name}-sdk-key"),
         Identity::Admin(name) => format!("{name}-admin-key"),
         Identity::Node(name) => format!("{name}-key"),
@@ -287,18 +288,20 @@ pub fn key_secret(identity: &Identity) -> String {
 
 /// Returns whether one of the operator's Secrets holds a private key, judging by its name.
 pub fn is_key_secret(name: &str) -> bool {
-    // Later chain keys and CA keys have their number after a dot, as in `demo-chain-key.2`.
+    // Later chain keys, CA keys and governance keys have their number after a dot, as in `demo-chain-key.2`.
     let name = name.trim_end_matches(|it: char| it.is_ascii_digit() || it == '.');
     name.ends_with("-key") || name.ends_with("-governance")
 }
 
-/// Returns the identity whose key is in the Secret of this name, if that is a CA key which replaces an agency's first.
-pub fn replacement_ca(secret: &str) -> Option<Identity> {
-    let (agency, number) = secret.rsplit_once("-ca-key.")?;
-    format!("{agency}.{number}")
-        .try_into()
-        .ok()
-        .map(Identity::ReplacementCa)
+/// Returns the identity whose key is in the Secret of this name, if that is a CA key or a governance key which replaces an
+/// agency's first.
+pub fn replacement_key(secret: &str) -> Option<Identity> {
+    let name = |infix: &str| {
+        let (agency, number) = secret.rsplit_once(infix)?;
+        format!("{agency}.{number}").try_into().ok()
+    };
+    let governance = || name("-governance.").map(Identity::ReplacementGovernance);
+    name("-ca-key.").map(Identity::ReplacementCa).or_else(governance)
 }
 
 /// Returns the entry of an identity's key Secret that holds the private key. Applications mount their Secret as the
@@ -327,7 +330,7 @@ pub fn certificate_secret(identity: &Identity) -> Option<String> {
         Identity::ChainCa(key) => Some(format!("{}-chain{}", key.consortium(), chain_key_suffix(key))),
         Identity::AgencyCa(name) => Some(format!("{name}-ca")),
         Identity::ReplacementCa(key) => Some(format!("{}-ca.{}", key.agency(), key.number())),
-        Identity::Governance(_) | Identity::Agent(_) | Identity::Signer(_) => None,
+        Identity::Governance(_) | Identity::ReplacementGovernance(_) | Identity::Agent(_) | Identity::Signer(_) => None,
         Identity::Sdk(name) => Some(format!("{name}-sdk")),
         Identity::Admin(name) => Some(format!("{name}-admin")),
         Identity::Node(name) => Some(format!("{name}-certificate")),

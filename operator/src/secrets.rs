@@ -52,13 +52,12 @@ fn recorded(manifests: &NamespaceManifests, identity: &Identity) -> Option<Strin
             let (name, _) = identity.as_agency_ca()?;
             manifests.agencies.get(name)?.status.as_ref()?.certificate.clone()
         }
-        Identity::Governance(name) => manifests
-            .agencies
-            .get(name)?
-            .status
-            .as_ref()?
-            .governance_account
-            .clone(),
+        Identity::Governance(_) | Identity::ReplacementGovernance(_) => {
+            let (name, _) = identity.as_governance()?;
+            let status = manifests.agencies.get(name)?.status.as_ref()?;
+            let is_in_use = Identity::voting_key(name, status.governance_key) == *identity;
+            status.governance_account.clone().filter(|_| is_in_use)
+        }
         Identity::Agent(name) => {
             let found = agents_in_status(manifests, name.bridge()).find(|(agent, _)| agent == name);
             found.map(|(_, account)| account.clone())
@@ -86,8 +85,8 @@ fn own_location(manifests: &NamespaceManifests, identity: Identity) -> (Identity
     (identity, location)
 }
 
-/// Returns the local agencies' later CA keys that have a Secret among the named `secrets`. The manifests may not name
-/// such a key any more, if `spec.caKey` was lowered.
+/// Returns the local agencies' later CA keys and governance keys that have a Secret among the named `secrets`. The manifests may not name
+/// such a key any more, if its number was lowered.
 pub(crate) fn replacement_key_locations<'a>(
     manifests: &'a NamespaceManifests,
     secrets: impl Iterator<Item = &'a str>,
@@ -95,10 +94,11 @@ pub(crate) fn replacement_key_locations<'a>(
     let is_local = |identity: &Identity| {
         let agency = identity
             .as_agency_ca()
+            .or_else(|| identity.as_governance())
             .and_then(|(name, _)| manifests.agencies.get(name));
         agency.is_some_and(|it| it.spec.external.is_none())
     };
-    let identities = secrets.filter_map(names::replacement_ca).filter(is_local);
+    let identities = secrets.filter_map(names::replacement_key).filter(is_local);
     identities.map(|identity| own_location(manifests, identity))
 }
 
@@ -127,7 +127,7 @@ pub fn key_locations(manifests: &NamespaceManifests) -> BTreeMap<Identity, KeyLo
         .iter()
         .filter(|(_, object)| object.spec.external.is_none());
     let agencies = agencies.flat_map(|(name, _)| {
-        let keys = manifests.keys_of_agency(name).chain(manifests.numbered_ca_keys(name));
+        let keys = manifests.keys_of_agency(name).chain(manifests.numbered_keys(name));
         keys.map(own)
     });
     let nodes = manifests

@@ -273,6 +273,7 @@ impl Fixture {
         let agency = althing_planner::name::AgencyName::new(agency).unwrap();
         let order = althing_planner::exchange::attestation_record::AttestationOrder {
             signer: Identity::AgencyCa(agency.clone()),
+            governance: None,
             before: althing_planner::exchange::attestation_record::Attestations::default(),
             unsigned: vec![statement.unsigned(1)],
         };

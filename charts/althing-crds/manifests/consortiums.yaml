@@ -343,13 +343,13 @@ spec:
                 minimum: 1.0
                 type: integer
               confirmedKeys:
-                description: >-
-                  The new CA keys of other agencies that a person here has confirmed. `bundle
-                  import --new-key` writes the entries.
+                description: |-
+                  The new CA keys and governance keys of other agencies that a person here has confirmed. `bundle import` and `vote --phrase` write
+                  the entries.
                 items:
-                  description: >-
-                    The confirmation that another agency has replaced its CA key. Compare the new
-                    key's hash with the agency by telephone.
+                  description: |-
+                    The confirmation that another agency has replaced its CA key, and possibly its governance key. Compare the new key's hash, or
+                    the new phrase, with the agency by telephone.
                   properties:
                     agency:
                       description: The name of the Agency in this namespace.
@@ -365,6 +365,17 @@ spec:
                       minLength: 64
                       nullable: true
                       type: string
+                    governanceAccounts:
+                      description: |-
+                        If the agency has replaced its governance key, its accounts from the oldest to the newest. The agency's name stands
+                        for the last one.
+                      items:
+                        maxLength: 42
+                        minLength: 42
+                        pattern: ^0x[0-9a-fA-F]{40}$
+                        type: string
+                      maxItems: 64
+                      type: array
                     keyHashes:
                       description: |-
                         The hashes of the agency's CA keys from the oldest to the newest, 64 hex digits each. The last key may replace any
@@ -411,7 +422,7 @@ spec:
                         groups:
                           description: |-
                             The names of the Groups to show. Without this field, a person sees the whole namespace, including the problems of
-                            its nodes and the forms that write manifests.
+                            its nodes.
                           items:
                             maxLength: 40
                             minLength: 1

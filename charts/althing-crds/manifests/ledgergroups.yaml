@@ -150,7 +150,7 @@ spec:
                       - node
                       - role
                       type: object
-                    maxItems: 256
+                    maxItems: 1024
                     type: array
                     x-kubernetes-list-map-keys:
                     - node
@@ -197,6 +197,151 @@ spec:
                     x-kubernetes-list-map-keys:
                     - permission
                     x-kubernetes-list-type: map
+                  proposals:
+                    description: |-
+                      Lists of changes that pass or fail as a whole, whereas each entry of the other fields is a vote of its own.
+                      Commands such as `althing expel` and `althing vote` write this field.
+                    items:
+                      description: |-
+                        A list of changes that passes or fails as a whole. It has at most 128 changes, and changes each node, seat, setting
+                        or permission once.
+                      properties:
+                        committee:
+                          description: >-
+                            Changes of seats, as in `spec.agreed.committee`. With one of these, the
+                            proposal waits for a person's vote.
+                          items:
+                            description: The weight an agency's vote should have.
+                            properties:
+                              agency:
+                                description: The name of the Agency in this namespace.
+                                maxLength: 40
+                                minLength: 1
+                                pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                                type: string
+                              change:
+                                description: |-
+                                  The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
+                                  change has the number 1.
+                                format: int64
+                                maximum: 9007199254740991.0
+                                minimum: 1.0
+                                type: integer
+                              weight:
+                                description: The voting weight; 0 removes the seat.
+                                format: int32
+                                maximum: 1000000.0
+                                minimum: 0.0
+                                type: integer
+                            required:
+                            - agency
+                            - change
+                            - weight
+                            type: object
+                          maxItems: 128
+                          type: array
+                        members:
+                          description: Changes of nodes' roles, as in `spec.agreed.members`.
+                          items:
+                            description: The role a node should have.
+                            properties:
+                              change:
+                                description: |-
+                                  The number of this change: the count of changes that the chain has applied to this node, plus one. The first
+                                  change has the number 1.
+                                format: int64
+                                maximum: 9007199254740991.0
+                                minimum: 1.0
+                                type: integer
+                              force:
+                                description: >-
+                                  Skips the liveness checks that protect the group's quorum. A forced change
+                                  always requires a person's approval.
+                                type: boolean
+                              node:
+                                description: The name of the Node in this namespace.
+                                maxLength: 40
+                                minLength: 1
+                                pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                                type: string
+                              role:
+                                description: |-
+                                  The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
+                                  ledger, and a `Free` node is not a member of the group.
+                                enum:
+                                - Sealer
+                                - Observer
+                                - Free
+                                type: string
+                            required:
+                            - change
+                            - node
+                            - role
+                            type: object
+                          maxItems: 128
+                          type: array
+                        otherChanges:
+                          description: |-
+                            Any other changes, in the notation of the governance contract: the change's number, its subject and its value.
+                            Examples are `1 frozen 0x… true`, `2 threshold 66` and `1 configuration tx_count_limit 2000`.
+                          items:
+                            maxLength: 256
+                            minLength: 1
+                            type: string
+                          maxItems: 128
+                          type: array
+                        permissions:
+                          description: Changes of permissions, as in `spec.agreed.permissions`.
+                          items:
+                            description: The desired list of those who hold a group's read, send or deploy permission.
+                            properties:
+                              allow:
+                                description: |-
+                                  The complete list of those who get the permission, in the format of `spec.genesis.permissions`. It replaces the
+                                  previous list. An `administrator/0x…` entry that stays on it keeps the further accounts that it has allowed on
+                                  the chain.
+                                items:
+                                  maxLength: 141
+                                  pattern: >-
+                                    ^(everybody|(account|administrator|factory)/0x[0-9a-fA-F]{40}|(agency|certificate/[-._@a-zA-Z0-9]{1,64})/[-._@a-zA-Z0-9]{1,64})$
+                                  type: string
+                                maxItems: 128
+                                type: array
+                              change:
+                                description: |-
+                                  The number of this change: the count of changes that the chain has applied to this permission, plus one. The
+                                  first change has the number 1.
+                                format: int64
+                                maximum: 9007199254740991.0
+                                minimum: 1.0
+                                type: integer
+                              permission:
+                                description: "The permission to change: `Read` (query the group), `Send` (send transactions) or `Deploy` (create contracts)."
+                                enum:
+                                - Read
+                                - Send
+                                - Deploy
+                                type: string
+                            required:
+                            - allow
+                            - change
+                            - permission
+                            type: object
+                          maxItems: 3
+                          type: array
+                        title:
+                          description: |-
+                            The decision that the list carries out: `admit AGENCY as a member`, `admit AGENCY as an observer`, `expel AGENCY`,
+                            `AGENCY leaves` or `replace the governance key of AGENCY`. Nobody votes for a list that does not match its title.
+                            Any other list has no title.
+                          maxLength: 80
+                          minLength: 1
+                          nullable: true
+                          pattern: ^[ -~]*$
+                          type: string
+                      type: object
+                    maxItems: 16
+                    type: array
                   systemConfig:
                     description: The desired values of the group's on-chain settings, such as `tx_count_limit`.
                     items:
@@ -705,6 +850,28 @@ spec:
                     minLength: 2
                     nullable: true
                     type: string
+                  offer:
+                    description: |-
+                      Offers the group to its other founders, who see it in `althing approvals` until they accept it. `althing
+                      open-group` writes this field, which has no effect once the group has started.
+                    type: boolean
+                  partialMembers:
+                    description: |-
+                      The agencies that are meant to be only partly in the group, such as one that runs a node but may not read. `doctor`
+                      reports every other such agency.
+                    items:
+                      maxLength: 40
+                      minLength: 1
+                      pattern: ^[a-z]([-a-z0-9]*[a-z0-9])?$
+                      type: string
+                    maxItems: 256
+                    type: array
+                  pauseForRestarts:
+                    description: |-
+                      Lets a group that tolerates no fault pause while the operator restarts one of its sealers, without a maintenance
+                      window. All other sealers must be live. It has no effect on a group that tolerates a fault, and does not cover
+                      suspending or removing a node.
+                    type: boolean
                   pauseUntil:
                     description: |-
                       The end of a maintenance window. Until this time, the operator may restart nodes of this namespace even if the
@@ -841,7 +1008,9 @@ spec:
                 - agency
                 x-kubernetes-list-type: map
               changes:
-                description: Proposed changes that have not taken effect yet.
+                description: >-
+                  Proposed changes that have not taken effect yet. The changes of one proposal
+                  have the same `id`.
                 items:
                   description: >-
                     The progress of the vote on a proposed change to a group's on-chain
@@ -857,7 +1026,7 @@ spec:
                       maxLength: 64
                       type: string
                     id:
-                      description: The identifier of the proposed change.
+                      description: The id of the proposal to which the change belongs.
                       maxLength: 66
                       type: string
                     needed:
@@ -871,6 +1040,11 @@ spec:
                     subject:
                       description: The nodeID, seat, configuration key or permission to be changed.
                       maxLength: 160
+                      type: string
+                    title:
+                      description: The title of that proposal, if it has one that matches its changes.
+                      maxLength: 80
+                      nullable: true
                       type: string
                     to:
                       description: The proposed value.
@@ -891,9 +1065,6 @@ spec:
                   type: object
                 maxItems: 256
                 type: array
-                x-kubernetes-list-map-keys:
-                - id
-                x-kubernetes-list-type: map
               conditions:
                 description: |-
                   The conditions of the group. Their types are Ready, Reconciling, Stalled, QuorumAtRisk, InSync and Suspended.
@@ -975,7 +1146,7 @@ spec:
                   voting on blocks.
                 items:
                   type: string
-                maxItems: 256
+                maxItems: 1024
                 type: array
               permissions:
                 description: |-
@@ -1155,7 +1326,7 @@ spec:
                   the role Free (not a member).
                 items:
                   type: string
-                maxItems: 256
+                maxItems: 1024
                 type: array
               votedOutBy:
                 description: >-

@@ -850,6 +850,11 @@ spec:
       spec.caKey decides about trust or votes. Setting, changing or deleting it needs
       the right to patch ledgergroups in this namespace (the governance role)
     reason: Forbidden
+  - expression: "(object == null ? optional.none() : object.spec.?governanceKey) == (oldObject == null ? optional.none() : oldObject.spec.?governanceKey) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
+    message: >-
+      spec.governanceKey decides about trust or votes. Setting, changing or deleting
+      it needs the right to patch ledgergroups in this namespace (the governance role)
+    reason: Forbidden
   - expression: "(object == null ? optional.none() : object.spec.?certificate) == (oldObject == null ? optional.none() : oldObject.spec.?certificate) || (object == null && has(namespaceObject.metadata.deletionTimestamp)) || (request.userInfo.username != 'system:serviceaccount:kube-system:generic-garbage-collector' && authorizer.group('althing.dev').resource('ledgergroups').namespace(request.namespace).check('patch').allowed())"
     message: >-
       spec.certificate decides about trust or votes. Setting, changing or deleting it

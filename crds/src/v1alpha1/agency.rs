@@ -8,17 +8,20 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::access::{AccessRecord, ClientKeys};
+use super::agreed::AgreedMember;
 use super::common::{Attestation, PublicDataSource};
-use super::group::AgreedMember;
 use super::hsm::Hsm;
 use super::template::Template;
 use super::tokens::AgencyTokens;
 
 /// A CEL rule that makes the voting account of an agency managed elsewhere (`spec.external.governanceAccount`)
 /// immutable once the operator has accepted it into the status. A value that was never accepted can still be corrected.
+/// A replaced governance key comes with another certificate, and the operator checks that a person has confirmed it.
 const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spec.external) \
     || !has(oldSelf.spec.external.governanceAccount) || !has(oldSelf.status) || !has(oldSelf.status.governanceAccount) \
     || oldSelf.spec.external.governanceAccount.lowerAscii() != oldSelf.status.governanceAccount.lowerAscii() \
+    || (has(self.spec.external.certificate) && (!has(oldSelf.spec.external.certificate) \
+    || self.spec.external.certificate != oldSelf.spec.external.certificate)) \
     || (has(self.spec.external.governanceAccount) \
     && self.spec.external.governanceAccount.lowerAscii() == oldSelf.spec.external.governanceAccount.lowerAscii())";
 
@@ -39,7 +42,7 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
     validation = Rule::new("self.metadata.name.size() <= 40 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')")
         .message("metadata.name: 1 to 40 of a-z, 0-9 and '-', beginning with a letter, ending with a letter or digit"),
     validation = Rule::new(ACCOUNT_IS_IMMUTABLE)
-        .message("spec.external.governanceAccount is written once: it is part of every genesis that names the agency"),
+        .message("spec.external.governanceAccount is written once: it changes only with the certificate, when the agency replaces its governance key"),
     printcolumn(name = "Consortium", type_ = "string", json_path = ".spec.consortium", description = "The consortium of the agency"),
     printcolumn(name = "Account", type_ = "string", json_path = ".status.governanceAccount", description = "The governance account of the agency"),
     printcolumn(name = "Ready", type_ = "string", json_path = ".status.conditions[?(@.type==\"Ready\")].status", description = "Whether the object is reconciled in this namespace"),
@@ -61,6 +64,7 @@ const ACCOUNT_IS_IMMUTABLE: &str = "!has(self.spec.external) || !has(oldSelf.spe
         .message("spec.external excludes spec.clientKeys, spec.revokedKeys and spec.lockOut: they apply only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.tokens)").message("spec.external excludes spec.tokens: it applies only to a local agency"),
     validation = Rule::new("!has(self.external) || !has(self.caKey)").message("spec.external excludes spec.caKey: confirm a partner's new key with bundle import --new-key"),
+    validation = Rule::new("!has(self.external) || !has(self.governanceKey)").message("spec.external excludes spec.governanceKey: confirm a partner's new key with vote --phrase"),
     validation = Rule::new("!has(self.external) || !has(self.hsm)").message("spec.external excludes spec.hsm: the agency has no keys here"),
 )]
 #[serde(rename_all = "camelCase")]
@@ -79,6 +83,11 @@ pub struct AgencySpec {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 1, max = 999))]
     pub ca_key: Option<i64>,
+    /// The number of the agency's governance key. Defaults to 1. The command `replace-key` raises it to `status.unusedCaKey`, which generates a new
+    /// governance key and a new CA key. The agency's seats and rights then wait for a vote in each group. Lowering it has no effect.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 999))]
+    pub governance_key: Option<i64>,
     /// The public data of an agency that is managed outside this namespace, usually imported from the file of manifests
     /// (bundle) that it exports. If this field is set, the operator generates no keys for the agency.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -145,7 +154,8 @@ pub struct ExternalAgency {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 64, max = 16384))]
     pub certificate_signing_request: Option<String>,
-    /// The account with which the agency votes on the chain, as `0x` and 40 hex digits. Immutable once accepted.
+    /// The account with which the agency votes on the chain, as `0x` and 40 hex digits. Once accepted, it changes only to
+    /// an account in `spec.confirmedKeys` of the Consortium.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$"))]
     pub governance_account: Option<String>,
@@ -281,7 +291,7 @@ pub struct AgencyStatus {
     /// The number of the CA key that is to replace the present one, while it waits for its certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_ca_key: Option<i64>,
-    /// The value of `spec.caKey` that generates a new key: the lowest later number under which no key is stored.
+    /// The value of `spec.caKey` or `spec.governanceKey` that generates a new key: the lowest later number under which no key is stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unused_ca_key: Option<i64>,
     /// The certificate signing request for the agency's newest CA key, in PEM. If another organisation holds the
@@ -314,6 +324,19 @@ pub struct AgencyStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 42))]
     pub governance_account: Option<String>,
+    /// The number of the key of `governanceAccount`, for an agency that is managed in this namespace. It is omitted for the
+    /// first key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub governance_key: Option<i64>,
+    /// The accounts of the agency's replaced governance keys, from the oldest to the newest.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1000), inner(length(max = 42)))]
+    pub former_accounts: Vec<String>,
+    /// For an agency that is managed elsewhere, signing requests and certificates in PEM that claim a new governance key for it.
+    /// They may be forged, and count only when a person has confirmed one by its phrase.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 4), inner(length(max = 16384)))]
+    pub announced_keys: Vec<String>,
     /// The governance account's signature over the agency's CA key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 4096))]
@@ -342,6 +365,11 @@ pub struct AgencyStatus {
     /// other, the newest received from peers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bundle: Option<i64>,
+    /// For an agency that is managed elsewhere, its offers to open a private group with an agency of this namespace.
+    /// `althing approvals` shows them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 8))]
+    pub offers: Vec<super::ReceivedOffer>,
     /// Whether the newest public data of an agency that is managed elsewhere came from its manifest or by gossip. For
     /// an agency of this namespace, it is `Peers` if a certificate newer than `spec.certificate` arrived by gossip.
     #[serde(default, skip_serializing_if = "Option::is_none")]

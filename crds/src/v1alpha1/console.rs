@@ -66,7 +66,7 @@ pub struct ConsoleGrant {
     #[schemars(length(min = 1, max = 255))]
     pub value: String,
     /// The names of the Groups to show. Without this field, a person sees the whole namespace, including the problems of
-    /// its nodes and the forms that write manifests.
+    /// its nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 64), inner(length(min = 1, max = 40)))]
     pub groups: Option<Vec<String>>,

@@ -73,7 +73,8 @@ pub struct ConsortiumSpec {
     /// generates for `registrar.managed` is trusted without being listed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trust: Option<Trust>,
-    /// The new CA keys of other agencies that a person here has confirmed. `bundle import --new-key` writes the entries.
+    /// The new CA keys and governance keys of other agencies that a person here has confirmed. `bundle import` and `vote --phrase` write
+    /// the entries.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
@@ -186,7 +187,8 @@ pub struct Admission {
     pub csr_fingerprint: String,
 }
 
-/// The confirmation that another agency has replaced its CA key. Compare the new key's hash with the agency by telephone.
+/// The confirmation that another agency has replaced its CA key, and possibly its governance key. Compare the new key's hash, or
+/// the new phrase, with the agency by telephone.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct KeyConfirmation {
@@ -200,6 +202,11 @@ pub struct KeyConfirmation {
         inner(length(equal = 64), regex(pattern = "^[0-9a-f]{64}$"))
     )]
     pub key_hashes: Vec<String>,
+    /// If the agency has replaced its governance key, its accounts from the oldest to the newest. The agency's name stands
+    /// for the last one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 64), inner(length(equal = 42), regex(pattern = "^0x[0-9a-fA-F]{40}$")))]
+    pub governance_accounts: Vec<String>,
     /// The certificate signing request for the last key, in PEM. The registrar signs it if `spec.registrar.admit` names
     /// the agency. Other namespaces do not need it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -8,10 +8,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::agency::SignedRequests;
+use super::agreed::{Agreed, MemberRole};
 use super::common::Attestation;
 use super::genesis_account::GenesisAccount;
 use super::node::ServiceType;
-use super::permissions::{AgreedPermission, GenesisPermissions, PermissionStatus};
+use super::permissions::{GenesisPermissions, PermissionStatus};
 use super::tolerance::{AgencyPowers, AgencyTolerance};
 
 /// The CEL rule that makes `spec.genesis` immutable once the operator has recorded it. Only its hash may be added, and
@@ -112,13 +113,14 @@ pub struct GroupSpec {
 }
 
 impl GroupSpec {
-    /// Returns the role that `agreed.members` gives a Node.
+    /// Returns the role that the latest entry in `agreed` gives a Node.
     pub fn agreed_role(&self, node: &str) -> Option<MemberRole> {
-        let mut members = self.agreed.iter().flat_map(|it| &it.members);
-        members.find(|it| it.node == node).map(|it| it.role)
+        let members = self.agreed.iter().flat_map(Agreed::all_members);
+        let entries = members.filter(|it| it.node == node);
+        entries.max_by_key(|it| it.change).map(|it| it.role)
     }
 
-    /// Returns a Node's role according to `agreed.members`, or else the genesis; `None` if neither names the Node.
+    /// Returns a Node's role according to `agreed`, or else the genesis; `None` if neither names the Node.
     pub fn declared_role(&self, node: &str) -> Option<MemberRole> {
         let is_founder = self.genesis.sealers.iter().any(|it| it == node);
         self.agreed_role(node)
@@ -395,98 +397,6 @@ const fn weight() -> i32 {
     1
 }
 
-/// The desired on-chain configuration of a group, for which the agencies of this namespace vote.
-#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, Default, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct Agreed {
-    /// The desired roles of nodes. Use an entry to add a node to the group, change its role or remove it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["node".to_string()]))]
-    pub members: Vec<AgreedMember>,
-    /// The desired voting weights of agencies on the committee. Use an entry to add, change or remove a seat.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["agency".to_string()]))]
-    pub committee: Vec<AgreedSeat>,
-    /// The desired values of the group's on-chain settings, such as `tx_count_limit`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 64))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["key".to_string()]))]
-    pub system_config: Vec<AgreedSetting>,
-    /// The desired access control: who may read, send transactions and deploy contracts.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 3))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["permission".to_string()]))]
-    pub permissions: Vec<AgreedPermission>,
-}
-
-/// The role a node should have.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct AgreedMember {
-    /// The name of the Node in this namespace.
-    #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
-    pub node: String,
-    /// The desired role of the node. A `Sealer` (validator) takes part in consensus, an `Observer` only replicates the
-    /// ledger, and a `Free` node is not a member of the group.
-    pub role: MemberRole,
-    /// The number of this change: the count of changes that the chain has applied to this node, plus one. The first
-    /// change has the number 1.
-    #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
-    pub change: i64,
-    /// Skips the liveness checks that protect the group's quorum. A forced change always requires a person's approval.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub force: bool,
-}
-
-/// The role of a node in a group.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Copy, Debug, PartialEq, Eq)]
-pub enum MemberRole {
-    /// Takes part in consensus.
-    Sealer,
-    /// Replicates the ledger without sealing.
-    Observer,
-    /// Not a member of the group.
-    Free,
-}
-
-/// The weight an agency's vote should have.
-#[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct AgreedSeat {
-    /// The name of the Agency in this namespace.
-    #[schemars(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))]
-    pub agency: String,
-    /// The voting weight; 0 removes the seat.
-    #[schemars(range(min = 0, max = 1_000_000))]
-    pub weight: i32,
-    /// The number of this change: the count of changes that the chain has applied to this seat, plus one. The first
-    /// change has the number 1.
-    #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
-    pub change: i64,
-}
-
-/// The value a system-configuration key should have.
-#[derive(KubeSchema, Serialize, Deserialize, Clone, Debug, PartialEq, Eq)]
-#[serde(rename_all = "camelCase")]
-pub struct AgreedSetting {
-    /// The key, such as `tx_count_limit`, or `protocol_version` for an upgrade.
-    #[schemars(length(min = 1, max = 64))]
-    #[x_kube(
-        validation = Rule::new("self in ['tx_count_limit', 'tx_gas_limit', 'consensus_timeout', 'heartbeat', 'snapshot_interval', 'protocol_version']")
-            .message("must be one of tx_count_limit, tx_gas_limit, consensus_timeout, heartbeat, snapshot_interval, protocol_version")
-    )]
-    pub key: String,
-    /// The desired value of the setting, as a string.
-    #[schemars(length(min = 1, max = 64))]
-    pub value: String,
-    /// The number of this change: the count of changes that the chain has applied to this key, plus one. The first
-    /// change has the number 1.
-    #[schemars(range(min = 1, max = 9_007_199_254_740_991_i64))]
-    pub change: i64,
-}
-
 /// The settings of a group that apply only to this namespace and need no vote.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, Default, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
@@ -504,11 +414,28 @@ pub struct GroupLocal {
         deserialize_with = "super::timestamp::optional"
     )]
     pub pause_until: Option<Time>,
+    /// Lets a group that tolerates no fault pause while the operator restarts one of its sealers, without a maintenance
+    /// window. All other sealers must be live. It has no effect on a group that tolerates a fault, and does not cover
+    /// suspending or removing a node.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub pause_for_restarts: bool,
+    /// Offers the group to its other founders, who see it in `althing approvals` until they accept it. `althing
+    /// open-group` writes this field, which has no effect once the group has started.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub offer: bool,
     /// What single agencies may be able to do to the group without a warning from `doctor`, in the format of
     /// `status.tolerance.alone`. `doctor` warns again when an agency gains a power that is not listed for it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
     pub accepted_powers: Vec<AgencyPowers>,
+    /// The agencies that are meant to be only partly in the group, such as one that runs a node but may not read. `doctor`
+    /// reports every other such agency.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(
+        length(max = 256),
+        inner(length(min = 1, max = 40), regex(pattern = "^[a-z]([-a-z0-9]*[a-z0-9])?$"))
+    )]
+    pub partial_members: Vec<String>,
     /// Declares that the group needs no archive node, although it has had one. It resets `status.hadArchiveNode`, which
     /// ends the warning from `doctor`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -599,12 +526,12 @@ pub struct GroupStatus {
     pub sealers: Vec<String>,
     /// The nodeIDs (public keys) of the observers, which replicate the ledger without voting on blocks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256))]
+    #[schemars(length(max = 1024))]
     pub observers: Vec<String>,
     /// The Nodes managed in this namespace that the group has removed although `spec.agreed.members` does not give them
     /// the role Free (not a member).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(length(max = 256))]
+    #[schemars(length(max = 1024))]
     pub voted_out: Vec<String>,
     /// The agencies that voted for the removals in `votedOut`. An agency without a manifest here is listed by its account.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -634,10 +561,9 @@ pub struct GroupStatus {
     #[schemars(length(max = 3))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["permission".to_string()]))]
     pub permissions: Vec<PermissionStatus>,
-    /// Proposed changes that have not taken effect yet.
+    /// Proposed changes that have not taken effect yet. The changes of one proposal have the same `id`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256))]
-    #[x_kube(merge_strategy = ListMerge::Map(vec!["id".to_string()]))]
     pub changes: Vec<ChangeStatus>,
     /// The signatures over the genesis hash by the agencies that are managed in this namespace.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -685,9 +611,13 @@ pub struct GenesisAttestation {
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct ChangeStatus {
-    /// The identifier of the proposed change.
+    /// The id of the proposal to which the change belongs.
     #[schemars(length(max = 66))]
     pub id: String,
+    /// The title of that proposal, if it has one that matches its changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 80))]
+    pub title: Option<String>,
     /// The nodeID, seat, configuration key or permission to be changed.
     #[schemars(length(max = 160))]
     pub subject: String,

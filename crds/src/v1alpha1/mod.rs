@@ -9,6 +9,7 @@
 
 mod access;
 mod agency;
+mod agreed;
 mod backup;
 mod bridge;
 mod common;
@@ -19,6 +20,7 @@ mod genesis_account;
 mod group;
 mod hsm;
 mod node;
+mod offer;
 mod opaque;
 mod permissions;
 mod schemas;
@@ -34,6 +36,7 @@ pub use agency::{
     Agency, AgencySpec, AgencyStatus, AgencyTrust, Approval, ExternalAgency, RequestedSeat, SignedGenesis,
     SignedRequests,
 };
+pub use agreed::{Agreed, AgreedMember, AgreedProposal, AgreedSeat, AgreedSetting, MemberRole};
 pub use backup::{
     AzureTarget, BackupSchedule, BackupTarget, ConsortiumBackup, GcsTarget, NodeBackup, S3Target, ServerSideEncryption,
 };
@@ -50,12 +53,13 @@ pub use consortium::{
 pub use encryption::{KeyProvider, NodeEncryption, VaultAuth, VaultKey, VaultKubernetesAuth};
 pub use genesis_account::GenesisAccount;
 pub use group::{
-    AgencyRequests, Agreed, AgreedMember, AgreedSeat, AgreedSetting, ChangeStatus, ConsensusType, EvmHash,
-    GenesisAttestation, GenesisCommittee, GenesisConsensus, GenesisSeat, GenesisSnapshot, Group, GroupGenesis,
-    GroupInvitation, GroupLocal, GroupService, GroupSpec, GroupStatus, MemberRole, Predeploy, StateType,
+    AgencyRequests, ChangeStatus, ConsensusType, EvmHash, GenesisAttestation, GenesisCommittee, GenesisConsensus,
+    GenesisSeat, GenesisSnapshot, Group, GroupGenesis, GroupInvitation, GroupLocal, GroupService, GroupSpec,
+    GroupStatus, Predeploy, StateType,
 };
 pub use hsm::{Hsm, KEY_IN_FILE};
 pub use node::{ExternalNode, Node, NodeListener, NodeP2p, NodeRpc, NodeSpec, NodeStatus, PeerService, ServiceType};
+pub use offer::{OfferFounder, OfferTerms, ReceivedOffer};
 pub use opaque::opaque_content;
 pub use permissions::{AgreedPermission, GenesisPermissions, PermissionName, PermissionStatus};
 pub use storage::{NodeStorage, NodeStoreStatus, StorageEngine, StoreConnection, StorePhase};

@@ -90,6 +90,9 @@ fn a_governance_account_is_written_once_and_can_be_corrected() {
         &[(field, json!("0x0000000000000000000000000000000000000001"))],
     );
     refused(other.validate_cel_update(&accepted), "written once");
+    // A replaced governance key comes with a new certificate.
+    let replaced = with(&other, &[("/spec/external/certificate", json!("another certificate"))]);
+    replaced.validate_cel_update(&accepted).unwrap();
     // A value that was never accepted was a mistake.
     other.validate_cel_update(&written).unwrap();
     accepted.validate_cel_update(&other).unwrap();

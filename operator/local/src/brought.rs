@@ -59,11 +59,13 @@ fn key_secrets(manifests: &NamespaceManifests) -> Vec<(Identity, String)> {
     }
     for (name, _) in manifests.agencies.iter().filter(|(_, it)| it.spec.external.is_none()) {
         key_secrets.push((Identity::AgencyCa(name.clone()), format!("{name}-ca-key")));
-        for identity in manifests.numbered_ca_keys(name) {
-            if let Identity::ReplacementCa(key) = &identity {
-                let secret = format!("{name}-ca-key.{}", key.number());
-                key_secrets.push((identity, secret));
-            }
+        for identity in manifests.numbered_keys(name) {
+            let secret = match &identity {
+                Identity::ReplacementCa(key) => format!("{name}-ca-key.{}", key.number()),
+                Identity::ReplacementGovernance(key) => format!("{name}-governance.{}", key.number()),
+                _ => continue,
+            };
+            key_secrets.push((identity, secret));
         }
         key_secrets.push((Identity::Governance(name.clone()), format!("{name}-governance")));
     }

@@ -1,7 +1,7 @@
 //! Read-only access to a state directory, for commands that inspect nodes or sign with their agencies' keys. It takes
 //! no lock, so it works while `althing up` runs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -164,7 +164,19 @@ impl LocalView {
             .identities(namespace)
             .join(IdentityKind::Governance.as_str());
         let names = durable::entries(&folder)?.into_iter();
-        Ok(names.filter_map(|name| AgencyName::new(name).ok()).collect())
+        let keys = names.filter_map(|name| Identity::of(IdentityKind::Governance, &name));
+        let agencies: BTreeSet<_> = keys.filter_map(|key| Some(key.as_governance()?.0.clone())).collect();
+        Ok(Vec::from_iter(agencies))
+    }
+
+    /// Returns the identity of the key with which an agency votes, according to its recorded status.
+    pub fn voting_key(&self, namespace: &Namespace, agency: &AgencyName) -> Result<Identity, LocalError> {
+        let mut statuses = self.statuses(namespace)?.into_iter();
+        let status = statuses.find(|it| it.object == ObjectRef::Agency(agency.clone()));
+        Ok(Identity::voting_key(
+            agency,
+            status.and_then(|it| it.details.governance_key),
+        ))
     }
 
     /// Returns a group's recorded genesis, or `None` if none is recorded.
@@ -184,7 +196,7 @@ impl LocalView {
     /// Reads the private key with which an agency signs votes and other governance transactions. Fails if it is missing
     /// or malformed.
     pub fn governance_key(&self, namespace: &Namespace, agency: &AgencyName) -> Result<PrivateKey, LocalError> {
-        self.private_key(namespace, &Identity::Governance(agency.clone()))
+        self.private_key(namespace, &self.voting_key(namespace, agency)?)
     }
 
     /// Reads the private key of an identity, such as an agency's governance account. Fails if it is missing or malformed.

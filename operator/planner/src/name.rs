@@ -431,7 +431,7 @@ impl TryFrom<String> for ReplacementKeyName {
             .and_then(|(agency, number)| Self::new(&AgencyName::new(agency).ok()?, number.parse().ok()?));
         // Accept only the canonical spelling, because `bank.02` would be a different file name.
         parsed.filter(|it| it.text == text).ok_or(NameError {
-            kind: "CA key",
+            kind: "numbered key",
             found: text,
             accepted: NAME_BYTES_MAX,
             first: FirstCharacter::Letter,

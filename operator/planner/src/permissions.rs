@@ -104,6 +104,15 @@ pub const fn of_name(name: PermissionName) -> Permission {
     }
 }
 
+/// Converts a permission into its name in manifests.
+pub const fn name_of(permission: Permission) -> PermissionName {
+    match permission {
+        Permission::Read => PermissionName::Read,
+        Permission::Send => PermissionName::Send,
+        Permission::Deploy => PermissionName::Deploy,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,7 +1,7 @@
 //! Identifies a failed operation across reconciliations.
 
 use alloy_primitives::B256;
-use althing_governance::{ChangeId, Subject};
+use althing_governance::ProposalId;
 use althing_planner::governance::{Call, GovernanceTransaction};
 use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::plan::{Identity, Step};
@@ -28,10 +28,11 @@ pub(super) enum BackoffKey {
 /// reset the delay.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum CallKey {
-    Vote { subject: Subject, number: u64 },
-    Withdraw(Subject),
+    /// A vote, with the text of its changes.
+    Vote(String),
+    Withdraw(ProposalId),
     WithdrawAll,
-    Advance(ChangeId),
+    Advance(ProposalId),
     RequestLease(NodeId),
     ReturnLease(NodeId),
 }
@@ -72,11 +73,8 @@ impl BackoffKey {
 
     pub(super) fn of_transaction(transaction: &GovernanceTransaction) -> Self {
         let call = match &transaction.call {
-            Call::Vote { ballot, .. } => CallKey::Vote {
-                subject: ballot.request.subject(),
-                number: ballot.number,
-            },
-            Call::Withdraw { subject, .. } => CallKey::Withdraw(subject.clone()),
+            Call::Vote(proposal) => CallKey::Vote(proposal.changes_text()),
+            Call::Withdraw { id, .. } => CallKey::Withdraw(*id),
             Call::WithdrawAll => CallKey::WithdrawAll,
             Call::Advance(id) => CallKey::Advance(*id),
             Call::RequestLease(request) => CallKey::RequestLease(request.node),

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use althing_planner::governance::{GovernanceTransaction, by_account, sources};
 use althing_planner::name::{AgencyName, NodeName};
-use althing_planner::plan::Identity;
 use althing_types::status::GroupRole;
 use futures::future::join_all;
 use tracing::{info, warn};
@@ -87,9 +86,8 @@ async fn submit(
     let state = &snapshot.state;
     let writer = &reconciliation.context.writer;
     let signer = Signer::new(writer, &snapshot.cached.manifests, &state.observed, &state.locations);
-    let signed = signer
-        .governance_transactions(&Identity::Governance(agency.clone()), transactions)
-        .await?;
+    let key = manifests.voting_key(agency);
+    let signed = signer.governance_transactions(&key, transactions).await?;
     let signed = &signed;
     let mut requests = vec![];
     for node in nodes {

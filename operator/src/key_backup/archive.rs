@@ -425,9 +425,7 @@ impl Archive {
     /// public, so they prove nothing.
     pub fn proven_accounts(&self, manifests: &NamespaceManifests) -> Vec<String> {
         let accounts = key_locations(manifests).into_iter().filter_map(|(identity, location)| {
-            let Identity::Governance(agency) = &identity else {
-                return None;
-            };
+            let (agency, _) = identity.as_governance()?;
             let title = Kind::Secret.title(&location.secret);
             let item = self.items.iter().find(|it| it.title() == title)?;
             let key = item.private_key(&identity).ok().filter(|it| it.reference().is_none())?;
@@ -498,12 +496,20 @@ impl Archive {
     }
 }
 
-/// Returns whether `identity` is a chain key that the Consortium no longer lists, or an agency's CA key other than the one
-/// that signs. Such a key may have been deleted, or not been generated yet, so a backup does not require it.
+/// Returns whether `identity` is a chain key that the Consortium no longer lists, or an agency's CA key or governance key
+/// other than the one that signs. Such a key may have been deleted, or not been generated yet, so a backup does not require it.
 fn is_unused(manifests: &NamespaceManifests, identity: &Identity) -> bool {
     if let Some((agency, number)) = identity.as_agency_ca() {
         let status = manifests.agencies.get(agency).and_then(|it| it.status.as_ref());
         return status.and_then(|it| it.ca_key).unwrap_or(1) != i64::from(number);
+    }
+    if let Some((agency, number)) = identity.as_governance() {
+        let object = manifests.agencies.get(agency);
+        let status = object.and_then(|it| it.status.as_ref());
+        // The successor of a lost key is used only after a backup, which must therefore not wait for the lost one.
+        let is_being_replaced = status.is_some_and(|it| it.next_ca_key.is_some())
+            && object.and_then(|it| it.spec.governance_key) > Some(number.into());
+        return is_being_replaced || Identity::voting_key(agency, status.and_then(|it| it.governance_key)) != *identity;
     }
     let Identity::ChainCa(key) = identity else { return false };
     let consortium = manifests.consortiums.get(key.consortium());

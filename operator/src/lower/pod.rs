@@ -115,13 +115,7 @@ fn has_low_port(node: &NodeContext<'_>) -> bool {
 pub(super) fn sealer_labels(node: &NodeContext<'_>) -> BTreeMap<String, String> {
     let name = node.process.node.as_str();
     let groups = node.lowering.manifests.groups.iter();
-    let sealer_labels = groups.filter(|(_, group)| {
-        let mut members = group.spec.agreed.iter().flat_map(|agreed| &agreed.members);
-        match members.find(|member| member.node == name) {
-            Some(member) => member.role == MemberRole::Sealer,
-            None => group.spec.genesis.sealers.iter().any(|sealer| sealer == name),
-        }
-    });
+    let sealer_labels = groups.filter(|(_, group)| group.spec.declared_role(name) == Some(MemberRole::Sealer));
     sealer_labels
         .take(SPREAD_GROUPS_MAX)
         .map(|(group, _)| (format!("{}{group}", label::SEALS), "true".to_owned()))

@@ -233,11 +233,9 @@ impl Archive {
     /// Describes the governance accounts whose private keys are in the backup. A forger cannot make these match the accounts
     /// that partners know. A reference to a key in an HSM is public, so it proves nothing.
     pub fn proven_accounts(&self) -> Vec<String> {
-        let accounts = self.private_keys().filter_map(|(identity, key)| match identity {
-            Identity::Governance(agency) if key.reference().is_none() => {
-                Some(format!("{agency} has {}", key.public().account()?))
-            }
-            _ => None,
+        let accounts = self.private_keys().filter_map(|(identity, key)| {
+            let (agency, _) = identity.as_governance().filter(|_| key.reference().is_none())?;
+            Some(format!("{agency} has {}", key.public().account()?))
         });
         accounts.collect()
     }

@@ -503,6 +503,10 @@ impl AttestationPlanner {
     /// is signed.
     pub fn order(self) -> Option<AttestationOrder> {
         (!self.unsigned.is_empty()).then_some(AttestationOrder {
+            governance: self
+                .signer
+                .as_agency_ca()
+                .map(|(agency, _)| Identity::Governance(agency.clone())),
             signer: self.signer,
             before: self.before,
             unsigned: self.unsigned,

@@ -99,6 +99,9 @@ impl UnsignedStatement {
 pub struct AttestationOrder {
     /// The identity whose key signs: an agency's key, the root CA key, or a node's key for its proof.
     pub signer: Identity,
+    /// The governance key that signs the agency's CA key, if `signer` is one. Without it, the existing proof is kept.
+    #[serde(skip)]
+    pub governance: Option<Identity>,
     /// The signer's existing attestations.
     pub before: Attestations,
     pub unsigned: Vec<UnsignedStatement>,
@@ -108,9 +111,8 @@ impl AttestationOrder {
     /// Returns the governance identity whose key [`Self::sign`] needs as well. There is one if an agency signs the
     /// statement about itself.
     pub fn governance_signer(&self) -> Option<Identity> {
-        let (agency, _) = self.signer.as_agency_ca()?;
         let is_needed = self.unsigned.iter().any(UnsignedStatement::is_about_agency);
-        is_needed.then(|| Identity::Governance(agency.clone()))
+        self.governance.clone().filter(|_| is_needed)
     }
 
     /// Signs all statements with `key`, and returns the existing attestations updated with the new ones.
@@ -124,15 +126,15 @@ impl AttestationOrder {
         for wanted in &self.unsigned {
             let signature = signature::sign(key, &wanted.message)?;
             let governance = if wanted.is_about_agency() { governance } else { None };
+            let proof = governance.map(|it| governance_proof::sign(it, &key.public()));
+            let kept = || self.before.0.get(&wanted.object)?.governance_proof.clone();
             let attested = AttestationRecord {
                 sequence: wanted.sequence,
                 data_hash: wanted.data_hash,
                 signature: alloy_primitives::hex::encode(signature),
                 trust: wanted.trust.clone(),
                 checkpoint: wanted.checkpoint.clone(),
-                governance_proof: governance
-                    .map(|it| governance_proof::sign(it, &key.public()))
-                    .transpose()?,
+                governance_proof: proof.transpose()?.or_else(kept),
             };
             all.0.insert(wanted.object.clone(), attested);
         }

@@ -12,7 +12,6 @@ use crate::kinds::{Context, Outcome, PlanError};
 use crate::manifest::NamespaceManifests;
 use crate::name::AgencyName;
 use crate::pki::{inspect, request};
-use crate::plan::Identity;
 
 /// The governance accounts and Node names that an external agency claims to own.
 #[derive(Clone, Debug)]
@@ -55,12 +54,7 @@ impl<'a> Claims<'a> {
     pub(crate) fn check_observed(&self, ctx: &Context<'_>) -> Outcome<()> {
         self.check_with(ctx.manifests, |name, _| {
             let recorded = ctx.status_details(&ObjectRef::Agency(name.clone()));
-            let own = || {
-                ctx.identity(&Identity::Governance(name.clone()))?
-                    .key
-                    .public()?
-                    .account()
-            };
+            let own = || ctx.stored_account(&ctx.governance_key(name));
             recorded.and_then(|it| it.governance_account).or_else(own)
         })
     }
@@ -112,26 +106,8 @@ pub fn effective_account(external: &ExternalAgency) -> Option<Address> {
     accounts_in(external).first().copied()
 }
 
-/// Checks that an external agency keeps the governance account that is `known` for it, if there is one.
-///
-/// # Errors
-///
-/// Fails if `found` is another account. The agency would keep its seats under the old account, and could ask for further
-/// ones under the same name.
-pub fn check_account_unchanged(known: Option<Address>, found: Address) -> Outcome<()> {
-    let Some(known) = known.filter(|it| *it != found) else {
-        return Ok(());
-    };
-    let accepted = format!("{known:#x}, because an agency's account never changes");
-    Err(PlanError::field(
-        "spec.external.governanceAccount",
-        format!("{found:#x}"),
-        &accepted,
-    ))
-}
-
 /// Returns the governance accounts named in an agency's manifest field, certificate and signing request. For an honest
-/// agency they are all equal.
+/// agency they are all equal, unless the request is for its next governance key.
 fn accounts_in(external: &ExternalAgency) -> Vec<Address> {
     let stated = external.governance_account.as_deref().and_then(|it| it.parse().ok());
     let certificate = external.certificate.as_deref();

@@ -1,15 +1,16 @@
-//! The rules for a partner's new CA key, which a person confirms in `spec.confirmedKeys` of the Consortium (ADR 0123).
+//! The rules for a partner's new CA key and governance key, which a person confirms in `spec.confirmedKeys` of the Consortium (ADR 0123).
 //!
 //! No signature can confirm a new key, because an intruder may hold all of the partner's old keys and the registrar can
 //! certify any key. Nor does anything that the old key has signed, such as a sequence number, count against the new one.
 //! The operator and `bundle import` both use these rules.
 
 use althing_crds::v1alpha1::{Attestation, KeyConfirmation};
-use althing_types::{AgencyKeyHash, NodeId};
+use althing_types::{Address, AgencyKeyHash, NodeId};
 
 use crate::health::status::{Reason, StatusDetails};
 use crate::kinds::{Outcome, PlanError};
 use crate::manifest::NamespaceManifests;
+pub use crate::pki::claimed_keys::ClaimedKeys;
 use crate::pki::{Request, inspect, request};
 
 /// The confirmed CA keys of one external agency, from the oldest to the newest. There are none for an agency that has
@@ -34,6 +35,44 @@ impl<'a> ConfirmedKeys<'a> {
         self.entry.map_or(&[], |it| &it.key_hashes)
     }
 
+    /// Returns the governance accounts from the oldest to the newest. There are none unless that key has been replaced.
+    pub fn accounts(&self) -> Vec<Address> {
+        let accounts = self.entry.iter().flat_map(|it| &it.governance_accounts);
+        accounts.filter_map(|it| it.parse().ok()).collect()
+    }
+
+    /// Returns the last confirmed successor of `account`, or `account` itself if it has none.
+    pub fn newest_account(&self, account: Address) -> Address {
+        let later = self.accounts().into_iter().skip_while(|it| *it != account);
+        later.last().unwrap_or(account)
+    }
+
+    /// Checks that the agency may have the governance account `found`, given the one that is `known` for it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the accounts differ, unless `found` was confirmed as a successor of `known`. The agency would otherwise
+    /// keep its seats under the old account, and could ask for further ones under the same name.
+    pub fn check_account(&self, known: Option<Address>, found: Address) -> Outcome<()> {
+        let Some(known) = known.filter(|it| *it != found) else {
+            return Ok(());
+        };
+        if self
+            .accounts()
+            .into_iter()
+            .skip_while(|it| *it != known)
+            .any(|it| it == found)
+        {
+            return Ok(());
+        }
+        let accepted = format!("{known:#x}, until you have confirmed a new governance key by the agency's phrase");
+        Err(PlanError::field(
+            "spec.external.governanceAccount",
+            format!("{found:#x}"),
+            &accepted,
+        ))
+    }
+
     fn position(&self, key: &NodeId) -> Option<usize> {
         let hash = inspect::key_hash(key).to_string();
         self.hashes().iter().position(|it| *it == hash)
@@ -56,7 +95,7 @@ impl<'a> ConfirmedKeys<'a> {
     }
 
     /// Returns the signing request in the confirmation, parsed and in PEM, if there is a valid one.
-    pub(crate) fn request(&self) -> Option<(Request, String)> {
+    pub fn request(&self) -> Option<(Request, String)> {
         let pem = self.entry?.certificate_signing_request.as_ref()?;
         Some((request::verify(pem).ok()?, pem.clone()))
     }

@@ -10,8 +10,10 @@ use althing_types::NodeId;
 
 use crate::health::status::{ObjectRef, StatusDetails};
 use crate::kinds::Context;
+use crate::kinds::agency::PlannedAgency;
 use crate::manifest::NamespaceManifests;
 use crate::name::{GroupName, NodeName};
+use crate::pipeline::outcomes::Outcomes;
 
 /// Returns whether an agency takes part in a group. The manifests must include their statuses.
 pub fn takes_part(manifests: &NamespaceManifests, group: &Group, agency: &str) -> bool {
@@ -38,6 +40,27 @@ pub(crate) fn of_group<'a>(ctx: &Context<'a>, name: &GroupName) -> BTreeSet<&'a 
     group.map_or_else(BTreeSet::new, |group| participants(ctx.manifests, group, status, id_of))
 }
 
+/// Returns the other agencies that take part in a group with `own`, and whose accounts are not revoked. There are none if
+/// `own` does not take part itself.
+pub(crate) fn partners<'a>(
+    ctx: &Context<'_>,
+    outcomes: &'a Outcomes,
+    own: &PlannedAgency,
+    group: &GroupName,
+) -> Vec<&'a PlannedAgency> {
+    let mut names = of_group(ctx, group);
+    let chain = outcomes.chains.get(&own.consortium).and_then(|it| it.as_ref().ok());
+    let (Some(chain), true) = (chain, names.remove(own.name.as_str())) else {
+        return vec![];
+    };
+    let revoked = &chain.consortium.revocations.accounts;
+    names
+        .into_iter()
+        .filter_map(|name| outcomes.agencies.get(name)?.as_ref().ok())
+        .filter(|it| it.consortium == own.consortium && !revoked.contains(&it.governance_account))
+        .collect()
+}
+
 /// Returns the agencies that have a committee seat or a node in the group, or are declared to get one.
 ///
 /// A founder's seat counts until `spec.agreed` takes it away. A founding node counts until the status shows that it has
@@ -58,7 +81,7 @@ fn participants<'a>(
         .filter(|_| group.spec.invitation.is_none());
     let founding = founding.flat_map(|it| &it.seats);
     let mut agencies: BTreeSet<_> = founding.map(|seat| seat.agency.as_str()).collect();
-    for seat in group.spec.agreed.iter().flat_map(|it| &it.committee) {
+    for seat in group.spec.agreed.iter().flat_map(|it| it.latest_seats()) {
         if seat.weight > 0 {
             agencies.insert(&seat.agency);
         } else {

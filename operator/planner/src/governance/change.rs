@@ -2,22 +2,18 @@
 
 use std::fmt;
 
-use althing_governance::Value;
 use serde::{Deserialize, Serialize};
-
-use super::Names;
-
-/// The maximum length, in bytes, of a permission's value in the status of a change. Longer values are shown as a count
-/// of entries.
-const VALUE_LETTERS: usize = 64;
 
 /// A governance change as listed in a Group's status. It is being voted on, is being applied, or is declared but cannot
 /// proceed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Change {
-    /// The change's id on the chain: `0x` and 64 hex digits.
+    /// The id of the proposal to which the change belongs: `0x` and 64 hex digits.
     pub id: String,
+    /// The title of that proposal, if it has one that matches its changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub title: Option<String>,
     /// What is being changed: the name of a Node or Agency (its nodeID or account if it has no name here), or a
     /// setting's key.
     pub subject: String,
@@ -78,36 +74,5 @@ impl Stage {
 impl fmt::Display for Stage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())
-    }
-}
-
-/// Formats a governance value for a [`Change`], replacing a permission list that is too long with its number of
-/// entries.
-pub(super) fn status_text(names: Names<'_>, value: &Value) -> String {
-    match (value, names.value(value)) {
-        (Value::Grantees(grantees), text) if text.len() > VALUE_LETTERS => {
-            format!("{} entries", grantees.entries().len())
-        }
-        (_, text) => text,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use althing_types::Address;
-    use althing_types::permissions::{Grantee, Grantees};
-
-    use super::*;
-
-    #[test]
-    fn voters_read_the_entries_and_a_status_their_number() {
-        let entries = [1, 2].map(|byte| Grantee::Account(Address::repeat_byte(byte)));
-        let value = Value::Grantees(Grantees::new(entries.clone()).unwrap());
-        let names = Names {
-            nodes: &[].into(),
-            accounts: &[].into(),
-        };
-        assert_eq!(names.value(&value), format!("{},{}", entries[0], entries[1]));
-        assert_eq!(status_text(names, &value), "2 entries");
     }
 }

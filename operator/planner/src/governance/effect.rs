@@ -4,7 +4,7 @@
 use std::fmt;
 
 use althing_governance::fisco_abi::{CNS_TABLE, DEPLOY_TABLE};
-use althing_governance::{AccessRule, ChangeRequest, Governance, PROTOCOL_VERSION, Role};
+use althing_governance::{AccessRule, ChangeRequest, Governance, PROTOCOL_VERSION};
 use althing_types::permissions::{Grantee, Permission};
 use althing_types::{Address, FaultModel};
 
@@ -14,18 +14,18 @@ use super::Names;
 /// hold the values before and after the change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
-    /// A node's role changes. `now` and `then` give the fault tolerance before and after, and are equal if the number
+    /// Roles of nodes change. `now` and `then` give the fault tolerance before and after, and are equal if the number
     /// of sealers does not change.
     Sealers {
         now: SealerTolerance,
         then: SealerTolerance,
     },
-    /// A committee seat is added, removed or given another weight, which discards all open votes.
+    /// Committee seats are added, removed or given another weight, which voids all open proposals.
     Committee {
         now: Majority,
         then: Majority,
     },
-    /// The voting threshold (the percentage that a change must exceed) changes, which discards all open votes.
+    /// The voting threshold (the percentage that a change must exceed) changes, which voids all open proposals.
     Threshold {
         now: u32,
         then: u32,
@@ -41,6 +41,7 @@ pub enum Effect {
         is_frozen: bool,
     },
     Permission {
+        permission: Permission,
         added: Vec<Grantee>,
         removed: Vec<Grantee>,
     },
@@ -107,19 +108,30 @@ impl Majority {
 }
 
 impl Effect {
-    /// Returns the effect that `request` would have on the governance state `state`.
-    pub fn of(state: &Governance, request: &ChangeRequest) -> Self {
+    /// Returns the combined effects that `requests` would have on `state`. All role changes have one effect together,
+    /// and so have all changes of seats.
+    pub fn of(state: &Governance, requests: &[&ChangeRequest]) -> Vec<Self> {
+        let before = state.after([]);
+        let after = state.after(requests.iter().copied());
+        let mut effects: Vec<_> = requests.iter().map(|it| Self::of_one(&before, &after, it)).collect();
+        effects.dedup();
+        effects
+    }
+
+    /// Returns the effect of one of the requests that lead from `state` to `after`.
+    fn of_one(state: &Governance, after: &Governance, request: &ChangeRequest) -> Self {
         match request {
-            ChangeRequest::Role(node, to) => {
-                Self::of_role(state.sealers().len(), state.role(node), *to, state.fault_model())
+            ChangeRequest::Role(..) => {
+                Self::of_sealers(state.sealers().len(), after.sealers().len(), state.fault_model())
             }
-            ChangeRequest::Weight(account, weight) => {
-                let all: u64 = state.seats().values().copied().map(u64::from).sum();
-                let own = state.seats().get(account).copied().unwrap_or_default();
-                let majority = |all| Majority::of(all, state.threshold());
+            ChangeRequest::Weight(..) => {
+                let majority = |state: &Governance| {
+                    let all = state.seats().values().copied().map(u64::from).sum();
+                    Majority::of(all, state.threshold())
+                };
                 Self::Committee {
-                    now: majority(all),
-                    then: majority(all - u64::from(own) + u64::from(*weight)),
+                    now: majority(state),
+                    then: majority(after),
                 }
             }
             ChangeRequest::Threshold(percent) => Self::Threshold {
@@ -128,7 +140,7 @@ impl Effect {
             },
             &ChangeRequest::Operator(account, is_granted) => {
                 let now = state.operators().len();
-                let then = now - usize::from(state.operators().contains_key(&account)) + usize::from(is_granted);
+                let then = after.operators().len();
                 let is_open = state.permissions().get(Permission::Deploy).is_open();
                 Self::Operator {
                     account,
@@ -141,6 +153,7 @@ impl Effect {
                 let before = state.permissions().get(*permission).entries();
                 let after = grantees.entries();
                 Self::Permission {
+                    permission: *permission,
                     added: after.difference(before).cloned().collect(),
                     removed: before.difference(after).cloned().collect(),
                 }
@@ -157,15 +170,9 @@ impl Effect {
         }
     }
 
-    /// Returns the effect on fault tolerance of changing one node's role in a group that currently has `sealers`
-    /// sealers.
-    pub fn of_role(sealers: usize, from: Role, to: Role, fault_model: FaultModel) -> Self {
-        let then = match (from, to) {
-            (Role::Sealer, Role::Observer | Role::Free) => sealers.saturating_sub(1),
-            (Role::Observer | Role::Free, Role::Sealer) => sealers + 1,
-            _ => sealers,
-        };
-        let [now, then] = [sealers, then].map(|sealers| SealerTolerance {
+    /// Returns the effect on fault tolerance of going from `now` sealers to `then`.
+    pub fn of_sealers(now: usize, then: usize, fault_model: FaultModel) -> Self {
+        let [now, then] = [now, then].map(|sealers| SealerTolerance {
             sealers,
             faults: fault_model.faults_tolerated(sealers),
         });
@@ -180,7 +187,10 @@ impl Effect {
 
 impl fmt::Display for SealerTolerance {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} sealers, of which {} may fail", self.sealers, self.faults)
+        match self.sealers {
+            1 => f.write_str("1 sealer, which must not fail"),
+            sealers => write!(f, "{sealers} sealers, of which {} may fail", self.faults),
+        }
     }
 }
 
@@ -190,12 +200,16 @@ impl Effect {
         match self {
             Self::Sealers { now, then } if now == then => format!("the group still has {now}"),
             Self::Sealers { now, then } => format!("the group will have {then}; now it has {now}"),
+            Self::Committee { now, then } if now == then => format!(
+                "a change still needs {} of {} votes; votes on other open proposals must be cast again",
+                now.needed, now.all
+            ),
             Self::Committee { now, then } => format!(
-                "a change needs {} of {} votes instead of {} of {}; votes on other pending changes must be cast again",
+                "a change needs {} of {} votes instead of {} of {}; votes on other open proposals must be cast again",
                 then.needed, then.all, now.needed, now.all
             ),
             Self::Threshold { now, then } => format!(
-                "a change needs more than {then}% of the votes instead of more than {now}%; votes on other pending changes must be cast again"
+                "a change needs more than {then}% of the votes instead of more than {now}%; votes on other open proposals must be cast again"
             ),
             Self::Operator {
                 account,
@@ -227,10 +241,15 @@ impl Effect {
                 )
             }
             Self::Frozen { account, .. } => format!("transactions of {} take effect again", names.agency(account)),
-            Self::Permission { added, removed } => {
+            Self::Permission {
+                permission,
+                added,
+                removed,
+            } => {
                 let added = added.iter().map(|entry| format!("adds {}", names.grantee(entry)));
                 let removed = removed.iter().map(|entry| format!("removes {}", names.grantee(entry)));
-                added.chain(removed).collect::<Vec<_>>().join("; ")
+                let entries: Vec<_> = added.chain(removed).collect();
+                format!("permission {permission} {}", entries.join("; "))
             }
             Self::Access { rule, is_set } => access_text(rule, *is_set),
             Self::Version => String::from(
@@ -276,7 +295,7 @@ mod tests {
 
     #[test]
     fn losing_a_sealer_lowers_tolerance_by_the_fault_model() {
-        let leaves = |sealers, model| Effect::of_role(sealers, Role::Sealer, Role::Free, model);
+        let leaves = |sealers, model| Effect::of_sealers(sealers, sealers - 1, model);
         let names = Names {
             nodes: &[].into(),
             accounts: &[].into(),
@@ -287,6 +306,19 @@ mod tests {
             "the group will have 3 sealers, of which 0 may fail; now it has 4 sealers, of which 1 may fail"
         );
         assert!(of_four.lowers_tolerance() && !leaves(4, FaultModel::Crash).lowers_tolerance());
+    }
+
+    #[test]
+    fn one_sealer_and_an_unchanged_majority_have_their_own_wording() {
+        let names = Names {
+            nodes: &[].into(),
+            accounts: &[].into(),
+        };
+        let text = Effect::of_sealers(2, 1, FaultModel::Byzantine).describe(names);
+        assert!(text.starts_with("the group will have 1 sealer, which"), "{text}");
+        let [now, then] = [Majority::of(2, 50); 2];
+        let text = Effect::Committee { now, then }.describe(names);
+        assert!(text.starts_with("a change still needs 2 of 2 votes;"), "{text}");
     }
 
     #[test]

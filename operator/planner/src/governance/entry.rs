@@ -3,8 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{Agreed, AgreedSeat, MemberRole, SignedRequests};
-use althing_governance::{Ballot, ChangeRequest, Governance, Role};
+use althing_crds::v1alpha1::{
+    Agreed, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, MemberRole, SignedRequests,
+};
+use althing_governance::{Change, ChangeRequest, ChangeSyntaxError, Governance, Role};
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
@@ -22,38 +24,39 @@ pub struct Entry {
     /// Whether the governance change is to be applied without waiting for nodes to attest on the chain that they are
     /// running and in sync.
     pub force: bool,
+    /// The list in `spec.agreed.proposals` that has the entry, or `None` if the entry is a vote of its own.
+    pub list: Option<EntryList>,
+}
+
+/// The identity of a list in `spec.agreed.proposals`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EntryList {
+    /// The list's position in the manifest.
+    pub index: usize,
+    /// The list's path in the manifest.
+    pub field: String,
+    /// The list's title, or an empty text.
+    pub title: String,
 }
 
 impl Entry {
-    /// Returns the manifest path of the entry that declares the role of `node`.
-    pub(crate) fn of_member(node: &str) -> String {
-        format!("spec.agreed.members[{node}]")
-    }
-
-    /// Returns the manifest path of the entry that declares the committee seat of `agency`.
-    pub(crate) fn of_seat(agency: &str) -> String {
-        format!("spec.agreed.committee[{agency}]")
+    /// Returns the entry as a change with its declared number.
+    pub fn change(&self) -> Change {
+        Change {
+            request: self.request.clone(),
+            number: self.number,
+            force: self.force,
+        }
     }
 
     /// Returns the change number to vote under. This is the declared number, unless the change was approved and expired
     /// before it was applied. It is then the next number, so that the change is voted on again (ADR 0021).
     pub fn number_on(&self, state: &Governance) -> u64 {
-        let ballot = Ballot {
-            request: self.request.clone(),
-            number: self.number,
-            force: self.force,
-        };
-        if state.has_lapsed(&ballot) {
+        if state.has_lapsed(&self.change()) {
             state.next_number(&self.request.subject())
         } else {
             self.number
         }
-    }
-
-    /// Returns whether a person must cast the vote, which is the case for forced changes and changes of the committee
-    /// (spec/governance.md 1).
-    pub const fn needs_manual_approval(&self) -> bool {
-        self.force || matches!(self.request, ChangeRequest::Weight(..) | ChangeRequest::Threshold(_))
     }
 }
 
@@ -72,73 +75,126 @@ pub enum Unresolved {
     Grantee { field: String, error: EntryError },
     #[error("{field}.change: found {found}; accepted: 1 or more")]
     ChangeNumber { field: String, found: i64 },
+    #[error("{field}: {error}")]
+    Syntax { field: String, error: ChangeSyntaxError },
+    #[error("{field}: the proposal has no changes; delete it")]
+    Empty { field: String },
 }
 
 /// Converts `spec.agreed` into change requests. Returns the entries that could be resolved, and an error for each that
-/// could not, for example because a nodeID is not yet known.
+/// could not, for example because a nodeID is not yet known. The entries of a list are adjacent, and a list with an
+/// error is left out as a whole.
 pub fn entries(
     agreed: Option<&Agreed>,
     nodes: &BTreeMap<NodeName, NodeId>,
     accounts: &BTreeMap<AgencyName, Address>,
 ) -> (Vec<Entry>, Vec<Unresolved>) {
+    const PATH: &str = "spec.agreed";
     let Some(agreed) = agreed else {
         return (vec![], vec![]);
     };
-    let members = agreed.members.iter().map(|member| {
-        let field = Entry::of_member(&member.node);
-        let node = nodes.get(member.node.as_str()).ok_or_else(|| Unresolved::UnknownNode {
-            field: field.clone(),
-            node: member.node.clone(),
-        })?;
-        let role = match member.role {
-            MemberRole::Sealer => Role::Sealer,
-            MemberRole::Observer => Role::Observer,
-            MemberRole::Free => Role::Free,
-        };
-        entry(field, ChangeRequest::Role(*node, role), member.change, member.force)
-    });
-    let seats = agreed.committee.iter().map(|seat| {
-        let field = Entry::of_seat(&seat.agency);
-        let account = accounts
-            .get(seat.agency.as_str())
-            .ok_or_else(|| Unresolved::UnknownAccount {
-                field: field.clone(),
-                agency: seat.agency.clone(),
-            })?;
-        let weight = u32::try_from(seat.weight).map_err(|_| Unresolved::Weight {
-            field: field.clone(),
-            found: seat.weight,
-        })?;
-        entry(field, ChangeRequest::Weight(*account, weight), seat.change, false)
-    });
+    let members = agreed.members.iter().map(|it| member_entry(PATH, it, nodes));
+    let seats = agreed.committee.iter().map(|it| seat_entry(PATH, it, accounts));
     let settings = agreed.system_config.iter().map(|setting| {
-        let field = format!("spec.agreed.systemConfig[{}]", setting.key);
+        let field = format!("{PATH}.systemConfig[{}]", setting.key);
         let request = ChangeRequest::Config(setting.key.clone(), setting.value.clone());
         entry(field, request, setting.change, false)
     });
-    let permissions = agreed.permissions.iter().map(|declared| {
-        let permission = of_name(declared.permission);
-        let field = format!("spec.agreed.permissions[{:?}]", declared.permission);
-        let grantees = resolve(permission, &declared.allow, accounts).map_err(|error| Unresolved::Grantee {
-            field: field.clone(),
-            error,
-        })?;
-        entry(
-            field,
-            ChangeRequest::Permission(permission, grantees),
-            declared.change,
-            false,
-        )
-    });
+    let permissions = agreed.permissions.iter().map(|it| permission_entry(PATH, it, accounts));
+    let singles = members.chain(seats).chain(settings).chain(permissions);
+    let lists = agreed.proposals.iter().enumerate();
+    let lists = lists.map(|(index, list)| entries_of_proposal(index, list, nodes, accounts));
     let mut resolved = vec![];
     let mut unresolved = vec![];
-    for entry in members.chain(seats).chain(settings).chain(permissions) {
-        match entry {
-            Ok(entry) => resolved.push(entry),
+    for found in singles.map(|entry| Ok(vec![entry?])).chain(lists) {
+        match found {
+            Ok(entries) => resolved.extend(entries),
             Err(why) => unresolved.push(why),
         }
     }
     (resolved, unresolved)
+}
+
+/// Converts the list at `index` of `spec.agreed.proposals`. Fails with the first entry that cannot be resolved.
+pub(super) fn entries_of_proposal(
+    index: usize,
+    proposal: &AgreedProposal,
+    nodes: &BTreeMap<NodeName, NodeId>,
+    accounts: &BTreeMap<AgencyName, Address>,
+) -> Result<Vec<Entry>, Unresolved> {
+    let key = proposal.title.clone().unwrap_or_else(|| index.to_string());
+    let path = format!("spec.agreed.proposals[{key}]");
+    let members = proposal.members.iter().map(|it| member_entry(&path, it, nodes));
+    let seats = proposal.committee.iter().map(|it| seat_entry(&path, it, accounts));
+    let permissions = proposal.permissions.iter();
+    let permissions = permissions.map(|it| permission_entry(&path, it, accounts));
+    let others = proposal.other_changes.iter().enumerate().map(|(position, text)| {
+        let field = format!("{path}.otherChanges[{position}]");
+        match text.parse::<Change>() {
+            Ok(change) => {
+                let number = i64::try_from(change.number).unwrap_or_default();
+                entry(field, change.request, number, change.force)
+            }
+            Err(error) => Err(Unresolved::Syntax { field, error }),
+        }
+    });
+    let all = members.chain(seats).chain(permissions).chain(others);
+    let mut entries = all.collect::<Result<Vec<_>, _>>()?;
+    if entries.is_empty() {
+        return Err(Unresolved::Empty { field: path });
+    }
+    for entry in &mut entries {
+        entry.list = Some(EntryList {
+            index,
+            field: path.clone(),
+            title: proposal.title.clone().unwrap_or_default(),
+        });
+    }
+    Ok(entries)
+}
+
+fn member_entry(path: &str, member: &AgreedMember, nodes: &BTreeMap<NodeName, NodeId>) -> Result<Entry, Unresolved> {
+    let field = format!("{path}.members[{}]", member.node);
+    let node = nodes.get(member.node.as_str()).ok_or_else(|| Unresolved::UnknownNode {
+        field: field.clone(),
+        node: member.node.clone(),
+    })?;
+    let role = match member.role {
+        MemberRole::Sealer => Role::Sealer,
+        MemberRole::Observer => Role::Observer,
+        MemberRole::Free => Role::Free,
+    };
+    entry(field, ChangeRequest::Role(*node, role), member.change, member.force)
+}
+
+fn seat_entry(path: &str, seat: &AgreedSeat, accounts: &BTreeMap<AgencyName, Address>) -> Result<Entry, Unresolved> {
+    let field = format!("{path}.committee[{}]", seat.agency);
+    let account = accounts
+        .get(seat.agency.as_str())
+        .ok_or_else(|| Unresolved::UnknownAccount {
+            field: field.clone(),
+            agency: seat.agency.clone(),
+        })?;
+    let weight = u32::try_from(seat.weight).map_err(|_| Unresolved::Weight {
+        field: field.clone(),
+        found: seat.weight,
+    })?;
+    entry(field, ChangeRequest::Weight(*account, weight), seat.change, false)
+}
+
+fn permission_entry(
+    path: &str,
+    declared: &AgreedPermission,
+    accounts: &BTreeMap<AgencyName, Address>,
+) -> Result<Entry, Unresolved> {
+    let permission = of_name(declared.permission);
+    let field = format!("{path}.permissions[{:?}]", declared.permission);
+    let grantees = resolve(permission, &declared.allow, accounts).map_err(|error| Unresolved::Grantee {
+        field: field.clone(),
+        error,
+    })?;
+    let request = ChangeRequest::Permission(permission, grantees);
+    entry(field, request, declared.change, false)
 }
 
 /// Converts an agency's requests for node roles or a committee seat into governance changes, skipping those that name
@@ -173,5 +229,6 @@ fn entry(field: String, request: ChangeRequest, change: i64, force: bool) -> Res
         request,
         number,
         force,
+        list: None,
     })
 }

@@ -8,19 +8,19 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use althing_crds::v1alpha1::{PermissionName, PermissionStatus};
-use althing_governance::{AccessRule, ChangeId, ChangeRequest, Governance, Role, Subject, Value};
+use althing_crds::v1alpha1::PermissionStatus;
+use althing_governance::{AccessRule, ChangeRequest, Governance, GovernanceRefusal, Proposal, Role, Subject, Value};
 use althing_types::permissions::{Grantee, Grantees, Permission};
 use althing_types::{Address, NodeId};
 use serde::{Serialize, Serializer};
 
+use super::entry::Entry;
 use super::owners::Owners;
+use crate::health::status::abridge_list;
 use crate::name::{AgencyName, NodeName};
 
 /// The maximum number of a permission's entries that a message lists. Longer lists are shown as a count.
 const ENTRIES_SHOWN: usize = 8;
-/// The number of characters of a change id, including `0x`, shown in messages and tables.
-const ID_LETTERS: usize = 14;
 
 /// Lookup tables for showing nodeIDs and accounts by the names of a namespace's Nodes and Agencies.
 #[derive(Clone, Copy, Debug)]
@@ -159,22 +159,18 @@ impl<'a> Names<'a> {
     /// Returns a chain's current read, send and deploy permissions for the Group's status, with known agencies shown by
     /// name. The list is empty if no permission was ever set.
     pub fn permissions(&self, governance: &Governance) -> Vec<PermissionStatus> {
-        let status = |name, permission| {
+        let status = |permission| {
             let entries = governance.permissions().get(permission).entries().iter();
             let mut allow: Vec<_> = entries.map(|grantee| self.manifest_entry(grantee)).collect();
             allow.sort();
             let last = governance.next_number(&Subject::Permission(permission)) - 1;
             PermissionStatus {
-                permission: name,
+                permission: crate::permissions::name_of(permission),
                 allow,
                 change: i64::try_from(last).unwrap_or(i64::MAX),
             }
         };
-        let all = [
-            status(PermissionName::Read, Permission::Read),
-            status(PermissionName::Send, Permission::Send),
-            status(PermissionName::Deploy, Permission::Deploy),
-        ];
+        let all = Permission::ALL.map(status);
         let is_stated = governance.permissions().stated().next().is_some() || all.iter().any(|it| it.change > 0);
         if is_stated { all.into() } else { vec![] }
     }
@@ -206,25 +202,56 @@ impl<'a> Names<'a> {
             ChangeRequest::Access(AccessRule::Frozen { contract }, false) => {
                 format!("contract {contract} is to be unfrozen")
             }
+            ChangeRequest::Frozen(account, true) => format!("the account of {} is to be frozen", self.agency(account)),
+            ChangeRequest::Frozen(account, false) => {
+                format!("the account of {} is to be unfrozen", self.agency(account))
+            }
             ChangeRequest::Access(_, true) => format!("{subject} is to be added"),
             ChangeRequest::Access(_, false) => format!("{subject} is to be removed"),
             _ => format!("{subject} is to be {}", self.value(&request.to())),
         }
     }
 
+    /// Describes a proposal by its title, or else by its changes. The title is not checked.
+    pub fn proposal(&self, proposal: &Proposal) -> String {
+        if !proposal.title().is_empty() {
+            return proposal.title().to_owned();
+        }
+        let changes: Vec<_> = proposal.requests().map(|request| self.request(request)).collect();
+        abridge_list(changes.iter()).join("; ")
+    }
+
+    /// Names what a proposal would change, without the new values.
+    pub fn subjects(&self, proposal: &Proposal) -> String {
+        let subjects: Vec<_> = proposal.subjects().map(|subject| self.subject(&subject)).collect();
+        abridge_list(subjects.iter()).join(", ")
+    }
+
+    /// Describes why the chain refuses `proposal`, with the name of the refused change if there are several.
+    pub fn refusal(&self, proposal: &Proposal, refusal: &GovernanceRefusal) -> String {
+        match refusal {
+            GovernanceRefusal::InChange { index, refusal } if let Some(change) = proposal.changes().get(*index) => {
+                format!("{}: {refusal}", self.subject(&change.request.subject()))
+            }
+            refusal => refusal.to_string(),
+        }
+    }
+
     /// Returns the keys to which `request` would give a right that they lack in `state`, and that no manifest names.
     /// Taking a right away needs no verification.
     ///
-    /// `declared` holds the changes in the Group's `spec.agreed`. An account that one of their permissions lists counts
-    /// as named, except for a committee seat, which needs an Agency.
-    pub fn unverified(
-        &self,
-        state: &Governance,
-        request: &ChangeRequest,
-        declared: &[ChangeRequest],
-    ) -> Vec<UnverifiedKey> {
+    /// `entries` are those of the Group's `spec.agreed`. One names an account only until its number is used, and only
+    /// for the right that it declares, because adopting a proposal copies every account of a permission from the chain. A committee seat
+    /// always needs an Agency.
+    pub fn unverified(&self, state: &Governance, request: &ChangeRequest, entries: &[Entry]) -> Vec<UnverifiedKey> {
         let is_named = |account: &Address| {
-            self.agency_name(account).is_some() || declared.iter().any(|change| lists(change, account))
+            let declares = |change: &ChangeRequest| {
+                change == request || (change.subject() == request.subject() && lists(change, account))
+            };
+            let mut open = entries
+                .iter()
+                .filter(|it| it.number >= state.next_number(&it.request.subject()));
+            self.agency_name(account).is_some() || open.any(|it| declares(&it.request))
         };
         let key = match request {
             ChangeRequest::Role(node, to) => {
@@ -264,7 +291,7 @@ impl<'a> Names<'a> {
 }
 
 /// Returns the account that identifies a permission's entry, or `None` for `everybody`.
-const fn account_of(grantee: &Grantee) -> Option<&Address> {
+pub const fn account_of(grantee: &Grantee) -> Option<&Address> {
     match grantee {
         Grantee::Everybody => None,
         Grantee::Agency(account)
@@ -293,9 +320,4 @@ pub const fn role_text(role: Role) -> &'static str {
         Role::Observer => "Observer",
         Role::Free => "Free",
     }
-}
-
-/// Returns a change id abbreviated for display.
-pub fn short(id: &ChangeId) -> String {
-    id.to_string().chars().take(ID_LETTERS).collect()
 }

@@ -6,6 +6,7 @@ use althing_bridge_types::KnownOwners;
 use althing_types::{Address, NodeId};
 
 use crate::name::{AgencyName, NodeName};
+use crate::pki::claimed_keys::ClaimedKeys;
 
 /// The name of an agency, or `None` for an owner that this namespace does not know.
 pub(super) type Owner = Option<String>;
@@ -15,6 +16,10 @@ pub(super) type Owner = Option<String>;
 pub struct Owners {
     pub(super) nodes: BTreeMap<NodeId, Owner>,
     pub(super) accounts: BTreeMap<Address, Owner>,
+    /// The accounts of each agency's replaced governance keys.
+    pub(super) former: BTreeMap<AgencyName, Vec<Address>>,
+    /// The unverified accounts that are announced as each agency's next one. They have no known owner.
+    pub(super) announced: BTreeMap<AgencyName, Vec<Address>>,
 }
 
 impl Owners {
@@ -28,7 +33,30 @@ impl Owners {
         Self {
             nodes: undisputed(nodes.iter().filter_map(|(name, id)| Some((*id, agency_of(name)?)))),
             accounts: undisputed(accounts.iter().map(|(name, account)| (*account, name.as_str()))),
+            ..Self::default()
         }
+    }
+
+    /// Adds the accounts of an agency's `former` governance keys, and the signing requests and certificates that have
+    /// `announced` a new one.
+    #[must_use]
+    pub fn with_keys(mut self, agency: &AgencyName, former: &[Address], announced: &[String]) -> Self {
+        for account in former {
+            self.accounts
+                .entry(*account)
+                .or_insert_with(|| Some(agency.to_string()));
+            let known = self.former.entry(agency.clone()).or_default();
+            known.extend((!known.contains(account)).then_some(*account));
+        }
+        for keys in announced.iter().filter_map(|pem| ClaimedKeys::read(pem)) {
+            self.announced.entry(agency.clone()).or_default().push(keys.account);
+        }
+        self
+    }
+
+    /// Returns the accounts of an agency's replaced governance keys, from the oldest to the newest.
+    pub fn former_accounts(&self, agency: &AgencyName) -> &[Address] {
+        self.former.get(agency).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the nodes and accounts whose owner is known, for the configuration of a bridge's agent.
@@ -47,6 +75,15 @@ impl Owners {
     /// Returns the name of the agency that owns a node, if it is known.
     pub fn of_node(&self, id: &NodeId) -> Option<&str> {
         self.nodes.get(id)?.as_deref()
+    }
+
+    /// Returns the nodes that are known to belong to `agency`.
+    pub fn nodes_of<'a>(&'a self, agency: &'a str) -> impl Iterator<Item = NodeId> + 'a {
+        let owned = self
+            .nodes
+            .iter()
+            .filter(move |(_, owner)| owner.as_deref() == Some(agency));
+        owned.map(|(id, _)| *id)
     }
 }
 

@@ -6,13 +6,12 @@ use std::fmt;
 
 use alloy_primitives::Bytes;
 use althing_governance::{
-    Ballot, BlockTime, ChangeId, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, SeenBlock, Subject,
-    abi,
+    BlockTime, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, Proposal, ProposalId, SeenBlock, abi,
 };
 use althing_types::{Address, B256, Genesis, NodeId};
 use serde::{Serialize, Serializer};
 
-use super::{ChainView, Names};
+use super::ChainView;
 use crate::name::{AgencyName, GroupName};
 use crate::pki::{PrivateKey, SignError};
 use crate::transaction::{ChainTarget, SignedTransaction, UnsignedTransaction, sign};
@@ -33,7 +32,7 @@ pub struct GovernanceTransaction {
     pub block_hash: B256,
     pub agency: AgencyName,
     pub call: Call,
-    /// What the call concerns, for messages. See [`Call::subject_text`].
+    /// What the call concerns, for messages: the proposal of a vote, and otherwise the name of its subject.
     pub subject: String,
 }
 
@@ -82,24 +81,20 @@ pub fn sign_transactions(
 /// 0027).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Call {
-    /// Casts a vote. The chain accepts it only if the change number is current, and neither the committee nor the
-    /// account's vote on the subject has changed since the block that the transaction names.
-    Vote {
-        /// The change to vote for.
-        ballot: Ballot,
-    },
+    /// Casts a vote for a proposal. The chain accepts it only if the change numbers are current, and neither the
+    /// committee nor the account's vote on these subjects has changed since the block that the transaction names.
+    Vote(Proposal),
     /// Withdraws all open votes of the account, and voids every call that it has signed so far.
     WithdrawAll,
-    /// Withdraws the account's vote on a subject.
+    /// Withdraws the account's vote for a proposal.
     Withdraw {
-        /// The subject of the vote to withdraw.
-        subject: Subject,
+        id: ProposalId,
         /// The block that recorded the vote to withdraw. It prevents withdrawing a newer vote that a person has cast
         /// since.
         voted_in: u64,
     },
-    /// Resumes an approved change that the chain had set aside because its next step was blocked.
-    Advance(ChangeId),
+    /// Resumes the role changes of a passed proposal that the chain had set aside because their next step was blocked.
+    Advance(ProposalId),
     /// Requests or extends a lease to take a node down, or marks it for return. The request names the lease that it
     /// expects on the chain.
     RequestLease(LeaseRequest),
@@ -113,20 +108,12 @@ pub enum Call {
 }
 
 impl Call {
-    /// Describes what the call concerns: for a vote the whole change, and otherwise the name of `subject`.
-    pub fn subject_text(&self, subject: &Subject, names: Names<'_>) -> String {
-        match self {
-            Self::Vote { ballot } => names.request(&ballot.request),
-            _ => names.subject(subject),
-        }
-    }
-
     /// Returns the ABI-encoded call data for the governance contract at [`abi::ADDRESS`].
     fn input(&self, seen: SeenBlock) -> Bytes {
         match self {
-            Self::Vote { ballot } => abi::vote(ballot, seen),
+            Self::Vote(proposal) => abi::vote(proposal, seen),
             Self::WithdrawAll => abi::withdraw_all(seen),
-            Self::Withdraw { subject, voted_in } => abi::withdraw(subject, *voted_in, seen),
+            Self::Withdraw { id, voted_in } => abi::withdraw(*id, *voted_in, seen),
             Self::Advance(id) => abi::advance(*id, seen),
             Self::RequestLease(request) => abi::ask_lease(request, seen),
             Self::ReturnLease { node, asked_in } => abi::return_lease(node, *asked_in, seen),
@@ -147,9 +134,9 @@ impl Call {
         seen: u64,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         match self {
-            Self::Vote { ballot } => chain.vote(now, account, ballot, seen),
+            Self::Vote(proposal) => chain.vote(now, account, proposal, seen),
             Self::WithdrawAll => chain.withdraw_all(now, account),
-            Self::Withdraw { subject, voted_in } => chain.withdraw(now, account, subject, *voted_in),
+            Self::Withdraw { id, voted_in } => chain.withdraw(now, account, *id, *voted_in),
             Self::Advance(id) => chain.advance(now, account, *id),
             Self::RequestLease(request) => chain.ask_lease(now, account, request),
             Self::ReturnLease { node, asked_in } => chain.return_lease(now, account, *node, *asked_in),
@@ -163,7 +150,10 @@ impl fmt::Display for GovernanceTransaction {
             group, agency, subject, ..
         } = self;
         match &self.call {
-            Call::Vote { ballot } => write!(f, "{agency} votes in {group}: {subject} (change {})", ballot.number),
+            Call::Vote(proposal) => match proposal.changes() {
+                [change] => write!(f, "{agency} votes in {group}: {subject} (change {})", change.number),
+                changes => write!(f, "{agency} votes in {group}: {subject} ({} changes)", changes.len()),
+            },
             Call::Withdraw { .. } => write!(f, "{agency} takes its vote on {subject} in {group} back"),
             Call::WithdrawAll => write!(f, "{agency} withdraws all its votes in {group}"),
             Call::Advance(_) => write!(f, "{agency} resumes the change of {subject} in {group}"),

@@ -1,22 +1,31 @@
-//! Plans the votes of local agencies by comparing each entry of `spec.agreed` with the chain.
+//! Plans the votes of local agencies by comparing each proposal in `spec.agreed` with the chain.
 //!
-//! An entry with the next change number leads to a vote, or to the withdrawal of a vote that contradicts it. An entry
-//! whose number is outdated or too high is only reported. Every call is simulated first, so that none is sent that the
-//! chain would refuse.
+//! A proposal whose entries all have the next change number leads to a vote, or to the withdrawal of a vote that
+//! contradicts it. One with a number that is outdated or too high is only reported. Every call is simulated first, so that
+//! none is sent that the chain would refuse.
 
-use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use althing_governance::{
-    Ballot, ChangeId, ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, Subject, Value,
+    ChangeRequest, Governance, GovernanceOutcome, GovernanceRefusal, OpenProposal, Proposal, ProposalId, Role, Subject,
+    Value,
 };
-use althing_types::Address;
+use althing_types::text::shortened;
+use althing_types::{Address, NodeId};
 
-use super::change::status_text;
-use super::{Call, ChainView, Change, Entry, GovernanceTransaction, Names, Stage, awaited_sealers, short};
+use super::adopt::{competes, missed_decision};
+use super::declared::{Declared, Progress, declared};
+use super::wording::status_text;
+use super::{
+    AgencyRequest, Call, ChainView, Change, Directory, Entry, GovernanceTransaction, Names, Stage, Votable,
+    awaited_sealers, check_title, obstacle, votable,
+};
 use crate::health::status::abridge_list;
 use crate::name::{AgencyName, GroupName};
 use crate::transaction::ChainTarget;
+
+/// The length to which the reason of a change is cut, so that it fits the Group's status.
+const REASON_CHARS_MAX: usize = 1_000;
 
 /// A local agency on whose behalf the operator can send governance transactions.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,15 +36,6 @@ pub struct Voter {
     /// Whether the operator votes automatically for the changes that manifests declare. If false, a person casts each
     /// vote.
     pub follows_manifests: bool,
-}
-
-/// A governance change requested by an agency that has no committee seat and so cannot vote.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct AgencyRequest {
-    pub agency: AgencyName,
-    /// The requested governance change. Its `field` is the manifest path at which a user would declare the change in
-    /// order to vote for it.
-    pub entry: Entry,
 }
 
 /// The inputs for planning one group's votes, other than the chain's state.
@@ -50,8 +50,10 @@ pub struct VotingContext<'a> {
     pub requests: &'a [AgencyRequest],
     /// The local agencies, in the order in which they vote.
     pub voters: &'a [Voter],
-    /// This namespace's names for nodes and accounts.
-    pub names: Names<'a>,
+    /// This namespace's names and owners of nodes and accounts.
+    pub directory: Directory<'a>,
+    /// The sealers that the namespace's nodes report as live. It is empty if no node reports any.
+    pub live: &'a [NodeId],
 }
 
 /// The result of comparing the manifest with the chain.
@@ -68,29 +70,74 @@ pub struct VotePlan {
     pub permission_differs: bool,
 }
 
+/// Returns whether a person must cast the vote, which is the case for forced changes, and for changes of the committee,
+/// of a governance key or of the rules for contracts and tables (spec/governance.md 1).
+pub fn needs_manual_vote(proposal: &Proposal) -> bool {
+    // An agency without a seat replaces its key without a change of the committee.
+    let replaces_key = matches!(
+        super::Decision::claimed_by(proposal),
+        Some(super::Decision::ReplaceKey(_))
+    );
+    // These rules are not in the governance state, so the operator could not foresee a refusal and would keep sending the vote.
+    let changes_access = proposal.requests().any(|it| matches!(it, ChangeRequest::Access(..)));
+    proposal.is_forced() || proposal.changes_committee() || replaces_key || changes_access
+}
+
+/// Returns why nobody should vote for a list whose removals would leave fewer `live` sealers than a quorum. The chain would
+/// hold the removals back, so that only the other changes would take effect. An empty `live` means that nothing is known.
+pub fn lost_quorum(state: &Governance, proposal: &Proposal, live: &[NodeId], names: Names<'_>) -> Option<String> {
+    let is_sealer = |node: &NodeId| state.role(node) == Role::Sealer;
+    let removes = |request: &ChangeRequest| matches!(request, ChangeRequest::Role(node, _) if is_sealer(node));
+    if proposal.changes().len() == 1 || !proposal.requests().any(removes) || live.is_empty() {
+        return None;
+    }
+    let sealers = state.after(proposal.requests()).sealers();
+    // A new sealer counts as live, because it gets that role only once it is.
+    let down = sealers
+        .as_slice()
+        .iter()
+        .filter(|it| is_sealer(it) && !live.contains(it));
+    let down: Vec<_> = down.map(|it| names.node_label(it)).collect();
+    let live = sealers.len() - down.len();
+    let needed = state.fault_model().quorum(sealers.len());
+    (live < needed).then(|| {
+        format!(
+            "the group would lose its quorum: {live} of its remaining {} sealers are live, and a block needs {needed}; first repair or replace {}",
+            sealers.len(),
+            down.join(", ")
+        )
+    })
+}
+
 /// Compares the declared changes with the chain's state. Returns the transactions that local agencies should send, and
 /// the progress of each change.
 pub fn plan_votes(context: &VotingContext<'_>, chain: &ChainView) -> VotePlan {
+    let state = &chain.governance;
+    let votable = votable(state, context.entries, context.requests, context.directory);
     let mut comparison = Comparison {
         context,
         chain,
-        simulated: chain.governance.clone(),
+        open: state.proposals().collect(),
+        votable: &votable,
+        simulated: state.clone(),
         transactions: vec![],
         changes: BTreeMap::new(),
         differences: vec![],
         permission_differs: false,
     };
-    comparison.record_open_changes();
-    for entry in context.entries {
-        comparison.compare(entry);
+    for proposal in votable.iter().filter(|it| !it.is_declared) {
+        comparison.record_undeclared(proposal);
     }
-    context
-        .requests
-        .iter()
-        .for_each(|request| comparison.record_request(request));
+    comparison.record_pending();
+    for vote in declared(context.entries, state) {
+        comparison.compare(&vote);
+    }
+    // What the namespace has declared or what has passed comes first, because the status has room for only some changes.
+    let mut changes: Vec<_> = comparison.changes.into_values().flatten().collect();
+    changes.sort_by_key(|change| matches!(change.stage, Stage::Voting | Stage::Asked));
     VotePlan {
         transactions: comparison.transactions,
-        changes: comparison.changes.into_values().collect(),
+        changes,
         differences: comparison.differences,
         permission_differs: comparison.permission_differs,
     }
@@ -99,57 +146,81 @@ pub fn plan_votes(context: &VotingContext<'_>, chain: &ChainView) -> VotePlan {
 struct Comparison<'a> {
     context: &'a VotingContext<'a>,
     chain: &'a ChainView,
+    open: Vec<OpenProposal>,
+    votable: &'a [Votable],
     /// A copy of the governance state with the calls planned so far applied. A call that it refuses is not sent.
     simulated: Governance,
     transactions: Vec<GovernanceTransaction>,
-    changes: BTreeMap<ChangeId, Change>,
+    changes: BTreeMap<ProposalId, Vec<Change>>,
     differences: Vec<String>,
     permission_differs: bool,
 }
 
-impl Comparison<'_> {
-    fn state(&self) -> &Governance {
+impl<'a> Comparison<'a> {
+    const fn state(&self) -> &'a Governance {
         &self.chain.governance
     }
 
-    /// Records every change that is open on the chain, regardless of its proposer.
-    fn record_open_changes(&mut self) {
-        let state = self.state();
-        let declared: Vec<_> = self.context.entries.iter().map(|it| it.request.clone()).collect();
-        let mut open = BTreeMap::new();
-        for (subject, votes) in state.votes() {
-            for vote in votes.values() {
-                let Some(request) = ChangeRequest::of(subject, &vote.to) else {
-                    continue;
-                };
-                let id = state.id_of(&state.change(&request, vote.force));
-                let awaited = self.awaited(&request);
-                let stage = awaited.as_ref().map_or(Stage::Voting, |_| Stage::Approved);
-                let unverified = self.context.names.unverified(state, &request, &declared);
-                let warning = unverified.first().map(|key| {
-                    format!("unverified: no manifest here names {key}; the command approvals says how to verify it")
-                });
-                open.insert(id, self.change(id, &request, vote.force, stage, awaited.or(warning)));
+    const fn names(&self) -> Names<'a> {
+        self.context.directory.names
+    }
+
+    /// Lists a proposal that others have opened or requested in the Group's status, without voting for it.
+    fn record_undeclared(&mut self, votable: &Votable) {
+        let Votable { id, proposal, .. } = votable;
+        let is_open = self.open.iter().any(|open| open.id == *id);
+        let mut unverified = proposal
+            .requests()
+            .flat_map(|request| self.names().unverified(self.state(), request, self.context.entries));
+        let (stage, why) = match &votable.asked_by {
+            Some(agency) if !is_open => {
+                let why = format!("{agency} asks for it; to vote for it, run althing vote {id}");
+                (Stage::Asked, Some(why))
             }
-        }
-        for pending in state.pending(self.chain.now) {
+            _ if let Some(why) = self.awaited(proposal) => (Stage::Approved, Some(why)),
+            _ if let Some(key) = unverified.next() => {
+                let why =
+                    format!("unverified: no manifest here names {key}; the command approvals says how to verify it");
+                (Stage::Voting, Some(why))
+            }
+            _ => {
+                let refusal = check_title(proposal, self.state(), self.context.directory).err();
+                (Stage::Voting, refusal.map(|it| it.to_string()))
+            }
+        };
+        self.record(proposal, stage, why);
+    }
+
+    /// Lists the role changes that have passed and are being applied.
+    fn record_pending(&mut self) {
+        for pending in self.state().pending(self.chain.now) {
             let stage = if pending.is_deferred {
                 Stage::GaveWay
             } else {
                 Stage::Approved
             };
-            let lacks = pending.blocked_by.map(|lacks| lacks.to_string());
-            let request = ChangeRequest::Role(pending.node, pending.to);
-            let mut change = self.change(pending.id, &request, false, stage, lacks);
+            let why = obstacle(self.state(), &pending, self.names());
+            let mut change = self.change(pending.id, &ChangeRequest::Role(pending.node, pending.to), stage, why);
             change.votes = change.needed;
-            open.insert(pending.id, change);
+            self.changes.entry(pending.id).or_default().push(change);
         }
-        self.changes = open;
     }
 
-    /// Explains why a protocol upgrade with enough votes has not passed yet. Returns `None` for any other request.
-    fn awaited(&self, request: &ChangeRequest) -> Option<String> {
-        let sealers = awaited_sealers(self.chain, request, self.context.names)?;
+    /// Lists every change of `proposal` in the Group's status.
+    fn record(&mut self, proposal: &Proposal, stage: Stage, why: Option<String>) {
+        let id = self.state().id_of(proposal);
+        let decision = check_title(proposal, self.state(), self.context.directory);
+        let title = decision.ok().flatten().map(|it| it.to_string());
+        let changes = proposal.requests().map(|request| Change {
+            title: title.clone(),
+            ..self.change(id, request, stage, why.clone())
+        });
+        self.changes.insert(id, changes.collect());
+    }
+
+    /// Explains why a protocol upgrade with enough votes has not passed yet. Returns `None` for any other proposal.
+    fn awaited(&self, proposal: &Proposal) -> Option<String> {
+        let sealers = awaited_sealers(self.chain, proposal.requests().next()?, self.names())?;
         Some(if sealers.is_empty() {
             "it passes with the next liveness attestation".to_owned()
         } else {
@@ -157,199 +228,194 @@ impl Comparison<'_> {
         })
     }
 
-    fn change(
-        &self,
-        id: ChangeId,
-        request: &ChangeRequest,
-        force: bool,
-        stage: Stage,
-        blocked_by: Option<String>,
-    ) -> Change {
-        let subject = request.subject();
-        let to = request.to();
+    fn change(&self, id: ProposalId, request: &ChangeRequest, stage: Stage, blocked_by: Option<String>) -> Change {
         Change {
             id: id.to_string(),
-            from: status_text(self.context.names, &self.state().value(&subject)),
-            to: status_text(self.context.names, &to),
-            votes: self.state().tally(&subject, &to, force).0,
+            title: None,
+            subject: self.names().subject(&request.subject()),
+            from: status_text(self.names(), &self.state().replaced_value(request)),
+            to: status_text(self.names(), &request.to()),
+            votes: self.state().weight_for(&id),
             needed: self.state().required_weight(),
-            subject: self.context.names.subject(&subject),
             stage,
-            blocked_by,
+            blocked_by: blocked_by.map(|why| shortened(&why, REASON_CHARS_MAX)),
         }
     }
 
-    fn compare(&mut self, entry: &Entry) {
-        let subject = entry.request.subject();
-        let to = entry.request.to();
-        let next = self.state().next_number(&subject);
-        let is_decided = self.state().target_value(&subject) == to;
-        match (entry.number_on(self.state()).cmp(&next), is_decided) {
-            (Ordering::Less, true) => self.advance_approved(entry, &subject, &to),
-            (Ordering::Less, false) => {
-                let why = format!(
-                    "the entry's change number {} is outdated, because that change has been made; to vote for this value, set change to {next}",
-                    entry.number
-                );
-                self.record_inactive(entry, Stage::StaleManifest, why);
+    fn compare(&mut self, vote: &Declared<'_>) {
+        let proposal = match vote.proposal(self.state()) {
+            Ok(proposal) => proposal,
+            Err(error) => return self.record_difference(vote, &error.to_string()),
+        };
+        let next_number = |entry: &Entry| self.state().next_number(&entry.request.subject());
+        let VotingContext { entries, directory, .. } = *self.context;
+        let missed = |entry: &Entry| missed_decision(entries, &entry.request.subject(), self.state(), directory);
+        let (stage, why) = match vote.progress(self.state()) {
+            Progress::Passed(entry) => return self.advance_approved(vote, entry),
+            Progress::InForce => {
+                // The manifest declares the values already decided, so votes for other values are withdrawn.
+                for voter in self.context.voters {
+                    self.withdraw_competing(voter, &proposal);
+                }
+                return;
             }
-            (Ordering::Greater, _) => {
+            Progress::Open => return self.vote(vote, &proposal),
+            Progress::Outdated(entry) if vote.entries.len() > 1 => {
                 let why = format!(
-                    "change {} must wait, because the next change has number {next}",
-                    entry.number
+                    "the proposal is void, because {} has changed since it was written; repeat the command that wrote it, or delete it",
+                    self.names().subject(&entry.request.subject())
                 );
-                self.record_inactive(entry, Stage::TooEarly, why);
+                (Stage::StaleManifest, why)
             }
-            // The entry declares the value already decided, so votes for another value are withdrawn.
-            (Ordering::Equal, true) => self.withdraw(&subject, &to),
-            (Ordering::Equal, false) => self.vote(entry, &subject),
-        }
+            Progress::Outdated(entry) if let Some(passed) = missed(entry) => {
+                let why = format!(
+                    "the decision {:?} has passed since; to update your manifests, run althing vote {}",
+                    passed.title, passed.id
+                );
+                (Stage::StaleManifest, why)
+            }
+            Progress::Outdated(entry) => {
+                let why = format!(
+                    "the entry's change number {} is outdated, because that change has been made; to vote for this value, set change to {}",
+                    entry.number,
+                    next_number(entry)
+                );
+                (Stage::StaleManifest, why)
+            }
+            Progress::TooEarly(entry) => {
+                let why = format!(
+                    "change {} must wait, because the next change has number {}",
+                    entry.number,
+                    next_number(entry)
+                );
+                (Stage::TooEarly, why)
+            }
+        };
+        self.record_difference(vote, &why);
+        self.record(&proposal, stage, Some(why));
     }
 
     /// Handles an entry whose change has already been approved. If it is a role change that is still in progress,
     /// reports that, and resumes it if it was set aside and is no longer blocked.
-    fn advance_approved(&mut self, entry: &Entry, subject: &Subject, to: &Value) {
-        let value = self.state().value(subject);
-        if value == *to {
-            return;
-        }
-        let node = match subject {
-            Subject::Node(node) => *node,
-            _ => return,
-        };
-        let pending = self.state().pending(self.chain.now);
-        let Some(pending) = pending.into_iter().find(|pending| pending.node == node) else {
+    fn advance_approved(&mut self, vote: &Declared<'_>, entry: &Entry) {
+        let subject = entry.request.subject();
+        let mut pending = self.state().pending(self.chain.now).into_iter();
+        let Some(pending) = pending.find(|pending| Subject::Node(pending.node) == subject) else {
             return;
         };
         if pending.is_deferred && pending.blocked_by.is_none() {
-            let voter = self.eligible_voters().next().cloned();
-            if let Some(voter) = voter {
+            let call = Call::Advance(pending.id);
+            let is_planned = self.transactions.iter().any(|planned| planned.call == call);
+            if let Some(voter) = self.eligible_voters().next().filter(|_| !is_planned) {
                 // A transaction planned earlier may have invalidated this one; it is reconsidered at the next block.
-                drop(self.plan_transaction(&voter, subject, Call::Advance(pending.id)));
+                drop(self.plan_transaction(voter, self.names().subject(&subject), call));
             }
         }
-        let why = pending.blocked_by.map_or_else(
+        let why = obstacle(self.state(), &pending, self.names()).map_or_else(
             || "it is being applied".to_owned(),
             |lacks| format!("its next step waits: {lacks}"),
         );
-        self.record_difference(entry, &format!("it is agreed; {why}"));
+        self.record_difference(vote, &format!("it is agreed; {why}"));
     }
 
-    fn record_inactive(&mut self, entry: &Entry, stage: Stage, why: String) {
-        let mut change = self.state().change(&entry.request, entry.force);
-        change.number = entry.number;
-        let id = self.state().id_of(&change);
-        self.record_difference(entry, &why);
-        let mut listed = self.change(id, &entry.request, entry.force, stage, Some(why));
-        listed.votes = 0;
-        self.changes.insert(id, listed);
+    /// Returns the open proposals for which `voter` has voted, and that a vote for `proposal` would contradict.
+    fn competing(&self, voter: &Voter, proposal: &Proposal) -> Vec<OpenProposal> {
+        let voted = self.open.iter().filter(|open| open.votes.contains_key(&voter.account));
+        let competing = voted.filter(|open| open.proposal != *proposal && competes(&open.proposal, proposal));
+        competing.cloned().collect()
     }
 
-    fn withdraw(&mut self, subject: &Subject, wanted: &Value) {
-        for voter in self.context.voters {
-            let found = self.state().vote_of(subject, &voter.account);
-            if found.is_some_and(|vote| vote.to != *wanted) {
-                self.withdraw_vote(voter, subject);
-            }
+    fn is_declared(&self, id: &ProposalId) -> bool {
+        self.votable.iter().any(|it| it.id == *id && it.is_declared)
+    }
+
+    /// Plans the withdrawal of the votes of `voter` that contradict `proposal`, unless the manifest declares them too.
+    fn withdraw_competing(&mut self, voter: &Voter, proposal: &Proposal) {
+        for open in self.competing(voter, proposal) {
+            let Some(voted) = open.votes.get(&voter.account).filter(|_| !self.is_declared(&open.id)) else {
+                continue;
+            };
+            let call = Call::Withdraw {
+                id: open.id,
+                voted_in: voted.height,
+            };
+            // A refusal is harmless: an earlier call in this plan has replaced or voided the vote.
+            drop(self.plan_transaction(voter, self.names().subjects(&open.proposal), call));
         }
     }
 
-    /// Plans the withdrawal of the vote that `voter` has cast on `subject`, if there is one.
-    fn withdraw_vote(&mut self, voter: &Voter, subject: &Subject) {
-        let Some(found) = self.state().vote_of(subject, &voter.account) else {
-            return;
-        };
-        let call = Call::Withdraw {
-            subject: subject.clone(),
-            voted_in: found.at.height,
-        };
-        // A refusal is harmless: an earlier call in this plan has passed a change that discards the vote.
-        drop(self.plan_transaction(voter, subject, call));
-    }
-
-    /// Lists a governance change that another agency has requested in the Group's status, without voting for it. Skips
-    /// it if it is already listed, would change nothing, or does not have its subject's next sequence number.
-    fn record_request(&mut self, request: &AgencyRequest) {
-        let entry = &request.entry;
-        let subject = entry.request.subject();
-        let to = entry.request.to();
-        if entry.number_on(self.state()) != self.state().next_number(&subject)
-            || self.state().target_value(&subject) == to
-        {
-            return;
+    /// Returns why no local agency may vote for a declared proposal, if there is a reason.
+    fn refusal(&self, proposal: &Proposal) -> Option<String> {
+        let declared = self.votable.iter().filter(|it| it.is_declared);
+        let mut others = declared.filter(|it| it.proposal != *proposal);
+        // A seat has one vote among them, so the operator would keep replacing each vote with the other.
+        if others.any(|it| competes(&it.proposal, proposal)) {
+            return Some(
+                "another proposal in spec.agreed has the same title or subjects; delete one of them".to_owned(),
+            );
         }
-        let id = self.state().id_of(&self.state().change(&entry.request, entry.force));
-        let why = format!(
-            "{} asks for it; to vote for it, add an entry {} with change {}",
-            request.agency, entry.field, entry.number
-        );
-        let listed = self.change(id, &entry.request, entry.force, Stage::Asked, Some(why));
-        self.changes.entry(id).or_insert(listed);
+        if let Err(refusal) = self.state().check_proposal(proposal) {
+            return Some(self.names().refusal(proposal, &refusal));
+        }
+        let title = check_title(proposal, self.state(), self.context.directory);
+        let misdescribed = title.err().map(|error| error.to_string());
+        misdescribed.or_else(|| lost_quorum(self.state(), proposal, self.context.live, self.names()))
     }
 
-    /// Plans votes for `entry` from the local committee members until the change passes, and records its progress.
+    /// Plans votes for a declared proposal from the local committee members until it passes, and records its progress.
     /// Votes that need manual approval are left to a person.
-    fn vote(&mut self, entry: &Entry, subject: &Subject) {
-        let ballot = Ballot {
-            request: entry.request.clone(),
-            number: entry.number_on(self.state()),
-            force: entry.force,
-        };
-        let eligible_voters: Vec<Voter> = self.eligible_voters().cloned().collect();
+    fn vote(&mut self, vote: &Declared<'_>, proposal: &Proposal) {
+        let id = self.state().id_of(proposal);
         let mut manual_voters = vec![];
-        let mut refused = None;
-        for voter in &eligible_voters {
-            if self.chain.governance.has_voted(&voter.account, &ballot) {
+        let mut refused = self.refusal(proposal);
+        let may_vote = refused.is_none();
+        for voter in self.eligible_voters() {
+            if self.state().vote_of(&id, &voter.account).is_some() {
                 continue;
             }
-            // If a vote for a previously declared value cannot be replaced, it is withdrawn below. An agency that votes
-            // manually keeps its vote, because a person cast it.
+            // An agency that votes manually keeps its earlier vote, because a person cast it.
             if !voter.follows_manifests {
                 manual_voters.push(voter.agency.to_string());
                 continue;
             }
-            if entry.needs_manual_approval() {
-                self.withdraw_vote(voter, subject);
+            if needs_manual_vote(proposal) {
                 manual_voters.push(voter.agency.to_string());
-                continue;
-            }
-            let vote = Call::Vote { ballot: ballot.clone() };
-            match self.plan_transaction(voter, subject, vote) {
-                Ok(GovernanceOutcome::Passed) => break,
-                Ok(GovernanceOutcome::Recorded) => {}
-                Err(refusal) => {
-                    self.withdraw_vote(voter, subject);
-                    refused = Some(refusal.to_string());
+            } else if may_vote {
+                let call = Call::Vote(proposal.clone());
+                match self.plan_transaction(voter, self.names().proposal(proposal), call) {
+                    Ok(GovernanceOutcome::Passed) => break,
+                    Ok(GovernanceOutcome::Recorded) => {}
+                    Err(refusal) => refused = Some(self.names().refusal(proposal, &refusal)),
                 }
             }
+            // A vote for what was declared before must not stay, whether or not it could be replaced.
+            self.withdraw_competing(voter, proposal);
         }
-        let id = self.state().id_of(&self.state().change(&entry.request, entry.force));
-        let (stage, why) = match (refused, manual_voters.is_empty()) {
-            _ if let Some(why) = self.awaited(&entry.request) => (Stage::Approved, why),
+        let (stage, why) = match (refused, manual_voters.first()) {
+            _ if let Some(why) = self.awaited(proposal) => (Stage::Approved, why),
             (Some(refusal), _) => (Stage::Refused, refusal),
-            (None, false) => (
+            (None, Some(first)) => (
                 Stage::AwaitingApproval,
                 format!(
-                    "somebody at {} must approve it, with althing vote {} --as {}",
+                    "somebody at {} must approve it, with althing vote {id} --as {first}",
                     abridge_list(manual_voters.iter()).join(if manual_voters.len() > 2 { ", " } else { " and " }),
-                    short(&id),
-                    manual_voters[0]
                 ),
             ),
-            (None, true) if eligible_voters.is_empty() => (
+            (None, None) if self.eligible_voters().next().is_none() => (
                 Stage::Voting,
                 "none of your agencies has a seat on the committee, so other agencies decide".to_owned(),
             ),
-            (None, true) => (Stage::Voting, "the other members have not voted for it yet".to_owned()),
+            (None, None) => (Stage::Voting, "the other members have not voted for it yet".to_owned()),
         };
-        let listed = self.change(id, &entry.request, entry.force, stage, Some(why.clone()));
-        self.record_difference(entry, &format!("{} of {} votes; {why}", listed.votes, listed.needed));
-        self.changes.insert(id, listed);
+        let votes = self.state().weight_for(&id);
+        let needed = self.state().required_weight();
+        self.record_difference(vote, &format!("{votes} of {needed} votes; {why}"));
+        self.record(proposal, stage, Some(why));
     }
 
     /// Returns the local agencies that have a committee seat. In a group without a committee any one account decides,
     /// so only the first agency is returned.
-    fn eligible_voters(&self) -> impl Iterator<Item = &Voter> {
+    fn eligible_voters(&self) -> impl Iterator<Item = &'a Voter> + use<'a> {
         let seats = self.state().seats();
         let has_no_committee = seats.is_empty();
         let voters = self.context.voters.iter();
@@ -361,7 +427,7 @@ impl Comparison<'_> {
     fn plan_transaction(
         &mut self,
         voter: &Voter,
-        subject: &Subject,
+        subject: String,
         call: Call,
     ) -> Result<GovernanceOutcome, GovernanceRefusal> {
         // Later transactions of this plan are checked against the effect of this one.
@@ -376,24 +442,23 @@ impl Comparison<'_> {
             chain: self.context.chain,
             block_hash: self.chain.hash,
             agency: voter.agency.clone(),
-            subject: call.subject_text(subject, self.context.names),
+            subject,
             call,
         });
         Ok(outcome)
     }
 
-    fn record_difference(&mut self, entry: &Entry, why: &str) {
-        let subject = entry.request.subject();
-        let state = self.state().value(&subject);
-        let to = entry.request.to();
-        let text = format!(
-            "{}: {} on the chain, {} declared; {why}",
-            entry.field,
-            describe(self.context.names, &state),
-            describe(self.context.names, &to)
-        );
-        self.differences.push(text);
-        self.permission_differs |= matches!(subject, Subject::Permission(_));
+    fn record_difference(&mut self, vote: &Declared<'_>, why: &str) {
+        let field = vote.field;
+        let [entry] = vote.entries.as_slice() else {
+            self.differences.push(format!("{field}: {why}"));
+            return;
+        };
+        let on_chain = describe(self.names(), &self.state().replaced_value(&entry.request));
+        let declared = describe(self.names(), &entry.request.to());
+        self.differences
+            .push(format!("{field}: {on_chain} on the chain, {declared} declared; {why}"));
+        self.permission_differs |= matches!(entry.request, ChangeRequest::Permission(..));
     }
 }
 

@@ -217,8 +217,8 @@ catalogue! {
     }
     GenesisUnconfirmed: Warning, Plan {
         headline: "the other members have not confirmed its genesis yet", "其他机构尚未确认创世配置";
-        remedy: "ask the agencies that are named above to run accept, or to apply the same Group manifest; the registrar can drop an invited founder with admit --without",
-            "请让相关机构运行 `accept` 或应用相同的群组清单；注册方可用 `admit --without` 移除受邀的创始机构。";
+        remedy: "ask the agencies that are named above to run accept, to accept the offer in their approvals, or to apply the same Group manifest; the registrar can drop an invited founder with admit --without, and open-group --withdraw takes an offer back",
+            "请让相关机构运行 `accept`、接受 `approvals` 中的邀请或应用相同的群组清单；注册方可用 `admit --without` 移除受邀的创始机构；`open-group --withdraw` 可撤回邀请。";
     }
     GenesisRecordDiffers: Problem, Plan {
         headline: "its genesis differs from the one with which the group began", "清单与已记录的创世配置不一致";
@@ -316,8 +316,8 @@ catalogue! {
     }
     NoFaultTolerated: Warning, Reports {
         headline: "it stops if any one sealer fails", "无法容忍任何故障";
-        remedy: "add sealers if the group must continue while one is down",
-            "任何一个共识节点停止，群组就会停止出块。如果不能接受，请增加共识节点。";
+        remedy: "add sealers if the group must continue while one is down; to accept that it does not, set spec.local.pauseForRestarts",
+            "任何一个共识节点停止，群组就会停止出块。如果不能接受，请增加共识节点；如果可以接受，请设置 `spec.local.pauseForRestarts`。";
     }
     SealersShareMachine: Warning, Plan {
         headline: "it stops if one machine fails", "多个共识节点位于同一台机器";
@@ -360,6 +360,17 @@ catalogue! {
         headline: "the node is a member of the group, and does not run it", "节点是群组成员，但未运行该群组";
         remedy: "name the node in spec.agreed.members of the Group and run {apply}, or vote it out",
             "节点已被投票加入，但缺少创世文件，或群组已在其上停止。请启动群组、在 `spec.agreed.members` 中声明该节点，或投票将其移出。";
+    }
+    PartialMember: Warning, Reports {
+        headline: "an agency is half in and half out of the group", "某机构只部分加入或部分退出了群组";
+        remedy: "complete its removal with {program} expel, or give it the missing permission in spec.agreed.permissions. \
+            If this state is intended, list the agency in spec.local.partialMembers of the Group",
+            "请用 `expel` 完成对该机构的移除，或在 `spec.agreed.permissions` 中补上缺少的权限。如果这是有意为之，请把该机构列入 Group 的 `spec.local.partialMembers`。";
+    }
+    RemovalBlocked: Warning, Reports {
+        headline: "a sealer that was voted out is still in the group", "已被投票移出的共识节点仍在群组中";
+        remedy: "bring the other sealers back, or have the holder of the restart lease return it. The removal then completes by itself",
+            "请恢复其他共识节点，或让重启租约的持有者归还租约。之后移除会自动完成。";
     }
     Halted: Problem, Reports {
         headline: "the group has halted on this node", "群组已在此节点上中止";

@@ -363,6 +363,15 @@ pub struct StatusDetails {
     /// Node, it is the one last accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate: Option<String>,
+    /// The number of a local Agency's governance key, or `None` for its first key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub governance_key: Option<i64>,
+    /// The accounts of an Agency's replaced governance keys, from the oldest to the newest.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_accounts: Vec<Address>,
+    /// The unverified signing requests and certificates that claim a new governance key for an external Agency, in PEM.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub announced_keys: Vec<String>,
     /// The number of the CA key in a local Agency's `certificate`, or `None` for its first key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ca_key: Option<i64>,
@@ -410,6 +419,9 @@ pub struct StatusDetails {
     /// nodes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub asks: Vec<SignedRequests>,
+    /// The offers of an Agency from another namespace to open a private group with a local agency.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub offers: Vec<althing_crds::v1alpha1::ReceivedOffer>,
     /// The agencies of a Consortium for which a bundle of public data is stored but no manifest exists.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unknown_agencies: Vec<String>,

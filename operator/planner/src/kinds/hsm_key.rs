@@ -150,7 +150,7 @@ pub(super) fn keys_in_use<'a>(ctx: &Context<'a>, signer: &SignerName) -> Vec<(&'
             consortium::chain_keys(key.consortium(), object.spec.registrar.as_ref()).contains(identity)
         }),
         Identity::Agent(agent) => manifests.bridges.contains_key(agent.bridge()),
-        _ => !ctx.is_replaced_ca(identity),
+        _ => !ctx.is_replaced_ca(identity) && !ctx.is_replaced_governance_key(identity),
     };
     let present = ctx
         .observed

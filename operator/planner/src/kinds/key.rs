@@ -18,7 +18,7 @@ impl From<&Identity> for ObjectRef {
     fn from(identity: &Identity) -> Self {
         match identity {
             Identity::ChainCa(key) => Self::Consortium(key.consortium().clone()),
-            Identity::ReplacementCa(key) => Self::Agency(key.agency().clone()),
+            Identity::ReplacementCa(key) | Identity::ReplacementGovernance(key) => Self::Agency(key.agency().clone()),
             Identity::AgencyCa(name)
             | Identity::Governance(name)
             | Identity::Sdk(name)

@@ -70,7 +70,7 @@ impl NamespaceManifests {
         Some(match identity {
             Identity::ChainCa(key) if !key.is_provided() => SignerName::of_consortium(key.consortium()),
             Identity::AgencyCa(agency) | Identity::Governance(agency) => SignerName::of_agency(agency),
-            Identity::ReplacementCa(key) => SignerName::of_agency(key.agency()),
+            Identity::ReplacementCa(key) | Identity::ReplacementGovernance(key) => SignerName::of_agency(key.agency()),
             Identity::Node(node) => SignerName::of_agency(&AgencyName::new(self.agency_name_of(node.as_str())?).ok()?),
             Identity::Agent(agent) => SignerName::of_agency(agent.agency()),
             _ => return None,

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_types::AgencyKey;
 
 use super::outcomes::Outcomes;
+use crate::exchange::check::known_account;
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
 use crate::name::AgencyName;
@@ -39,7 +40,7 @@ impl Outcomes {
             return self.proven_key(ctx, name);
         };
         Some(AgencyKey {
-            account,
+            account: certificate.governance_account.unwrap_or(account),
             key: certificate.key_hash,
         })
     }
@@ -55,11 +56,7 @@ impl Outcomes {
             )
         } else {
             let last = ctx.status_details(&ObjectRef::Agency(name.clone()))?;
-            (
-                last.certificate.as_ref()?,
-                last.governance_account?,
-                &last.governance_proof,
-            )
+            (last.certificate.as_ref()?, known_account(last)?, &last.governance_proof)
         };
         let certificate = inspect::first(pem).ok()?;
         let signer = governance_proof::signer(proof.as_deref()?, &certificate.key()?)?;

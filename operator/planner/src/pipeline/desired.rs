@@ -116,8 +116,9 @@ impl Outcomes {
             .filter(|(_, object)| object.spec.external.is_none());
         let agencies = agencies.flat_map(|(name, _)| {
             let others = ctx.manifests.keys_of_agency(name);
-            let others = others.filter(|it| it.as_agency_ca().is_none());
-            others.chain([ctx.agency_ca(name)]).chain(ctx.next_agency_ca(name))
+            let others = others.filter(|it| it.as_agency_ca().is_none() && it.as_governance().is_none());
+            let in_use = [ctx.agency_ca(name), ctx.governance_key(name)];
+            others.chain(in_use).chain(ctx.next_agency_ca(name))
         });
         let nodes = ctx
             .manifests

@@ -24,8 +24,8 @@ impl Outcomes {
 
     /// Returns whether a node is a member of the group, or is declared to become one.
     pub(crate) fn node_takes_part(&self, ctx: &Context<'_>, node: &NodeName, name: &GroupName, group: &Group) -> bool {
-        let mut agreed = group.spec.agreed.iter().flat_map(|agreed| &agreed.members);
-        if agreed.any(|member| member.node == node.as_str() && member.role != MemberRole::Free) {
+        let agreed = group.spec.agreed_role(node.as_str());
+        if agreed.is_some_and(|role| role != MemberRole::Free) {
             return true;
         }
         let is_founder = || group.spec.genesis.sealers.iter().any(|sealer| sealer == node.as_str());
@@ -36,6 +36,15 @@ impl Outcomes {
             let is_known =
                 chain.governance.sealers().as_slice().contains(id) || chain.governance.observers().contains(id);
             return is_known || is_newer_member(ctx, node, group, chain);
+        }
+        // Nobody is asked about a group once its last local member has been taken out of it. The files that this node still
+        // has must not put it back, or it would be taken out and put back for ever.
+        let details = ctx.status_details(&ObjectRef::Group(name.clone()));
+        let is_removed = agreed == Some(MemberRole::Free) || details.is_some_and(|it| it.voted_out.contains(node));
+        // Until the chain has been read, the status lists only the founders, and has no protocol version.
+        let is_from_chain = details.is_some_and(|it| it.protocol_version.is_some());
+        if is_removed && is_from_chain && has_left(ctx, name, id) {
+            return false;
         }
         // Without a report, keep the current state: a node with the files keeps them, and one that has left does not get them back.
         let has_files = id_of(group).is_some_and(|id| groups_written(ctx, node).contains(&id));

@@ -99,7 +99,8 @@ pub fn plan(
     let disruptions = process_plan.with_undeclared(disruptions);
     steps.extend(process_plan.steps(&disruptions));
     desired.suspended = process_plan.suspended(&steps);
-    let vote_plans = outcomes.vote_plans(ctx, &voters);
+    let diagnosis = report::problems::Diagnosis::of(ctx, outcomes, &process_plan.snapshot);
+    let vote_plans = outcomes.vote_plans(ctx, &voters, &diagnosis);
     let report = StatusContext {
         vote_plans: &vote_plans,
         ctx,
@@ -111,14 +112,14 @@ pub fn plan(
         overlaid: &in_force.overlaid,
         runtimes: &runtimes,
         snapshot: &process_plan.snapshot,
-        diagnosis: &report::problems::Diagnosis::of(ctx, outcomes, &process_plan.snapshot),
+        diagnosis: &diagnosis,
         disruptions: &disruptions,
         steps: &steps,
         suspended: &desired.suspended,
     };
     let mut statuses = report.statuses();
     for status in &mut statuses {
-        report::bundle_gossip::describe(ctx, &in_force.overlaid, &arrivals, &signed, status);
+        report::bundle_gossip::describe(ctx, outcomes, &in_force.overlaid, &arrivals, &signed, status);
     }
     desired.bundles = arrivals.records;
     NamespacePlan {

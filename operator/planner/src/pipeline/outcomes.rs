@@ -25,7 +25,10 @@ use crate::plan::signer::Signer;
 pub(crate) struct Outcomes {
     pub(crate) chains: BTreeMap<ConsortiumName, Outcome<PlannedConsortium>>,
     pub(crate) agencies: BTreeMap<AgencyName, Outcome<PlannedAgency>>,
+    /// The newest governance account of each agency.
     pub(crate) accounts: BTreeMap<AgencyName, Address>,
+    /// The accounts of each agency's replaced governance keys, from the oldest to the newest.
+    pub(crate) former_accounts: BTreeMap<AgencyName, Vec<Address>>,
     /// Who may use the nodes of each local agency, even of one that is waiting or stalled.
     pub(crate) access: BTreeMap<AgencyName, PlannedAccess>,
     /// The certificates for the clients of each local node, even of one that is waiting or stalled.
@@ -55,6 +58,10 @@ impl Outcomes {
             signer::validate(ctx, &SignerName::of_agency(name))?;
             agency::plan(ctx, &agency::validate(name, object)?, &chains, &mut accounts, orders)
         });
+        let former = accounts
+            .iter()
+            .map(|(name, it)| (name.clone(), ctx.former_accounts(name, *it)));
+        let former_accounts: BTreeMap<_, _> = former.collect();
         let mut access = BTreeMap::new();
         for (name, object) in manifests.agencies.iter().filter(|(_, it)| it.spec.external.is_none()) {
             // A stalled agency may have lost several keys together, which a backup will bring back.
@@ -72,6 +79,7 @@ impl Outcomes {
             agencies: &agencies,
             nodes: &index.ids,
             accounts: &accounts,
+            former_accounts: &former_accounts,
         };
         let groups = each(&manifests.groups, |name, object| {
             group::plan(ctx, group::validate(ctx, name, object)?, &known)
@@ -80,6 +88,7 @@ impl Outcomes {
             chains,
             agencies,
             accounts,
+            former_accounts,
             access,
             listeners: index.listeners,
             validated_nodes: index.validated,
@@ -102,7 +111,9 @@ impl Outcomes {
     /// Returns the agencies to which the known nodeIDs and governance accounts belong.
     pub(crate) fn owners(&self) -> Owners {
         let agency_of = |node: &NodeName| Some(self.validated_nodes.get(node)?.agency.as_str());
-        Owners::new(&self.node_ids, &self.accounts, agency_of)
+        let owners = Owners::new(&self.node_ids, &self.accounts, agency_of);
+        let former = self.former_accounts.iter();
+        former.fold(owners, |owners, (agency, former)| owners.with_keys(agency, former, &[]))
     }
 }
 

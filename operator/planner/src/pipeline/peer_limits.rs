@@ -72,7 +72,7 @@ impl Outcomes {
         let with_requests = |spec: Option<&GroupSpec>| -> BTreeSet<NodeId> {
             let members = spec.and_then(|spec| spec.agreed.as_ref()).into_iter();
             let requested = members
-                .flat_map(|it| &it.members)
+                .flat_map(|it| it.latest_members())
                 .filter(|it| it.role == MemberRole::Sealer);
             let requested = requested.filter_map(|member| self.node_ids.get(member.node.as_str()));
             present.iter().chain(requested).copied().collect()

@@ -278,6 +278,7 @@ fn declared_groups(ctx: &Context<'_>, outcomes: &Outcomes, own: &BTreeSet<NodeNa
                 .unwrap_or_default(),
             genesis_hash: planned.map(|planned| planned.genesis.hash),
             pause_until: pause.map(|until| until.0),
+            pause_for_restarts: spec.local.as_ref().is_some_and(|local| local.pause_for_restarts),
             witnesses: outcomes.witnesses(ctx, name),
         })
     };

@@ -16,6 +16,7 @@ use althing_types::status::{GroupRole, GroupStatus};
 use althing_types::{Address, AgencyKeyHash, NodeId};
 
 use super::revocation_cost::Cost;
+use crate::exchange::check::known_account;
 use crate::genesis::GenesisDocument;
 use crate::health::status::{ObjectRef, abridge_list};
 use crate::kinds::Context;
@@ -276,7 +277,7 @@ fn known_agencies(
             (planned.governance_account, planned.certificate.info.key_hash)
         } else {
             let last = ctx.status_details(&ObjectRef::Agency(name.clone()))?;
-            (last.governance_account?, key_hash(last.certificate.as_deref()?)?)
+            (known_account(last)?, key_hash(last.certificate.as_deref()?)?)
         };
         Some(KnownAgency { account, key })
     };

@@ -248,7 +248,11 @@ impl Outcomes {
                 // The node already runs this group and no new files can be planned, so its files stay unchanged.
                 return Err(PlanError::pending(Reason::DependencyNotReady, text));
             }
-            left_out.push((NotReadyCause::new(cause.reason, text), object));
+            // Partners may take days to accept an offer, or never do. The node neither waits for that nor reports it.
+            let is_offered = object.and_then(|it| it.spec.local.as_ref()).is_some_and(|it| it.offer);
+            if !(is_offered && cause.reason == Reason::GenesisUnconfirmed) {
+                left_out.push((NotReadyCause::new(cause.reason, text), object));
+            }
         }
         if !ctx.observed.platform.has_node_folders() {
             let too_large = beyond_config_map(&mut groups, |group| run.contains(&group.group.id));

@@ -6,7 +6,10 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::Approval;
 
 use super::outcomes::Outcomes;
-use crate::governance::{AgencyRequest, Names, VotePlan, Voter, VotingContext, plan_votes, requested_entries};
+use crate::governance::{
+    AgencyRequest, Directory, Names, VotePlan, Voter, VotingContext, plan_votes, requested_entries,
+};
+use crate::health::report::problems::Diagnosis;
 use crate::kinds::Context;
 use crate::kinds::group::PlannedGroup;
 use crate::name::GroupName;
@@ -36,8 +39,14 @@ impl Outcomes {
     }
 
     /// Plans the votes for each group, by comparing its observed on-chain state with `spec.agreed`.
-    pub(super) fn vote_plans(&self, ctx: &Context<'_>, voters: &[Voter]) -> BTreeMap<GroupName, VotePlan> {
+    pub(super) fn vote_plans(
+        &self,
+        ctx: &Context<'_>,
+        voters: &[Voter],
+        diagnosis: &Diagnosis,
+    ) -> BTreeMap<GroupName, VotePlan> {
         let share = TRANSACTIONS_MAX.div_ceil(self.groups.len().max(1));
+        let owners = self.owners();
         let vote_plans = self.chains(ctx).map(|(group, GroupChain { chain, view })| {
             let name = &group.group.name;
             let requests = self.requests(name);
@@ -47,7 +56,11 @@ impl Outcomes {
                 entries: &group.entries,
                 requests: &requests,
                 voters,
-                names: self.names(),
+                directory: Directory {
+                    names: self.names(),
+                    owners: &owners,
+                },
+                live: diagnosis.liveness(chain.group).map_or(&[], |it| &it.live),
             };
             let mut plan = plan_votes(&context, view);
             plan.transactions.truncate(share);

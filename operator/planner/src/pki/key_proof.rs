@@ -2,7 +2,7 @@
 //! governance account.
 //!
 //! A nodeID is public, and an agency can certify any key. Without the proof, it could announce another agency's node as
-//! its own. The account never changes, so a node signs the proof only once.
+//! its own. A node signs the proof again only when its agency replaces the governance key.
 
 use alloy_primitives::hex;
 use althing_types::Address;

@@ -14,6 +14,7 @@
 //! what is revoked ─▶ crl ─▶ a list in PEM, for those who read no Consortium
 //! ```
 
+pub(crate) mod claimed_keys;
 pub mod crl;
 pub mod governance_proof;
 pub mod hsm;

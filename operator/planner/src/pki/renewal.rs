@@ -1,6 +1,7 @@
 //! Decides when a certificate is renewed: a leaf after two thirds of its lifetime, and an authority after half. A
 //! jitter is added so that a consortium's certificates are not all renewed at once. Renewal keeps the key.
 
+use althing_types::{Address, GOVERNANCE_URI};
 use jiff::{SignedDuration, Timestamp};
 use x509_cert::TbsCertificate;
 use x509_cert::der::oid::AssociatedOid as _;
@@ -42,8 +43,9 @@ pub fn is_due(info: &CertificateInfo, now: Timestamp) -> bool {
 
 /// Returns whether `renewed` equals `present` in everything but its issuer, dates, serial number and signature, and
 /// refers to the key of `issuer`. It may certify another key of the same algorithm, so the caller must check its key. All
-/// three are certificates in PEM. The signature is not verified.
-pub fn keeps_contents(present: &str, renewed: &str, issuer: &str) -> bool {
+/// three are certificates in PEM. The signature is not verified. With `accounts`, the second governance account may take the
+/// place of the first.
+pub fn keeps_contents(present: &str, renewed: &str, issuer: &str, accounts: Option<(Address, Address)>) -> bool {
     let [Some(present), Some(renewed)] = [present, renewed].map(inspect::strict) else {
         return false;
     };
@@ -52,7 +54,9 @@ pub fn keeps_contents(present: &str, renewed: &str, issuer: &str) -> bool {
     let is_same_key = old.subject_public_key_info() == new.subject_public_key_info();
     let is_same = |(old, new): (&Extension, &Extension)| {
         let identifies_key = |it: &Extension| it.extn_id == SubjectKeyIdentifier::OID && !it.critical;
-        old == new || (!is_same_key && identifies_key(old) && identifies_key(new))
+        old == new
+            || (!is_same_key && identifies_key(old) && identifies_key(new))
+            || accounts.is_some_and(|accounts| differs_by_account(old, new, accounts))
     };
     old.version() == new.version()
         && old.subject() == new.subject()
@@ -66,6 +70,15 @@ pub fn keeps_contents(present: &str, renewed: &str, issuer: &str) -> bool {
         && subject_extensions(old).zip(subject_extensions(new)).all(is_same)
         && new.get_extension::<SubjectKeyIdentifier>().is_ok()
         && refers_to(new, issuer)
+}
+
+/// Returns whether the extension `new` is `old` with the account `to` in the place of `from`.
+fn differs_by_account(old: &Extension, new: &Extension, (from, to): (Address, Address)) -> bool {
+    let [from, to] = [from, to].map(|account| format!("{GOVERNANCE_URI}{account:#x}").into_bytes());
+    let value = old.extn_value.as_bytes();
+    let expected = value.windows(from.len()).position(|it| it == from);
+    let expected = expected.map(|at| [&value[..at], &to, &value[at + from.len()..]].concat());
+    (old.extn_id, old.critical) == (new.extn_id, new.critical) && expected.as_deref() == Some(new.extn_value.as_bytes())
 }
 
 /// Returns the extensions of a certificate that do not depend on its issuer.

@@ -26,6 +26,9 @@ pub enum Identity {
     ReplacementCa(ReplacementKeyName),
     /// The key of the account with which an agency votes. It has no certificate.
     Governance(AgencyName),
+    /// A later governance key of an agency, generated for a raised `spec.governanceKey`. It has the number of the CA key
+    /// that was generated with it.
+    ReplacementGovernance(ReplacementKeyName),
     /// The TLS client key of the agency's applications.
     Sdk(AgencyName),
     /// The TLS client key for administering the agency's nodes.
@@ -53,7 +56,7 @@ pub enum IdentityKind {
     ChainCa,
     /// The key of an agency's certificate authority ([`Identity::AgencyCa`] or [`Identity::ReplacementCa`]).
     AgencyCa,
-    /// The key of an agency's voting account ([`Identity::Governance`]).
+    /// The key of an agency's voting account ([`Identity::Governance`] or [`Identity::ReplacementGovernance`]).
     Governance,
     /// The TLS client key of an agency's applications ([`Identity::Sdk`]).
     Sdk,
@@ -153,7 +156,9 @@ impl Identity {
             IdentityKind::AgencyCa => agency()
                 .map(Self::AgencyCa)
                 .or_else(|| owner.to_owned().try_into().ok().map(Self::ReplacementCa)),
-            IdentityKind::Governance => agency().map(Self::Governance),
+            IdentityKind::Governance => agency()
+                .map(Self::Governance)
+                .or_else(|| owner.to_owned().try_into().ok().map(Self::ReplacementGovernance)),
             IdentityKind::Sdk => agency().map(Self::Sdk),
             IdentityKind::Admin => agency().map(Self::Admin),
             IdentityKind::Node => node().map(Self::Node),
@@ -195,12 +200,32 @@ impl Identity {
         }
     }
 
+    /// Returns the identity of an agency's governance key with this number. The first key has the number 1.
+    pub fn governance(agency: &AgencyName, number: u16) -> Self {
+        let later = ReplacementKeyName::new(agency, number);
+        later.map_or_else(|| Self::Governance(agency.clone()), Self::ReplacementGovernance)
+    }
+
+    /// Returns the identity of the key with which an agency votes, given `governanceKey` of its status.
+    pub fn voting_key(agency: &AgencyName, recorded: Option<i64>) -> Self {
+        Self::governance(agency, recorded.and_then(|it| it.try_into().ok()).unwrap_or(1))
+    }
+
+    /// Returns the agency and the key's number if this is an agency's governance key.
+    pub const fn as_governance(&self) -> Option<(&AgencyName, u16)> {
+        match self {
+            Self::Governance(agency) => Some((agency, 1)),
+            Self::ReplacementGovernance(name) => Some((name.agency(), name.number())),
+            _ => None,
+        }
+    }
+
     /// Returns the identity's role, without its owner.
     pub const fn kind(&self) -> IdentityKind {
         match self {
             Self::ChainCa(_) => IdentityKind::ChainCa,
             Self::AgencyCa(_) | Self::ReplacementCa(_) => IdentityKind::AgencyCa,
-            Self::Governance(_) => IdentityKind::Governance,
+            Self::Governance(_) | Self::ReplacementGovernance(_) => IdentityKind::Governance,
             Self::Sdk(_) => IdentityKind::Sdk,
             Self::Admin(_) => IdentityKind::Admin,
             Self::Node(_) => IdentityKind::Node,
@@ -216,7 +241,7 @@ impl Identity {
     pub fn owner(&self) -> &str {
         match self {
             Self::ChainCa(name) => name.as_str(),
-            Self::ReplacementCa(name) => name.as_str(),
+            Self::ReplacementCa(name) | Self::ReplacementGovernance(name) => name.as_str(),
             Self::Agent(name) => name.as_str(),
             Self::Signer(name) => name.as_str(),
             Self::AgencyCa(name)

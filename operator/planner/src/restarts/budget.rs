@@ -56,14 +56,14 @@ impl<'a> Budget<'a> {
         })
     }
 
-    /// Refuses to disrupt a sealer of a group that tolerates no fault, unless `spec.local.pauseUntil` allows a pause.
-    /// Such a group makes no blocks while a sealer is down. Returns the violated rule and a message, or `None`.
+    /// Refuses to disrupt a sealer of a group that tolerates no fault, unless its `spec.local` allows a pause. Such a
+    /// group makes no blocks while a sealer is down. Returns the violated rule and a message, or `None`.
     fn announced_pause_only(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
-        let DisruptionRequest { node, now, .. } = request;
-        let tolerates_nothing = |group: &GroupSnapshot| group.sealers.len() == group.quorum();
+        let DisruptionRequest { node, reason, now } = request;
+        let may_pause = |group: &GroupSnapshot| group.is_paused(now) || group.pauses_for(reason);
         let mut groups = self.affected_groups(request);
         let (name, group) =
-            groups.find(|(_, group)| group.seals(node) && tolerates_nothing(group) && !group.is_paused(now))?;
+            groups.find(|(_, group)| group.seals(node) && group.tolerates_no_fault() && !may_pause(group))?;
         let count = group.sealers.len();
         let why = match group.pause_until {
             None => format!(
@@ -75,7 +75,12 @@ impl<'a> Budget<'a> {
                  Set a later time in spec.local.pauseUntil of the Group"
             ),
         };
-        Some((Rule::AnnouncedPauseOnly, why))
+        let standing = if reason.is_brief() {
+            ", or set spec.local.pauseForRestarts to accept a pause for every restart"
+        } else {
+            ""
+        };
+        Some((Rule::AnnouncedPauseOnly, why + standing))
     }
 
     /// Refuses to take a node down while another local node in its groups is out of sync, not ready or not answering.
@@ -157,9 +162,10 @@ impl<'a> Budget<'a> {
     }
 
     /// Refuses the disruption unless the other live, in-sync sealers form a quorum in each affected group that is not
-    /// paused. A sealer of unknown state counts as down. Returns the violated rule and a message, or `None`.
+    /// paused. A group that pauses for the restart needs all other sealers instead, so that it resumes when the node
+    /// returns. A sealer of unknown state counts as down. Returns the violated rule and a message, or `None`.
     fn quorum_first(&self, request: DisruptionRequest<'a>) -> Option<(Rule, String)> {
-        let DisruptionRequest { node, now, .. } = request;
+        let DisruptionRequest { node, reason, now } = request;
         let mut groups = self
             .affected_groups(request)
             .filter(|(_, group)| group.seals(node) && !group.is_paused(now));
@@ -168,7 +174,8 @@ impl<'a> Budget<'a> {
             sealer.is_live && !sealer.node.as_ref().is_some_and(is_excluded)
         };
         let remaining = |group: &GroupSnapshot| group.sealers.iter().filter(|sealer| counts(sealer)).count();
-        let (name, group) = groups.find(|(_, group)| remaining(group) < group.quorum())?;
+        let needed = |group: &GroupSnapshot| group.quorum() - usize::from(group.pauses_for(reason));
+        let (name, group) = groups.find(|(_, group)| remaining(group) < needed(group))?;
         let others = group
             .sealers
             .iter()
@@ -181,10 +188,17 @@ impl<'a> Budget<'a> {
                 (None, None) => "a sealer whose nodeID is not known yet".to_owned(),
             })
             .collect();
+        let lack = if group.pauses_for(reason) {
+            format!("group {name} pauses for {node} only while all its other sealers are live")
+        } else {
+            format!(
+                "group {name} needs {} live sealers and would have {} without {node}",
+                group.quorum(),
+                remaining(group)
+            )
+        };
         let why = format!(
-            "group {name} needs {} live sealers and would have {} without {node}; bring back {}, or set spec.local.pauseUntil on the group to let it stall",
-            group.quorum(),
-            remaining(group),
+            "{lack}; bring back {}, or set spec.local.pauseUntil on the group to let it stall",
             down.join(", ")
         );
         Some((Rule::QuorumFirst, why))

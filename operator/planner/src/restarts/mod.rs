@@ -91,6 +91,11 @@ impl DisruptionReason {
         )
     }
 
+    /// Returns whether the node comes back by itself, as after a restart or a drain.
+    pub const fn is_brief(self) -> bool {
+        !matches!(self, Self::Suspended | Self::Removed)
+    }
+
     /// Returns the identifier recorded as the reason of an on-chain restart lease. It must never change, because
     /// operators of every version recognise their own leases by it.
     pub const fn id(self) -> &'static str {

@@ -32,6 +32,8 @@ pub struct DeclaredGroup {
     pub genesis_hash: Option<B256>,
     /// The time until which disruptions may stop the group, from `spec.local.pauseUntil`.
     pub pause_until: Option<Timestamp>,
+    /// Whether the group may pause for a restart while it tolerates no fault, from `spec.local.pauseForRestarts`.
+    pub pause_for_restarts: bool,
     /// The local nodes that must agree on a reported list of sealers.
     pub witnesses: Witnesses,
 }
@@ -292,6 +294,7 @@ impl<'a> ReportIndex<'a> {
                 .filter_map(|member| Some((member.node.clone(), member.report.genesis_hash?)))
                 .collect(),
             pause_until: group.pause_until,
+            pause_for_restarts: group.pause_for_restarts,
         }
     }
 

@@ -25,7 +25,7 @@ pub enum Rule {
     /// The remaining sealers must form a quorum in every group of the node.
     QuorumFirst,
     /// A sealer of a group that tolerates no fault is taken down only during a pause announced in
-    /// `spec.local.pauseUntil`.
+    /// `spec.local.pauseUntil`, or briefly with `spec.local.pauseForRestarts`.
     AnnouncedPauseOnly,
     /// A sealer that shares a group with other agencies is taken down only under a lease on that group's chain.
     LeaseFirst,

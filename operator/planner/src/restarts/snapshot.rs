@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use althing_types::{B256, FaultModel, GroupId, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
+use super::DisruptionReason;
 use crate::name::{GroupName, NodeName};
 use crate::plan::{Container, ProcessState, RestartBlocker, Run};
 
@@ -85,6 +86,8 @@ pub struct GroupSnapshot {
     pub non_participants: Option<NonParticipants>,
     /// The time until which disruptions may stop the group, from `spec.local.pauseUntil`.
     pub pause_until: Option<Timestamp>,
+    /// Whether the group may pause for a restart while it tolerates no fault, from `spec.local.pauseForRestarts`.
+    pub pause_for_restarts: bool,
 }
 
 /// A summary of the reports of local nodes that run a group but do not participate in it, for example because they are
@@ -159,6 +162,16 @@ impl GroupSnapshot {
     /// Returns the number of sealers that must agree on a block.
     pub const fn quorum(&self) -> usize {
         self.fault_model.quorum(self.sealers.len())
+    }
+
+    /// Returns whether the group makes no blocks while any one of its sealers is down.
+    pub const fn tolerates_no_fault(&self) -> bool {
+        self.sealers.len() == self.quorum()
+    }
+
+    /// Returns whether `spec.local.pauseForRestarts` lets the group stop while one sealer is down for `reason`.
+    pub const fn pauses_for(&self, reason: DisruptionReason) -> bool {
+        self.pause_for_restarts && self.tolerates_no_fault() && reason.is_brief()
     }
 
     /// Returns whether `spec.local.pauseUntil` allows disruptions to stop the group at the time `now`.

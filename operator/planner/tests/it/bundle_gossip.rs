@@ -480,7 +480,7 @@ fn registrar_cannot_certify_a_second_account_for_itself() {
     b.put("Agency", "a", json!({"consortium": "trade", "external": external}));
     let status = b.status("Agency/a");
     assert_eq!(status.details.governance_account, first);
-    assert!(format!("{status:?}").contains("account never changes"), "{status:?}");
+    assert!(format!("{status:?}").contains("confirmed"), "{status:?}");
 }
 
 #[test]

@@ -22,26 +22,26 @@ fn key_hash(certificate: &str) -> String {
 }
 
 impl Home {
-    fn set(&mut self, kind: &str, name: &str, field: &str, value: Value) {
+    pub(crate) fn set(&mut self, kind: &str, name: &str, field: &str, value: Value) {
         let mut documents = self.documents.iter_mut();
         let document = documents.find(|it| it["kind"] == kind && it["metadata"]["name"] == name);
         document.unwrap()["spec"][field] = value;
     }
 
     /// Returns the hash of the key that this namespace has in force for an agency.
-    fn key_of(&mut self, agency: &str) -> String {
+    pub(crate) fn key_of(&mut self, agency: &str) -> String {
         key_hash(&self.status(&format!("Agency/{agency}")).details.certificate.unwrap())
     }
 
     /// Returns the notes in the status of an object, which must be ready.
-    fn notes(&mut self, object: &str) -> String {
+    pub(crate) fn notes(&mut self, object: &str) -> String {
         let status = self.status(object);
         assert!(status.is(ConditionType::Ready), "{status:?}");
         status.notes().unwrap_or_default().to_owned()
     }
 
     /// Returns the hash of the CA key that has issued the certificate in a node's folder.
-    fn issuer_of(&mut self, name: &str) -> String {
+    pub(crate) fn issuer_of(&mut self, name: &str) -> String {
         self.settle();
         let mut files = self.edge.files.values();
         let file =
@@ -89,7 +89,7 @@ impl Home {
 }
 
 /// Gossips until the certificate has reached B, B's new bundle has reached A, and B has heard of that.
-fn gossip(a: &mut Home, b: &mut Home) {
+pub(crate) fn gossip(a: &mut Home, b: &mut Home) {
     for _ in 0..3 {
         exchange(a, b);
     }
@@ -122,7 +122,6 @@ fn old_key_serves_until_the_registrar_confirms_the_new_one() {
     assert!(a.notes("Agency/b").contains("is confirmed, and waits until b"));
     b.hear(a.bundle("a"));
     assert_eq!(b.issuer_of("b-0"), new);
-    assert!(b.notes("Agency/b").contains("waits for its confirmation by a"));
     gossip(&mut a, &mut b);
     assert!(b.notes("Agency/b").contains(&format!("until the registrar adds {old}")));
     assert_eq!([a.notes("Agency/b"), a.notes("Node/b-0")], ["", ""]);
@@ -141,6 +140,33 @@ fn old_key_serves_until_the_registrar_confirms_the_new_one() {
     assert!(b.status("Consortium/trade").is(ConditionType::InSync));
     assert_eq!([b.notes("Agency/b"), b.notes("Node/b-0")], ["", ""]);
     assert_eq!(b.edge.observed.nodes.processes, processes, "no node restarts");
+}
+
+#[test]
+fn replacement_waits_only_for_agencies_in_a_shared_group() {
+    let (mut a, mut b) = acquainted();
+    let old = b.key_of("b");
+    let (new, request) = b.raise(2);
+    gossip(&mut a, &mut b);
+    a.confirm("b", &[&old, &new], Some(&request));
+    b.hear(a.bundle("a"));
+    let mut waits_for_a = |change: &dyn Fn(&mut Home)| {
+        change(&mut b);
+        let notes = b.notes("Agency/b");
+        assert!(notes.contains(&format!("until the registrar adds {old}")), "{notes}");
+        let waits = notes.contains("waits for its confirmation by a");
+        assert_eq!(notes.contains("could disconnect your nodes"), waits, "{notes}");
+        waits
+    };
+    assert!(!waits_for_a(&|_| {}));
+    assert!(waits_for_a(&|b| b.add_joined_group(&[], &json!({}))));
+    let vote_a_out = |b: &mut Home| {
+        let remaining = b.status("Node/b-0").details.node_id.unwrap();
+        let mut statuses = b.edge.observed.records.statuses.iter_mut();
+        let group = statuses.find(|it| it.object.to_string() == "Group/shared");
+        group.unwrap().details.sealers = vec![remaining];
+    };
+    assert!(!waits_for_a(&vote_a_out));
 }
 
 #[test]

@@ -206,6 +206,7 @@ fn later_sealer_still_counts_when_no_own_node_answers() {
             genesis_hash: None,
             fault_model: FaultModel::Byzantine,
             pause_until: None,
+            pause_for_restarts: false,
             witnesses: althing_planner::governance::Witnesses::default(),
         };
         let fixture = take_snapshot(&edge.observed, &own, &BTreeMap::new(), &[group], BTreeMap::new());

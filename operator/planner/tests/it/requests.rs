@@ -1,7 +1,7 @@
 //! An agency without a seat can only request changes (spec/governance.md 1); its bundle carries the requests.
 
 use althing_crds::v1alpha1::{Agency, MemberRole, RequestedSeat, SignedRequests};
-use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance, GovernanceOutcome, Role};
+use althing_governance::{BlockTime, Change, ChangeRequest, Governance, GovernanceOutcome, Proposal, Role};
 use althing_planner::exchange::attestation::{Statement, requests_text};
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::governance::{Call, ChainView, Stage};
@@ -171,16 +171,16 @@ fn request_is_withdrawn_when_granted() {
     fixture.declare(json!({"members": [{"node": "node-5", "role": "Observer", "change": 1}]}));
     fixture.publish_reports();
     assert!(fixture.requests().is_some());
-    let ballot = Ballot {
+    let proposal = Proposal::single(Change {
         request: ChangeRequest::Role(fixture.id("node-5"), Role::Observer),
         number: 1,
         force: false,
-    };
+    });
     for agency in ["agency-b", "agency-c"] {
         let account = fixture.account(agency);
         let outcome = fixture
             .chain
-            .vote(fixture.now, account, &ballot, fixture.now.height)
+            .vote(fixture.now, account, &proposal, fixture.now.height)
             .unwrap();
         assert!(matches!(
             outcome,
@@ -204,9 +204,10 @@ fn request_is_shown_but_gets_no_vote_unless_declared() {
         .blocked_by
         .clone()
         .unwrap();
+    let id = &details(&plan, &ObjectRef::Group(group())).changes[0].id;
     assert_eq!(
         why,
-        "agency-d asks for it; to vote for it, add an entry spec.agreed.members[node-5] with change 1"
+        format!("agency-d asks for it; to vote for it, run althing vote {id}")
     );
     assert!(plan.transactions.is_empty(), "a request is no vote");
     fixture.declare(json!({"members": joins(1)}));
@@ -226,19 +227,21 @@ fn a_request_of_an_older_number_is_inert() {
     fixture.declare(json!({"members": joins(1)}));
     let requests = fixture.requests().unwrap();
     fixture.read_from_elsewhere(vec![requests]);
-    let ballot = |role, number| Ballot {
-        request: ChangeRequest::Role(fixture.id("node-5"), role),
-        number,
-        force: true,
+    let proposal = |role, number| {
+        Proposal::single(Change {
+            request: ChangeRequest::Role(fixture.id("node-5"), role),
+            number,
+            force: true,
+        })
     };
-    let in_ = ballot(Role::Observer, 1);
-    let out = ballot(Role::Free, 2);
+    let in_ = proposal(Role::Observer, 1);
+    let out = proposal(Role::Free, 2);
     let voters = ["agency-b", "agency-c"].map(|agency| fixture.account(agency));
-    for ballot in [in_, out] {
+    for proposal in [in_, out] {
         for account in voters {
             let outcome = fixture
                 .chain
-                .vote(fixture.now, account, &ballot, fixture.now.height)
+                .vote(fixture.now, account, &proposal, fixture.now.height)
                 .unwrap();
             assert!(matches!(
                 outcome,

@@ -165,6 +165,7 @@ fn status_is_written_when_only_pending_changes_differ() {
     assert!(is_current(&manifests, &status));
     status.details.changes = vec![Change {
         id: "0x01".to_owned(),
+        title: None,
         subject: "node-2".to_owned(),
         from: "Sealer".to_owned(),
         to: "Free".to_owned(),
@@ -301,11 +302,15 @@ fn any_status() -> impl Strategy<Value = ObjectStatus> {
             let (certificate, fingerprint, request) = texts;
             let (account, hash, faults, until, changes) = numbers;
             let all = StatusDetails {
+                announced_keys: vec![],
+                former_accounts: vec![],
+                governance_key: None,
                 signers: vec![],
                 keys: Default::default(),
                 source: None,
                 bundle: None,
                 asks: vec![],
+                offers: vec![],
                 unknown_agencies: vec![],
                 key_backup: None,
                 ca_key: None,
@@ -416,6 +421,7 @@ fn changes() -> impl Strategy<Value = Vec<Change>> {
     );
     let change = change.prop_map(|(id, text, votes, blocked_by, stage)| Change {
         id: B256::from(id).to_string(),
+        title: blocked_by.clone(),
         subject: text.clone(),
         from: text.clone(),
         to: text,

@@ -160,6 +160,7 @@ impl MemoryEdge {
     pub(crate) fn numbered(&self, agency: &str, statement: &Statement<'_>, sequence: i64) -> Attestation {
         let agency = AgencyName::new(agency).unwrap();
         let order = AttestationOrder {
+            governance: None,
             before: Attestations::default(),
             unsigned: vec![statement.unsigned(sequence)],
             signer: Identity::AgencyCa(agency.clone()),

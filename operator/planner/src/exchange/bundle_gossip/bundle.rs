@@ -9,11 +9,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_primitives::{B512, keccak256};
-use althing_crds::v1alpha1::{ExternalAgency, ExternalNode, SignedGenesis, SignedRequests};
+use althing_crds::v1alpha1::{ExternalAgency, ExternalNode, OfferTerms, SignedGenesis, SignedRequests};
 use althing_types::B256;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::exchange::offer;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::pki::{inspect, signature};
 use crate::plan::PublicKey;
@@ -30,6 +31,8 @@ pub(crate) const AUDIENCE_MAX: usize = 256;
 pub(crate) const GROUPS_MAX: usize = 64;
 /// The maximum combined size of the group bundles of one agency key.
 pub(crate) const GROUP_BYTES_MAX: usize = 256 << 10;
+/// The maximum size of a group bundle with an offer. Only operators enforce this limit.
+const OFFER_BYTES_MAX: usize = 16 << 10;
 
 /// An agency's public bundle or group bundle with its signature, as sent in the RPC method `althing_exchangeBundles`.
 ///
@@ -75,7 +78,8 @@ pub struct Contents {
     pub known_keys: BTreeSet<String>,
 }
 
-/// What an agency says about one group in a group bundle. Both entries name that group.
+/// What an agency says about one group in a group bundle. All entries name that group. A bundle without entries withdraws
+/// an offer, by replacing it in the nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupContents {
     pub consortium: ConsortiumName,
@@ -87,6 +91,16 @@ pub struct GroupContents {
     /// The agency's open requests for node roles or a committee seat.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub requests: Option<SignedRequests>,
+    /// The terms on which the agency offers the group to its other founders, until it has started.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub offer: Option<OfferTerms>,
+}
+
+impl GroupContents {
+    /// Returns whether the bundle makes or withdraws an offer.
+    pub(crate) const fn concerns_offer(&self) -> bool {
+        self.offer.is_some() || (self.genesis.is_none() && self.requests.is_none())
+    }
 }
 
 /// Why the contents of a signed bundle of public agency data cannot be used.
@@ -100,6 +114,8 @@ pub enum BundleError {
     Unreadable,
     #[error("it is a public bundle and has data about groups, which belongs in group bundles")]
     NamesGroups,
+    #[error("its offer to open a group is not valid: {0}")]
+    InvalidOffer(String),
 }
 
 impl SignedBundle {
@@ -172,7 +188,30 @@ impl SignedBundle {
                 .iter()
                 .all(|it| it.group == group && it.document.is_none())
             && contents.requests.iter().all(|it| it.group == group);
-        is_consistent.then_some(contents).ok_or(BundleError::Unreadable)
+        if !is_consistent {
+            return Err(BundleError::Unreadable);
+        }
+        self.check_offer(&contents).map_err(BundleError::InvalidOffer)?;
+        Ok(contents)
+    }
+
+    /// Checks that an offer in `contents` is well-formed, is about this bundle's group, and comes from one of its founders.
+    fn check_offer(&self, contents: &GroupContents) -> Result<(), String> {
+        let Some(terms) = &contents.offer else { return Ok(()) };
+        if self.bytes() > OFFER_BYTES_MAX {
+            return Err(format!("it has more than {OFFER_BYTES_MAX} bytes"));
+        }
+        offer::check(terms)?;
+        let is_canonical = |hash: &str| hash.parse::<B256>().is_ok_and(|it| it.to_string() == hash);
+        let is_signed = contents.genesis.as_ref().is_some_and(|it| is_canonical(&it.hash));
+        let is_same_group = terms.group == contents.group.as_str() && u32::try_from(terms.group_id).ok() == self.group;
+        if !is_signed || !is_same_group {
+            return Err("it does not come with the signed genesis hash of the same group".to_owned());
+        }
+        if terms.founders.iter().all(|it| it.agency != contents.agency.as_str()) {
+            return Err("its sender is not among the founders".to_owned());
+        }
+        Ok(())
     }
 
     /// Parses the body without verifying the signature.

@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use super::{GroupContents, SignedBundle};
+use crate::exchange::offer::OFFERS_MAX;
+use crate::manifest::NamespaceManifests;
 use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::PublicKey;
 
@@ -27,6 +29,10 @@ pub struct Record {
     /// The agency's newest group bundle for each Group that has a manifest here.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub groups: BTreeMap<GroupName, SignedBundle>,
+    /// The group bundles about groups that have no manifest here, by number: a partner's offers, or the bundles with which
+    /// a local agency has withdrawn its own. Their entries never become part of the agency's data.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub undeclared: BTreeMap<u32, SignedBundle>,
     /// The last gossiped data of Nodes that have a manifest here, but that the agency's newest gossiped bundle no
     /// longer lists. It is kept so that planning does not fall back to even older data in those manifests.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -44,6 +50,7 @@ impl Record {
             consortium,
             bundle: None,
             groups: BTreeMap::new(),
+            undeclared: BTreeMap::new(),
             nodes: BTreeMap::new(),
             certificate: None,
         }
@@ -57,7 +64,41 @@ impl Record {
 
     /// Returns the public bundle, followed by the group bundles.
     pub fn bundles(&self) -> impl Iterator<Item = &SignedBundle> {
-        self.bundle.iter().chain(self.groups.values())
+        let of_groups = self.groups.values().chain(self.undeclared.values());
+        self.bundle.iter().chain(of_groups)
+    }
+
+    /// Moves each offer to [`Self::groups`] or [`Self::undeclared`], according to whether its Group has a manifest now.
+    /// Other bundles about a group without a manifest are dropped.
+    pub(super) fn follow(&mut self, manifests: &NamespaceManifests) {
+        for (name, bundle) in std::mem::take(&mut self.groups) {
+            let is_offer = || bundle.parse::<GroupContents>().is_ok_and(|it| it.offer.is_some());
+            if !is_declared(manifests, &name, &bundle) && is_offer() {
+                self.add_undeclared(bundle);
+            } else if manifests.groups.contains_key(&name) {
+                self.groups.insert(name, bundle);
+            }
+        }
+        for (number, bundle) in std::mem::take(&mut self.undeclared) {
+            let Ok(contents) = bundle.parse::<GroupContents>() else {
+                continue;
+            };
+            if is_declared(manifests, &contents.group, &bundle) {
+                self.groups.insert(contents.group, bundle);
+            } else {
+                self.undeclared.insert(number, bundle);
+            }
+        }
+    }
+
+    /// Adds a bundle to [`Self::undeclared`], and drops the oldest ones beyond [`OFFERS_MAX`].
+    pub(super) fn add_undeclared(&mut self, bundle: SignedBundle) {
+        self.undeclared.extend(bundle.group.map(|number| (number, bundle)));
+        while self.undeclared.len() > OFFERS_MAX {
+            let oldest = self.undeclared.iter().min_by_key(|(_, it)| it.sequence);
+            let oldest = oldest.map(|(number, _)| *number);
+            self.undeclared.retain(|number, _| Some(*number) != oldest);
+        }
     }
 
     /// Returns the contents of the group bundles that `key` has signed for `agency`.
@@ -77,6 +118,13 @@ impl Record {
         // Serialising strings and numbers cannot fail.
         serde_json::to_string(self).unwrap_or_default()
     }
+}
+
+/// Returns whether the Group `name` has a manifest with the number of `bundle`. An offer whose name alone is the same is
+/// about another group, which its sender could not know.
+pub(super) fn is_declared(manifests: &NamespaceManifests, name: &GroupName, bundle: &SignedBundle) -> bool {
+    let group = manifests.groups.get(name);
+    group.is_some_and(|it| u32::try_from(it.spec.group_id).ok() == bundle.group)
 }
 
 /// Renders the bundles in a stored record as YAML manifests: the Agency with the entries of its group bundles, then its

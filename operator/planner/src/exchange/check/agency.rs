@@ -5,7 +5,7 @@ use althing_types::Address;
 
 use super::{Checker, Source, encoding};
 use crate::exchange::attestation::{self, Baseline, FIELD, Statement};
-use crate::exchange::claims::{Claims, check_account_unchanged, effective_account};
+use crate::exchange::claims::{Claims, effective_account};
 use crate::exchange::confirmed_keys::{ConfirmedKeys, accepted_key, under_key};
 use crate::health::status::{ObjectRef, StatusDetails};
 use crate::kinds::certificate::Certificate;
@@ -24,7 +24,7 @@ pub struct AgencyData {
     pub certificate: Option<Certificate>,
     /// The signing request, parsed and in PEM. Beside a certificate, it may be for the agency's next key.
     pub request: Option<(Request, String)>,
-    /// The governance account, on which the certificate, the request and the stated account agree.
+    /// The governance account, on which the certificate, the stated account and a request for the same key agree.
     pub account: Address,
     /// The key that signs for the agency: that of the certificate, or else of the request.
     pub key: PublicKey,
@@ -62,7 +62,9 @@ impl AgencyData {
             }
         };
         let certified = certificate.as_ref().and_then(|it| it.info.governance_account);
-        let requested = request.as_ref().map(|(request, _)| request.governance_account);
+        // The request for the agency's next CA key may name its next governance account.
+        let of_key = request.as_ref().filter(|(request, _)| request.key() == key);
+        let requested = of_key.map(|(request, _)| request.governance_account);
         Ok(Self {
             account: agreed_account(certified, requested, stated)?,
             certificate,
@@ -118,7 +120,7 @@ impl Checker<'_> {
     /// # Errors
     ///
     /// Fails if the data is malformed, claims another agency's account, has a certificate that does not hold, changes the
-    /// agency's key or account, or has an attestation that is invalid or older than the accepted one.
+    /// agency's key or account without a confirmation, or has an attestation that is invalid or older than the accepted one.
     pub fn agency(
         &self,
         name: &AgencyName,
@@ -133,7 +135,7 @@ impl Checker<'_> {
     }
 
     /// Checks that no other agency has the governance `account`. This is the first part of [`Self::agency`].
-    pub(crate) fn check_claim(&self, name: &AgencyName, consortium: &str, account: Address) -> Outcome<()> {
+    pub fn check_claim(&self, name: &AgencyName, consortium: &str, account: Address) -> Outcome<()> {
         let claims = Claims {
             agency: name.as_str(),
             accounts: vec![(consortium, account)],
@@ -187,10 +189,10 @@ impl Checker<'_> {
             )?;
             attestation::check_account(external, Some(data.account), key)?;
         }
-        check_account_unchanged(status.and_then(known_account), data.account)?;
+        confirmed.check_account(status.and_then(known_account), data.account)?;
         // A mere applicant may apply again with new keys, which then need their own phrase.
         let written = written.filter(|it| *it != external && (it.certificate.is_some() || pinned_key(it) == key));
-        check_account_unchanged(written.and_then(effective_account), data.account)?;
+        confirmed.check_account(written.and_then(effective_account), data.account)?;
         attestation::check_genesis(&external.genesis, key)?;
         attestation::check_requests(name.as_str(), &external.requests, key, |node| self.owner(node))
     }

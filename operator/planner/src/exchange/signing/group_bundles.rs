@@ -4,17 +4,19 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_crds::v1alpha1::SignedGenesis;
+use althing_crds::v1alpha1::{OfferTerms, SignedGenesis};
 use althing_types::{AgencyKeyHash, B256};
 
 use super::{Signatures, bundle};
 use crate::exchange::attestation::{AttestationPlanner, Statement};
+use crate::exchange::bundle_gossip::received::GroupBundles;
 use crate::exchange::bundle_gossip::{
-    AUDIENCE_MAX, BUNDLE_BYTES_MAX, GROUP_BYTES_MAX, GROUPS_MAX, GroupContents, SignedBundle,
+    AUDIENCE_MAX, BUNDLE_BYTES_MAX, GROUP_BYTES_MAX, GROUPS_MAX, GroupContents, Record, SignedBundle,
 };
 use crate::exchange::confirmed_keys::ConfirmedKeys;
+use crate::exchange::offer::{self, OFFERS_MAX};
 use crate::exchange::participants;
-use crate::health::status::{ObjectRef, abridge_list};
+use crate::health::status::{ObjectRef, Reason, abridge_list};
 use crate::kinds::Context;
 use crate::kinds::agency::PlannedAgency;
 use crate::kinds::group::inventory::id_of;
@@ -60,9 +62,75 @@ pub(super) fn sign(
             )
         });
     }
-    if let Some(all) = sealed.into_iter().collect::<Option<BTreeMap<_, _>>>() {
+    let not_offered = ctx.manifests.groups.keys();
+    let mut not_offered = not_offered.filter(|it| is_offered(ctx, outcomes, it) && terms(ctx, outcomes, it).is_none());
+    if let Some(name) = not_offered.next() {
+        signed.gossip_faults.entry(agency.name.clone()).or_insert_with(|| {
+            format!(
+                "Group {name} cannot be offered, because its spec.genesis differs from what `open-group` writes; remove \
+                 spec.local.offer, and send the manifest to its other founders"
+            )
+        });
+    }
+    let mut withdrawn = vec![];
+    for (number, bundle) in withdrawals(ctx, agency).into_iter().take(GROUPS_MAX - sealed.len()) {
+        if let Some(rest) = available.checked_sub(bundle.bytes()) {
+            available = rest;
+            withdrawn.push(bundle::seal(&agency.name, bundle, floor, signing).map(|it| (number, it)));
+        }
+    }
+    if let (Some(declared), Some(withdrawn)) = (sealed.into_iter().collect(), withdrawn.into_iter().collect()) {
+        let all = GroupBundles { declared, withdrawn };
         signed.group_bundles.insert(agency.name.clone(), all);
     }
+}
+
+/// Builds an empty bundle for each of the agency's newest offers whose Group has been deleted, by number. Nodes hold a
+/// bundle until a newer one replaces it, so the partners would otherwise go on seeing the offer and its signed genesis.
+fn withdrawals(ctx: &Context<'_>, agency: &PlannedAgency) -> BTreeMap<u32, SignedBundle> {
+    let record = ctx.observed.records.bundles.get(&agency.name);
+    let (Some(record), Some(key)) = (record.and_then(|it| Record::read(it)), agency.certificate.info.key()) else {
+        return BTreeMap::new();
+    };
+    let declared: BTreeSet<u32> = ctx
+        .manifests
+        .groups
+        .values()
+        .filter_map(id_of)
+        .map(Into::into)
+        .collect();
+    let mut earlier: Vec<_> = record.bundles().collect();
+    earlier.retain(|it| it.group.is_some_and(|number| !declared.contains(&number)));
+    earlier.sort_by_key(|it| Reverse(it.sequence));
+    let empty = earlier.into_iter().filter_map(|earlier| {
+        let contents = earlier.open_group(&key).ok().filter(GroupContents::concerns_offer)?;
+        let contents = GroupContents {
+            genesis: None,
+            requests: None,
+            offer: None,
+            ..contents
+        };
+        let bundle = SignedBundle {
+            group: earlier.group,
+            audience: earlier.audience.clone(),
+            ..bundle::unsigned(agency, serde_json::to_string(&contents).ok()?)
+        };
+        Some((earlier.group?, bundle))
+    });
+    empty.take(OFFERS_MAX).collect()
+}
+
+/// Returns whether a Group has `spec.local.offer`, and still waits for its other founders.
+fn is_offered(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupName) -> bool {
+    let local = ctx.manifests.groups.get(group).and_then(|it| it.spec.local.as_ref());
+    let planned = outcomes.groups.get(group).and_then(|it| it.as_ref().ok());
+    let cause = planned.and_then(|it| it.unconfirmed.as_ref());
+    local.is_some_and(|it| it.offer) && cause.is_some_and(|it| it.reason == Reason::GenesisUnconfirmed)
+}
+
+/// Returns the terms on which a Group is offered now, if it is.
+fn terms(ctx: &Context<'_>, outcomes: &Outcomes, group: &GroupName) -> Option<OfferTerms> {
+    is_offered(ctx, outcomes, group).then(|| offer::terms_of(ctx.manifests, group))?
 }
 
 /// Builds the agency's bundle for a group. Returns `None` if it has nothing to say about the group, or no partner to say
@@ -76,11 +144,14 @@ fn unsigned(
     signed: &Signatures,
 ) -> Option<SignedBundle> {
     let audience = audience(ctx, outcomes, agency, group)?;
+    let genesis = signed_genesis(ctx, outcomes, group, signing);
+    let is_founder = |terms: &OfferTerms| terms.founders.iter().any(|it| it.agency == agency.name.as_str());
     let contents = GroupContents {
         consortium: agency.consortium.clone(),
         agency: agency.name.clone(),
         group: group.clone(),
-        genesis: signed_genesis(ctx, outcomes, group, signing),
+        offer: terms(ctx, outcomes, group).filter(|it| genesis.is_some() && is_founder(it)),
+        genesis,
         requests: signed.requests.get(group).and_then(|it| it.get(&agency.name)).cloned(),
     };
     if contents.genesis.is_none() && contents.requests.is_none() {
@@ -96,8 +167,6 @@ fn unsigned(
 /// Returns the key hashes of the other agencies that take part in a group and are not revoked, with their confirmed new
 /// keys. Returns `None` if none of them is external, or if `own` does not take part itself.
 fn audience(ctx: &Context<'_>, outcomes: &Outcomes, own: &PlannedAgency, group: &GroupName) -> Option<Vec<B256>> {
-    let mut names = participants::of_group(ctx, group);
-    names.take(own.name.as_str())?;
     let revoked = &outcomes
         .chains
         .get(&own.consortium)?
@@ -105,14 +174,9 @@ fn audience(ctx: &Context<'_>, outcomes: &Outcomes, own: &PlannedAgency, group: 
         .ok()?
         .consortium
         .revocations;
-    let others = names
-        .into_iter()
-        .filter_map(|name| outcomes.agencies.get(name)?.as_ref().ok());
-    let others =
-        others.filter(|it| it.consortium == own.consortium && !revoked.accounts.contains(&it.governance_account));
     let mut keys = BTreeSet::new();
     let mut has_partner = false;
-    for agency in others {
+    for agency in participants::partners(ctx, outcomes, own, group) {
         let confirmed = ConfirmedKeys::of(ctx.manifests, agency.name.as_str()).hashes().last();
         let confirmed = confirmed.and_then(|it| it.parse::<AgencyKeyHash>().ok());
         let its_keys = confirmed.into_iter().chain([agency.certificate.info.key_hash]);

@@ -23,10 +23,14 @@ impl Outcomes {
             let (Some(found), Some(account)) = (ctx.identity(&identity), self.accounts.get(&node.agency)) else {
                 continue;
             };
+            // Partners check the proof against the account in the agency's certificate.
+            let certified = ctx.certified_account(&node.agency);
+            let certified = certified.filter(|_| ctx.is_replacing_governance_key(&node.agency));
+            let account = certified.unwrap_or(*account);
             // A stored proof may be left over from an earlier Node of this name.
             let key = found.key.public().copied();
             let mut signing = AttestationPlanner::new(identity, found.attestations.as_deref()).by_key(key);
-            let proof = signing.sign(format!("KeyProof/{}", node.name), 1, key_proof::message(*account));
+            let proof = signing.sign(format!("KeyProof/{}", node.name), 1, key_proof::message(account));
             signed.key_proofs.extend(proof.map(|it| (node.name.clone(), it)));
             orders.attestations.extend(signing.order());
         }

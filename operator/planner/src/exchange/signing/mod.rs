@@ -21,7 +21,7 @@ use althing_types::config::PeerAddress;
 use crate::exchange::attestation::{AttestationPlanner, Statement};
 use crate::exchange::attestation_record::AttestationRecord;
 use crate::exchange::bundle_gossip::SignedBundle;
-use crate::exchange::bundle_gossip::received::Echo;
+use crate::exchange::bundle_gossip::received::{Echo, GroupBundles};
 use crate::exchange::participants;
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
@@ -55,7 +55,7 @@ pub(crate) struct Signatures {
     /// The public bundle of each local agency, which its nodes gossip to all other agencies.
     pub(crate) bundles: BTreeMap<AgencyName, SignedBundle>,
     /// The group bundles of each local agency whose group bundles are all signed.
-    pub(crate) group_bundles: BTreeMap<AgencyName, BTreeMap<GroupName, SignedBundle>>,
+    pub(crate) group_bundles: BTreeMap<AgencyName, GroupBundles>,
     /// For each local agency whose bundle of public data cannot be gossiped, the reason.
     pub(crate) gossip_faults: BTreeMap<AgencyName, String>,
     /// The `host:port` at which other agencies connect to each local node.
@@ -137,8 +137,11 @@ impl Outcomes {
                 group_bundles::sign(ctx, self, agency, &mut signing, &mut signed);
             }
             let can_sign = agency.certificate.has_key(ctx, &ctx.agency_ca(&agency.name));
-            if can_sign {
-                orders.attestations.extend(signing.order());
+            if can_sign && let Some(mut order) = signing.order() {
+                // The old governance key may be lost, and the new one must not vouch for a CA key that may be stolen.
+                let is_replacing = ctx.is_replacing_governance_key(&agency.name);
+                order.governance = (!is_replacing).then(|| ctx.governance_key(&agency.name));
+                orders.attestations.push(order);
             }
         }
         self.sign_applicants(ctx, orders, &mut signed);

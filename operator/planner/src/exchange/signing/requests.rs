@@ -62,7 +62,10 @@ pub(super) fn sign(
 /// genesis. Without a committee every account can vote.
 fn is_seated(ctx: &Context<'_>, agency: &Signer, group: &PlannedGroup, chain: Option<&Governance>) -> bool {
     if let Some(state) = chain {
-        return state.seats().is_empty() || state.seats().contains_key(&agency.governance_account);
+        // The seat of a replaced governance key moves by a proposal of its own.
+        let mut accounts = ctx.former_accounts(&agency.name, agency.governance_account);
+        accounts.push(agency.governance_account);
+        return state.seats().is_empty() || accounts.iter().any(|it| state.seats().contains_key(it));
     }
     let object = ctx.manifests.groups.get(&group.group.name);
     let committee = object.and_then(|object| object.spec.genesis.committee.as_ref());
@@ -78,13 +81,12 @@ fn open_requests(
     entries: &[Entry],
     chain: Option<&Governance>,
 ) -> (Vec<AgreedMember>, Option<RequestedSeat>) {
-    let is_open = |field: String| {
-        let entry = entries.iter().find(|entry| entry.field == field);
-        entry.is_some_and(|entry| {
+    let is_open = |key: String, number: i64| {
+        let is_it = |entry: &&Entry| entry.field.ends_with(&key) && i64::try_from(entry.number) == Ok(number);
+        entries.iter().filter(is_it).any(|entry| {
             chain.is_none_or(|state| {
-                let subject = entry.request.subject();
-                entry.number_on(state) >= state.next_number(&subject)
-                    && state.target_value(&subject) != entry.request.to()
+                entry.number_on(state) >= state.next_number(&entry.request.subject())
+                    && !state.is_in_force(&entry.request)
             })
         })
     };
@@ -92,13 +94,12 @@ fn open_requests(
         let node = ctx.manifests.nodes.get(node);
         node.is_some_and(|node| node.spec.agency == agency.name.as_str())
     };
-    let members = agreed.members.iter().filter(|member| is_own(&member.node));
-    let members = members.filter(|member| is_open(Entry::of_member(&member.node)));
+    let members = agreed.latest_members().filter(|member| is_own(&member.node));
+    let members = members.filter(|member| is_open(format!(".members[{}]", member.node), member.change));
     let mut seats = agreed
-        .committee
-        .iter()
+        .latest_seats()
         .filter(|seat| seat.agency == agency.name.as_str() && seat.weight > 0);
-    let seat = seats.find(|seat| is_open(Entry::of_seat(&seat.agency)));
+    let seat = seats.find(|seat| is_open(format!(".committee[{}]", seat.agency), seat.change));
     let seat = seat.map(|seat| RequestedSeat {
         weight: seat.weight,
         change: seat.change,

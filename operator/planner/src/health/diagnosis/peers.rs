@@ -68,8 +68,9 @@ fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
              name. Otherwise have the peer's certificate issued by its agency",
         ),
         "blacklisted" => (
-            "the peer is on this node's blacklist",
-            "if it should be let in, take it off the deny list in the manifests; a revoked node needs a new key",
+            "the peer is revoked, or is in spec.p2p.deny of this Node",
+            "a revoked peer needs no action: a revocation is permanent, and the attempts end when the peer is stopped. To let in a peer \
+             that is not revoked, see the log for the entry that refuses it",
         ),
         "not_whitelisted" => (
             "this node has a whitelist and the peer is not on it",
@@ -135,6 +136,12 @@ fn explain(platform: Platform, reason: &str) -> (&'static str, &'static str) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn advice_does_not_suggest_undoing_a_revocation() {
+        let (_, advice) = explain(Platform::Machine, "blacklisted");
+        assert!(advice.starts_with("a revoked peer needs no action"), "{advice}");
+    }
 
     #[test]
     fn every_known_reason_has_words_of_its_own() {

@@ -1,18 +1,28 @@
 //! Adds the results of bundle gossip to statuses: whether an object's data came from its manifest or from peers, which
-//! unknown agencies have appeared, why a bundle was refused, and which faults are a partner's.
+//! unknown agencies have appeared, which groups partners offer, why a bundle was refused, and which faults are a partner's.
 
-use althing_crds::v1alpha1::PublicDataSource;
+use althing_crds::v1alpha1::{ExternalAgency, PublicDataSource};
 
-use crate::exchange::bundle_gossip::received::{Arrivals, Overlaid};
+use crate::exchange::bundle_gossip::received::{Arrivals, Overlaid, offers};
+use crate::exchange::check::pinned_key;
+use crate::exchange::claims::effective_account;
+use crate::exchange::confirmed_keys::{ClaimedKeys, ConfirmedKeys};
 use crate::exchange::signing::Signatures;
 use crate::health::status::{
     ConditionStatus, ConditionType, ConditionUpdate, NotReadyCause, ObjectRef, ObjectStatus, Progress, Reason,
     progress_conditions,
 };
 use crate::kinds::Context;
+use crate::name::AgencyName;
+
+/// The limits of `status.announcedKeys` in the Agency's schema.
+const ANNOUNCEMENTS_MAX: usize = 4;
+const ANNOUNCEMENT_BYTES_MAX: usize = 16 << 10;
+use crate::pipeline::outcomes::Outcomes;
 
 pub(crate) fn describe(
     ctx: &Context<'_>,
+    outcomes: &Outcomes,
     overlaid: &Overlaid,
     arrivals: &Arrivals,
     signed: &Signatures,
@@ -35,13 +45,16 @@ pub(crate) fn describe(
             status.details.unknown_agencies = unknown.map(|(agency, _)| agency.to_string()).collect();
         }
         ObjectRef::Agency(name) => {
-            let bundle = arrivals.records.get(name).and_then(|it| it.bundle.as_ref());
+            let record = arrivals.records.get(name);
+            status.details.offers = record.map(|it| offers(ctx, outcomes, name, it)).unwrap_or_default();
+            let bundle = record.and_then(|it| it.bundle.as_ref());
             status.details.bundle = bundle.and_then(|it| i64::try_from(it.sequence).ok());
             let known = ctx
                 .manifests
                 .agencies
                 .get(name)
                 .and_then(|it| it.spec.external.as_ref());
+            status.details.announced_keys = announced_keys(ctx, name, known, arrivals);
             status.details.asks = match known {
                 Some(known) if is_from_peers => known.requests.clone(),
                 _ => Vec::new(),
@@ -66,6 +79,28 @@ pub(crate) fn describe(
             "a bundle from {sender} is refused, and its last accepted data stays in force: {why}. Ask {sender} to correct it"
         ));
     }
+}
+
+/// Returns the signing request and the certificates that claim another governance account for an `external` agency.
+fn announced_keys(
+    ctx: &Context<'_>,
+    name: &AgencyName,
+    external: Option<&ExternalAgency>,
+    arrivals: &Arrivals,
+) -> Vec<String> {
+    let Some(external) = external else { return vec![] };
+    let confirmed = ConfirmedKeys::of(ctx.manifests, name.as_str());
+    // Once a successor is confirmed, the old key's announcement is either that successor or a thief's.
+    let is_replaced = pinned_key(external)
+        .and_then(|it| it.node_id())
+        .is_some_and(|it| confirmed.is_replaced(&it));
+    let request = external.certificate_signing_request.iter().filter(|_| !is_replaced);
+    let claims = request.chain(arrivals.other_keys.get(name).into_iter().flatten());
+    let is_new = |pem: &&String| {
+        let keys = ClaimedKeys::read(pem).filter(|_| pem.len() <= ANNOUNCEMENT_BYTES_MAX);
+        keys.is_some_and(|it| Some(it.account) != effective_account(external))
+    };
+    claims.filter(is_new).take(ANNOUNCEMENTS_MAX).cloned().collect()
 }
 
 /// Turns the `Stalled` condition of an external object into a wait, if its partner has caused the fault. The user's

@@ -1,10 +1,15 @@
-//! Says in an Agency's status what the replacement of its CA key waits for, and from whom.
+//! Says in an Agency's status what the replacement of its CA key or governance key waits for, and from whom.
+
+use std::collections::BTreeSet;
 
 use althing_types::AgencyKeyHash;
 
 use super::StatusContext;
 use crate::exchange::bundle_gossip::{Contents, Record};
-use crate::exchange::confirmed_keys::{ConfirmedKeys, announced_key};
+use crate::exchange::confirmed_keys::{ClaimedKeys, ConfirmedKeys, announced_key};
+use crate::exchange::participants;
+use crate::governance::replacement::has_rights;
+use crate::health::replaced_keys;
 use crate::health::status::abridge_list;
 use crate::kinds::PlanError;
 use crate::kinds::agency::{PlannedAgency, ca_keys};
@@ -24,7 +29,21 @@ impl StatusContext<'_> {
         }
     }
 
-    /// Describes who still depends on a local agency's earlier keys, or else which of them are not revoked yet.
+    /// Returns a note about the groups in which a replaced governance key of the agency still has its rights.
+    pub(super) fn governance_key_note(&self, agency: &AgencyName) -> Option<String> {
+        let former = self.outcomes.former_accounts.get(agency)?;
+        let chains = self.outcomes.chains(self.ctx);
+        let waiting = chains.filter(|(_, chain)| former.iter().any(|it| has_rights(&chain.view.governance, it)));
+        let groups: Vec<_> = waiting.map(|(group, _)| &group.group.name).collect();
+        (!groups.is_empty()).then(|| {
+            format!(
+                "its replaced governance key still has its seat or permissions in {}, until the vote that `approvals` shows has passed",
+                abridge_list(groups.iter()).join(", ")
+            )
+        })
+    }
+
+    /// Describes who still depends on a local agency's earlier keys, and which of them are not revoked yet.
     fn after_replacement(&self, agency: &PlannedAgency) -> Vec<String> {
         let present = self.ctx.ca_number(&agency.name);
         let mut earlier = vec![];
@@ -53,8 +72,14 @@ impl StatusContext<'_> {
                 abridge_list(nodes.iter()).join(", ")
             ));
         }
-        let partners = self.partners_accepting(&earlier_keys);
-        if !partners.is_empty() {
+        let partners = self.partners_accepting(agency, &earlier_keys);
+        if !partners.is_empty() && self.ctx.governance_number(&agency.name) == present {
+            notes.push(format!(
+                "the new governance key waits for its confirmation by {}. `replace-key --resume` shows the phrase that you must read out \
+                 to them",
+                abridge_list(partners.iter()).join(", ")
+            ));
+        } else if !partners.is_empty() {
             notes.push(format!(
                 "the new CA key {} waits for its confirmation by {}. Send them the output of `bundle export`, and read this hash out \
                  to them for `bundle import --new-key`",
@@ -70,12 +95,9 @@ impl StatusContext<'_> {
         let is_revoked =
             |key: &AgencyKeyHash| chain.is_some_and(|it| it.consortium.revocations.key_hashes.contains(key));
         valid.retain(|key| !is_revoked(key));
-        if notes.is_empty() && !valid.is_empty() {
-            notes.push(format!(
-                "peers accept the replaced CA key until the registrar adds {} to spec.revocations.keyHashes, and you and your \
-                 partners have copied the output of its `bundle revocations` into your Consortiums",
-                abridge_list(valid.iter()).join(", ")
-            ));
+        if !valid.is_empty() {
+            // The revocation comes first, because a long message is cut off at its end.
+            notes.insert(0, replaced_keys::note(&valid, !notes.is_empty()));
         }
         notes
     }
@@ -90,14 +112,16 @@ impl StatusContext<'_> {
         outdated.map(|(node, _)| format!("Node {node}")).collect()
     }
 
-    /// Lists the external agencies whose newest bundle says that they accept one of these keys.
-    fn partners_accepting(&self, keys: &[AgencyKeyHash]) -> Vec<&AgencyName> {
+    /// Lists the external agencies that share a group with `own`, and whose newest bundle says that they accept one of these
+    /// keys. An agency that has left keeps its last bundle for ever, so that one says nothing.
+    fn partners_accepting(&self, own: &PlannedAgency, keys: &[AgencyKeyHash]) -> BTreeSet<&AgencyName> {
         let known_keys = |name: &AgencyName| {
             let bundle = Record::read(self.ctx.observed.records.bundles.get(name)?)?.bundle?;
             Some(serde_json::from_str::<Contents>(&bundle.body).ok()?.known_keys)
         };
-        let partners = self.outcomes.agencies.values().flatten().filter(|it| !it.is_own);
-        let outdated = partners.map(|it| &it.name).filter(|name| {
+        let groups = self.ctx.manifests.groups.keys();
+        let partners = groups.flat_map(|group| participants::partners(self.ctx, self.outcomes, own, group));
+        let outdated = partners.filter(|it| !it.is_own).map(|it| &it.name).filter(|name| {
             let known = known_keys(name).unwrap_or_default();
             keys.iter().any(|it| known.contains(&it.to_string()))
         });
@@ -119,6 +143,12 @@ impl StatusContext<'_> {
             external.certificate.as_deref(),
             external.certificate_signing_request.as_deref(),
         )?;
+        let announced = ClaimedKeys::read(external.certificate_signing_request.as_deref()?)?;
+        if announced.account != agency.governance_account {
+            return Some(format!(
+                "a new governance key is announced in its name. Call {name}, and give the phrase that it reads out to `vote`"
+            ));
+        }
         Some(format!(
             "it announces a new CA key, which waits for your confirmation. Ask {name} for a bundle, have it read out the key's hash, and \
              give both to `bundle import --new-key`"

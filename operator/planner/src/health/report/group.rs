@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter;
 
-use althing_crds::v1alpha1::PermissionName;
+use althing_crds::v1alpha1::{MemberRole, PermissionName};
 use althing_types::NodeId;
 use althing_types::status::GroupRole;
 
@@ -34,11 +34,12 @@ impl StatusContext<'_> {
             Some(snapshot) if group.is_ok() => self.fork(snapshot),
             _ => None,
         };
+        let has_left = snapshot.is_some_and(|it| self.has_left(name, it, &details));
         // A fork takes precedence. The sealers of the other branch appear to be down, and the advice for that case
         // would do harm.
         let progress = match self.group_progress(group, snapshot) {
             stalled @ Progress::Stalled(_) => stalled,
-            _ if self.is_group_suspended(name) => group_progress(group, snapshot),
+            _ if has_left || self.is_group_suspended(name) => group_progress(group, snapshot),
             progress => fork.clone().map_or(progress, Progress::Reconciling),
         };
         let [mut ready, mut reconciling, stalled] = progress_conditions(&progress);
@@ -94,17 +95,23 @@ impl StatusContext<'_> {
             if let Some(vote_plan) = vote_plan {
                 details.changes = vote_plan.changes.clone();
             }
-            found.extend([
-                group_in_sync(
-                    group,
-                    self.sealers(snapshot),
-                    self.suspended,
-                    chain,
-                    vote_plan,
-                    self.halt(snapshot),
-                ),
-                self.quorum_at_risk(&object, snapshot),
-            ]);
+            if has_left {
+                // No node will report again what has become of these changes.
+                details.changes.clear();
+                found.extend(left());
+            } else {
+                found.extend([
+                    group_in_sync(
+                        group,
+                        self.sealers(snapshot),
+                        self.suspended,
+                        chain,
+                        vote_plan,
+                        self.halt(snapshot),
+                    ),
+                    self.quorum_at_risk(&object, snapshot),
+                ]);
+            }
             details.voted_out = self.voted_out(name, &details);
             details.voted_out_by = self.voted_out_by(name, &details.voted_out);
             found.extend(voted_out::condition(&details.voted_out, &details.voted_out_by));
@@ -114,6 +121,21 @@ impl StatusContext<'_> {
         let of_checkpoint = self.checkpoints.get(name).and_then(|it| it.note(self.ctx));
         note.iter().chain(&of_checkpoint).for_each(|note| status.add_note(note));
         status
+    }
+
+    /// Returns whether the group has removed all local nodes, and its manifest has asked for that or can no longer be compared
+    /// with the chain. A removed node still runs the group until it is restarted.
+    fn has_left(&self, name: &GroupName, snapshot: &GroupSnapshot, details: &StatusDetails) -> bool {
+        let manifests = self.ctx.manifests;
+        let role = |node: &NodeName| manifests.groups.get(name)?.spec.agreed_role(node.as_str());
+        let is_listed = |id| details.sealers.contains(id) || details.observers.contains(id);
+        let is_removed = |node: &NodeName| match role(node) {
+            Some(MemberRole::Free) => !self.outcomes.node_ids.get(node).is_some_and(is_listed),
+            Some(_) => false,
+            None => details.voted_out.contains(node) && !self.vote_plans.contains_key(name),
+        };
+        let mut own = manifests.nodes.iter().filter(|(_, node)| node.spec.external.is_none());
+        !details.sealers.is_empty() && snapshot.members.iter().all(is_removed) && own.any(|(node, _)| is_removed(node))
     }
 
     /// Returns a group's observers while its governance state is unknown: the nodes that report that role, and the
@@ -167,9 +189,13 @@ impl StatusContext<'_> {
             .find(|it| it.permission == PermissionName::Read);
         let initial = || spec.genesis.permissions.as_ref().map(|it| &it.read);
         let in_force = on_chain.map(|it| &it.allow).or_else(initial);
-        let declared = spec.agreed.iter().flat_map(|agreed| &agreed.permissions);
+        let declared = spec.agreed.iter().flat_map(|agreed| agreed.latest_permissions());
         let declared = declared.filter(|it| it.permission == PermissionName::Read);
-        let entries: Vec<_> = declared.map(|it| &it.allow).chain(in_force).flatten().collect();
+        let mut entries: Vec<_> = declared.map(|it| &it.allow).chain(in_force).flatten().collect();
+        // The Agency's status reports the entries of a replaced governance key.
+        for former in self.outcomes.former_accounts.values().flatten() {
+            entries.retain(|entry| !entry.contains(&format!("{former:#x}")));
+        }
         crate::permissions::unknown_readers(&entries, &self.outcomes.accounts)
     }
 
@@ -404,6 +430,13 @@ fn is_not_run(snapshot: &GroupSnapshot) -> bool {
 fn not_run(kind: ConditionType) -> ConditionUpdate {
     let text = "your manifests declare the group, and make none of your nodes a member of it, so its health cannot be checked here";
     ConditionUpdate::new(kind, ConditionStatus::Unknown, Reason::NotRunHere, text)
+}
+
+/// Returns the conditions `InSync` and `QuorumAtRisk` of a group that the local nodes have left.
+fn left() -> [ConditionUpdate; 2] {
+    let text = "your nodes are no longer members of the group";
+    [ConditionType::InSync, ConditionType::QuorumAtRisk]
+        .map(|kind| ConditionUpdate::new(kind, kind.when_healthy(), Reason::InSync, text))
 }
 
 fn well_known_key(group: &PlannedGroup) -> Option<ConditionUpdate> {

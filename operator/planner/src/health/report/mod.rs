@@ -286,6 +286,11 @@ impl StatusContext<'_> {
         details.keys = key_places(self.ctx, &signer);
         if let Some(account) = self.outcomes.accounts.get(name) {
             details.governance_account = Some(*account);
+            details.former_accounts = self.ctx.former_accounts(name, *account);
+            // The number stays with the account until the next key can be used.
+            if self.ctx.stored_account(&self.ctx.governance_key(name)) == Some(*account) {
+                details.governance_key = Some(i64::from(self.ctx.governance_number(name))).filter(|number| *number > 1);
+            }
         }
         if access.is_none() {
             let nodes = self
@@ -343,7 +348,8 @@ impl StatusContext<'_> {
         {
             status.add_note(&note);
         }
-        for note in agency.iter().flat_map(|agency| self.ca_key_notes(agency)) {
+        let notes = agency.iter().flat_map(|agency| self.ca_key_notes(agency));
+        for note in notes.chain(self.governance_key_note(name)) {
             status.add_note(&note);
         }
         status

@@ -77,7 +77,7 @@ impl Diagnosis {
     }
 
     /// Returns the live sealers of a group, or `None` if no local node has opened it.
-    pub(super) fn liveness(&self, group: GroupId) -> Option<&Liveness> {
+    pub(crate) fn liveness(&self, group: GroupId) -> Option<&Liveness> {
         self.liveness.get(&group).filter(|it| it.is_reported)
     }
 }

@@ -16,7 +16,7 @@ impl StatusContext<'_> {
     pub(super) fn voted_out(&self, group: &GroupName, details: &StatusDetails) -> Vec<NodeName> {
         let manifests = self.ctx.manifests;
         let before = self.last_details(&ObjectRef::Group(group.clone()));
-        let agreed = manifests.groups.get(group).and_then(|group| group.spec.agreed.as_ref());
+        let spec = manifests.groups.get(group).map(|group| &group.spec);
         // A node that has lost its ledger reports the founders until it has met a peer.
         let is_genesis = self
             .ctx
@@ -27,8 +27,7 @@ impl StatusContext<'_> {
             .is_some_and(|chain| chain.now.height == 0);
         let removed = self.outcomes.node_ids.iter().filter(|(node, id)| {
             let is_member = |details: &StatusDetails| details.sealers.contains(id) || details.observers.contains(id);
-            let mut entries = agreed.iter().flat_map(|agreed| &agreed.members);
-            let is_declared = entries.any(|entry| entry.node == node.as_str() && entry.role == MemberRole::Free);
+            let is_declared = spec.and_then(|spec| spec.agreed_role(node.as_str())) == Some(MemberRole::Free);
             let is_own = manifests
                 .nodes
                 .get(*node)

@@ -25,18 +25,27 @@ pub fn stored<'a>(
     all.filter_map(|(identity, found)| Some((identity.as_agency_ca()?.1, found)))
 }
 
-fn number(value: Option<i64>) -> Option<u16> {
+pub(super) fn number(value: Option<i64>) -> Option<u16> {
     u16::try_from(value?).ok()
 }
 
 impl NamespaceManifests {
-    /// Lists the CA keys that a local Agency's spec and status name by a number.
-    pub fn numbered_ca_keys(&self, agency: &AgencyName) -> impl Iterator<Item = Identity> {
+    /// Lists the CA keys and governance keys that a local Agency's spec and status name by a number.
+    pub fn numbered_keys(&self, agency: &AgencyName) -> impl Iterator<Item = Identity> {
         let object = self.agencies.get(agency);
-        let declared = object.and_then(|it| it.spec.ca_key);
-        let recorded = object.and_then(|it| it.status.as_ref()?.ca_key);
-        let numbers = [declared, recorded].into_iter().filter_map(number);
-        numbers.map(|number| Identity::agency_ca(agency, number))
+        let status = object.and_then(|it| it.status.as_ref());
+        let declared = object.and_then(|it| it.spec.governance_key);
+        let of_ca = [
+            object.and_then(|it| it.spec.ca_key),
+            status.and_then(|it| it.ca_key),
+            declared,
+        ];
+        let of_ca = of_ca.into_iter().filter_map(number);
+        let of_governance = [declared, status.and_then(|it| it.governance_key)];
+        let of_governance = of_governance.into_iter().filter_map(number);
+        of_ca
+            .map(|number| Identity::agency_ca(agency, number))
+            .chain(of_governance.map(|number| Identity::governance(agency, number)))
     }
 }
 
@@ -67,8 +76,10 @@ impl Context<'_> {
         Some(number(details.ca_key).unwrap_or(1))
     }
 
+    /// Returns the higher of `spec.caKey` and `spec.governanceKey`, because a governance key comes with a CA key.
     fn declared_ca_number(&self, agency: &AgencyName) -> u16 {
-        number(self.manifests.agencies.get(agency).and_then(|it| it.spec.ca_key)).unwrap_or(1)
+        let object = self.manifests.agencies.get(agency);
+        number(object.and_then(|it| it.spec.ca_key.max(it.spec.governance_key))).unwrap_or(1)
     }
 
     /// Returns the identity of the key that is to replace the agency's present CA key, if there is a replacement.
@@ -79,7 +90,7 @@ impl Context<'_> {
     }
 
     /// Returns the highest of `present`, the successor in the Agency's status, and a valid `spec.caKey`.
-    fn wanted_ca_number(&self, agency: &AgencyName, present: u16) -> u16 {
+    pub(super) fn wanted_ca_number(&self, agency: &AgencyName, present: u16) -> u16 {
         let status = self.status_details(&ObjectRef::Agency(agency.clone()));
         let begun = status.and_then(|it| number(it.next_ca_key)).unwrap_or(1).max(present);
         let declared = self.declared_ca_number(agency);
@@ -92,11 +103,14 @@ impl Context<'_> {
 
     fn first_free_ca_number(&self, agency: &AgencyName, after: u16) -> u16 {
         let mut later = after.saturating_add(1)..u16::MAX;
-        let free = later.find(|number| self.identity(&Identity::agency_ca(agency, *number)).is_none());
+        let free = later.find(|number| {
+            let keys = [Identity::agency_ca, Identity::governance].map(|kind| kind(agency, *number));
+            keys.iter().all(|key| self.identity(key).is_none())
+        });
         free.unwrap_or(u16::MAX)
     }
 
-    /// Returns the value of `spec.caKey` for which a new key is generated.
+    /// Returns the value of `spec.caKey` or `spec.governanceKey` for which a new key is generated.
     pub(crate) fn unused_ca_number(&self, agency: &AgencyName) -> u16 {
         self.first_free_ca_number(agency, self.wanted_ca_number(agency, self.ca_number(agency)))
     }
@@ -104,7 +118,7 @@ impl Context<'_> {
     /// Returns the error to report if `spec.caKey` skips an unused number. Such a value has no effect, so that nobody can
     /// use up all numbers with one edit.
     pub(crate) fn skipped_ca_number(&self, agency: &AgencyName) -> Option<PlanError> {
-        let declared = self.declared_ca_number(agency);
+        let declared = number(self.manifests.agencies.get(agency)?.spec.ca_key)?;
         let unused = self.unused_ca_number(agency);
         (declared > unused)
             .then(|| PlanError::field("spec.caKey", declared, &format!("{unused}, the next unused number")))

@@ -46,6 +46,7 @@ pub fn plan(
 ) -> PlannedAccess {
     let status = ctx.status_details(&ObjectRef::Agency(name.clone()));
     let account = account.or_else(|| status?.governance_account);
+    let account = account.map(|newest| ctx.reading_account(name, newest));
     let mut before = revoked::combined(
         ctx.observed.records.access.get(name),
         status.and_then(|it| it.access.as_ref()),

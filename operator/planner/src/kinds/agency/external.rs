@@ -4,6 +4,8 @@
 //! refused, the last accepted data stays in force. In the registrar's namespace, this module also issues the
 //! certificates of admitted agencies.
 
+use althing_types::Address;
+
 use super::plan::{
     Orders, PlannedAgency, agency_profile, check_not_evading_revocation, check_under_chain, kept_certificate,
 };
@@ -98,6 +100,19 @@ fn accepted(
         held: None,
         replacement: None,
     })
+}
+
+/// Returns the account that an external agency's name stands for: the newest that a person has confirmed, unless that
+/// belongs to another agency.
+pub(super) fn newest_account(ctx: &Context<'_>, agency: &PlannedAgency) -> Address {
+    let certified = agency.governance_account;
+    let newest = ConfirmedKeys::of(ctx.manifests, agency.name.as_str()).newest_account(certified);
+    let claim = || Checker::for_plan(ctx).check_claim(&agency.name, agency.consortium.as_str(), newest);
+    if newest == certified || claim().is_ok() {
+        newest
+    } else {
+        certified
+    }
 }
 
 fn awaits_certificate() -> PlanError {

@@ -4,6 +4,7 @@
 pub mod ca_keys;
 pub mod clients;
 mod external;
+pub(crate) mod governance_keys;
 pub mod plan;
 mod replacement;
 pub(crate) mod revoked;

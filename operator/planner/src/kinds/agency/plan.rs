@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use althing_crds::v1alpha1::{Attestation, SignedGenesis, SignedRequests};
 use althing_types::{Address, NodeId};
 
-use super::external::{external, in_force};
+use super::external::{external, in_force, newest_account};
 use super::{AgencyForm, ValidatedAgency, replacement};
 use crate::exchange::attestation_record::AttestationOrder;
 use crate::health::status::{ObjectRef, Reason};
@@ -39,7 +39,8 @@ pub struct PlannedAgency {
     pub name: AgencyName,
     pub consortium: ConsortiumName,
     pub certificate: Certificate,
-    /// The address of the account with which the agency votes.
+    /// The governance account that belongs to `certificate`. While the agency replaces its governance key, its name stands
+    /// for a newer one ([`super::governance_keys`]).
     pub governance_account: Address,
     /// Whether the agency is local, which means that its private keys are in this namespace.
     pub is_own: bool,
@@ -74,11 +75,20 @@ pub fn plan(
     match &agency.form {
         AgencyForm::Own { certificate: answer } => {
             let keys = own_keys(ctx, agency, orders)?;
-            accounts.insert(agency.name.clone(), keys.governance_account);
+            let newest = keys.newest_account.as_ref().ok().copied();
+            let recorded = || {
+                ctx.status_details(&ObjectRef::Agency(agency.name.clone()))?
+                    .governance_account
+            };
+            accounts.insert(
+                agency.name.clone(),
+                newest.or_else(recorded).unwrap_or(keys.agency.account),
+            );
             let chain = chain_of(agency, chains)?;
             let replacement =
-                replacement::plan_next_key(ctx, agency, chain, keys.governance_account, answer.as_deref(), orders);
-            let replacement = ctx.skipped_ca_number(&agency.name).or(replacement);
+                replacement::plan_next_key(ctx, agency, chain, keys.newest_account, answer.as_deref(), orders);
+            let ignored = ctx.ignored_governance_number(&agency.name);
+            let replacement = ctx.skipped_ca_number(&agency.name).or(ignored).or(replacement);
             let answer = replacement::answer_for(ctx, &keys.agency.identity, answer.as_deref());
             let (certificate, keyless) =
                 match own_certificate(ctx, agency, chain, &keys.agency, answer.as_ref(), orders) {
@@ -96,7 +106,7 @@ pub fn plan(
                 name: agency.name.clone(),
                 consortium: agency.consortium.clone(),
                 certificate,
-                governance_account: keys.governance_account,
+                governance_account: keys.agency.account,
                 is_own: true,
                 governance_proof: None,
                 attestation: None,
@@ -108,12 +118,12 @@ pub fn plan(
         }
         AgencyForm::External(data) => {
             let planned = external(ctx, agency, chain_of(agency, chains)?, data, orders)?;
-            accounts.insert(agency.name.clone(), planned.governance_account);
+            accounts.insert(agency.name.clone(), newest_account(ctx, &planned));
             Ok(planned)
         }
         AgencyForm::Unreadable(error) => {
             let planned = in_force(ctx, agency, chain_of(agency, chains)?, error.clone())?;
-            accounts.insert(agency.name.clone(), planned.governance_account);
+            accounts.insert(agency.name.clone(), newest_account(ctx, &planned));
             Ok(planned)
         }
     }
@@ -149,13 +159,13 @@ pub(super) struct CaKey {
 
 struct OwnKeys {
     agency: CaKey,
-    governance_account: Address,
+    /// The account of the newest governance key, or why that key cannot be used yet.
+    newest_account: Outcome<Address>,
 }
 
 /// Returns the public keys of a local agency, and plans the creation of all missing keys in one pass.
 fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) -> Outcome<OwnKeys> {
     let details = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
-    let recorded = details.and_then(|details| details.governance_account);
     let recorded_key = details.and_then(|details| details.certificate.as_deref());
     let recorded_key = recorded_key
         .and_then(|pem| Certificate::read(pem).ok())
@@ -189,22 +199,37 @@ fn own_keys(ctx: &Context<'_>, agency: &ValidatedAgency, orders: &mut Orders) ->
         // matches.
         return Err(error.clone());
     }
-    let seated = KeyEvidence {
-        found: seat_evidence(ctx, agency),
-        recorded,
-    };
-    let governance = key::account(ctx, &Identity::Governance(name()), edition(), &seated, &mut orders.keys);
+    let governance_key = ctx.governance_key(&agency.name);
+    let evidence = governance_evidence(ctx, agency, &governance_key);
+    let newest_account = key::account(ctx, &governance_key, edition(), &evidence, &mut orders.keys);
+    // The present certificate serves until that of the new keys arrives, even if its governance key is lost.
+    let certified = ctx.certified_account(&agency.name);
+    let certified = certified.filter(|_| ctx.is_replacing_governance_key(&agency.name));
     // If several keys have problems, report that of the agency's main key.
     let first = |error| ca.clone().err().unwrap_or(error);
-    let governance_account = governance.map_err(first)?;
+    let account = certified.map_or_else(|| newest_account.clone().map_err(first), Ok)?;
     Ok(OwnKeys {
-        governance_account,
+        newest_account,
         agency: CaKey {
             identity: ca_identity,
             public_key: ca,
-            account: governance_account,
+            account,
         },
     })
+}
+
+/// Returns the evidence that `key`, the agency's newest governance key, has existed.
+fn governance_evidence(ctx: &Context<'_>, agency: &ValidatedAgency, key: &Identity) -> KeyEvidence<Address> {
+    let name = &agency.name;
+    let status = ctx.status_details(&ObjectRef::Agency(name.clone()));
+    let status = status.filter(|it| Identity::voting_key(name, it.governance_key) == *key);
+    // Without a status, only the certificate shows that the stored key is not the agency's newest.
+    let may_be_outdated = ctx.ca_number(name) > 1 && !ctx.is_replacing_governance_key(name);
+    let certified = || ctx.certified_account(name).filter(|_| may_be_outdated);
+    KeyEvidence {
+        found: seat_evidence(ctx, agency).filter(|_| matches!(key, Identity::Governance(_))),
+        recorded: status.and_then(|it| it.governance_account).or_else(certified),
+    }
 }
 
 /// Describes a node that has a certificate from this agency, which proves that the agency's key has existed. Returns
@@ -367,7 +392,7 @@ fn certificate_from_elsewhere(
     }
     let Some(answer) = answer else {
         if identity != ctx.agency_ca(&agency.name) {
-            return Err(replacement::awaits_registrar(&key));
+            return Err(replacement::awaits_registrar(ctx, &agency.name, &key));
         }
         let text = "its certificate is not signed yet. If you ran `join`, send the application file to the agency that invited you, and \
             run `accept` on the welcome file that you get back. Otherwise have the registrar sign status.certificateSigningRequest, and \
@@ -377,7 +402,7 @@ fn certificate_from_elsewhere(
     let field = "spec.certificate";
     check_under_chain(field, answer, chain)?;
     if answer.info.public_key != Some(key) && ctx.is_rekeyed_elsewhere(&identity) {
-        return Err(replacement::awaits_registrar(&key));
+        return Err(replacement::awaits_registrar(ctx, &agency.name, &key));
     }
     if answer.info.public_key != Some(key) {
         return Err(PlanError::field(

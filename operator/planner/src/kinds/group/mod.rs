@@ -2,6 +2,7 @@
 //! genesis, settings and members.
 
 mod confirm;
+mod founding_accounts;
 pub(crate) mod inventory;
 pub mod plan;
 pub(super) mod settings;

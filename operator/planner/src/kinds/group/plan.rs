@@ -6,13 +6,14 @@
 
 use std::collections::BTreeMap;
 
-use althing_crds::v1alpha1::{Agreed, GroupInvitation, MemberRole};
+use althing_crds::v1alpha1::{Agreed, AgreedPermission, GroupInvitation, MemberRole};
 use althing_types::genesis::{PROTOCOL_VERSION_DEFAULT, render_genesis};
 use althing_types::{Address, CheckpointFile, NodeId};
 use jiff::{SignedDuration, Timestamp};
 
 use super::ValidatedGroup;
 use super::confirm::{check_signed_hashes, unconfirmed};
+use super::founding_accounts::{render_as_founded, with_recorded_accounts};
 use super::inventory::groups_run;
 use crate::genesis::{self, GenesisDocument, GenesisInputs};
 use crate::governance::{Entry, Unresolved, entries};
@@ -25,7 +26,7 @@ use crate::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use crate::plan::{FileDigest, FileRef, ObservedFile};
 
 /// How far a genesis timestamp may lie in the future, to allow for clock skew.
-const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(1);
+pub(crate) const CLOCK_SKEW_MAX: SignedDuration = SignedDuration::from_mins(1);
 
 /// The result of planning a group whose genesis is known.
 #[derive(Clone, Debug, PartialEq)]
@@ -61,6 +62,8 @@ pub struct GroupDependencies<'a> {
     pub nodes: &'a BTreeMap<NodeName, NodeId>,
     /// The governance account of each agency, where it is known.
     pub accounts: &'a BTreeMap<AgencyName, Address>,
+    /// The accounts of each agency's replaced governance keys.
+    pub former_accounts: &'a BTreeMap<AgencyName, Vec<Address>>,
 }
 
 /// Plans one group: loads its recorded genesis or renders a new one, and resolves `spec.agreed`.
@@ -70,9 +73,6 @@ pub struct GroupDependencies<'a> {
 /// Fails if a new genesis cannot be rendered, or if the genesis conflicts with the group number, a pinned hash or
 /// another agency's hash.
 pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<'_>) -> Outcome<PlannedGroup> {
-    // No `?` yet: a recorded group must keep running when its manifest no longer renders, as after a founder is
-    // deleted.
-    let rendered = render(&group, known, ctx);
     let recorded = ctx
         .observed
         .groups
@@ -81,7 +81,19 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
         .map(|document| GenesisDocument::recorded(document));
     let object = ctx.manifests.groups.get(&group.name);
     let invitation = object.and_then(|it| it.spec.invitation.as_ref());
-    let (genesis, is_new) = match (recorded.transpose()?, invitation) {
+    let recorded = recorded.transpose()?;
+    let status = ctx.status_details(&ObjectRef::Group(group.name.clone()));
+    let hash = group.pin.or_else(|| status?.genesis_hash);
+    // No `?` yet: a recorded group must keep running when its manifest no longer renders, as after a founder is
+    // deleted.
+    let rendered = render_as_founded(
+        known.accounts,
+        known.former_accounts,
+        recorded.as_ref(),
+        hash,
+        |accounts| render(&group, &GroupDependencies { accounts, ..*known }, ctx),
+    );
+    let (genesis, is_new) = match (recorded, invitation) {
         (Some(recorded), _) => (recorded, false),
         (None, Some(invitation)) => (invited_genesis(&group, invitation, known)?, true),
         (None, None) => (GenesisDocument::of(rendered.clone()?)?, true),
@@ -114,6 +126,8 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     check_signed_hashes(ctx, &group, &genesis, known.agencies)?;
     let difference = match &rendered {
         _ if is_new => None,
+        // An invited agency does not know the governance keys that the founders have replaced before it joined.
+        Ok(manifest) if invitation.is_some() => genesis.difference(&with_recorded_accounts(manifest, &genesis.genesis)),
         Ok(manifest) => genesis.difference(manifest),
         Err(_) => sealer_difference(&group, &genesis, known.nodes),
     };
@@ -362,8 +376,11 @@ fn render(group: &ValidatedGroup, known: &GroupDependencies<'_>, ctx: &Context<'
     genesis::make(&group.genesis, &inputs)
 }
 
-/// Removes the `Free` entries of deleted Nodes from `agreed`, and also returns a message for each. Nothing is removed
-/// unless every member on the chain is a known Node, because an unknown member could be the deleted one.
+/// Removes the entries of deleted Nodes that were last declared `Free` from `agreed`, and also returns a message for each
+/// such Node. Nothing is removed unless every member on the chain is a known Node, because an unknown member could be the
+/// deleted one.
+///
+/// A deleted Agency whose seat was last declared removed is treated likewise, if every seat belongs to a known Agency.
 fn without_deleted_nodes(
     ctx: &Context<'_>,
     name: &GroupName,
@@ -371,23 +388,39 @@ fn without_deleted_nodes(
     agreed: Option<Agreed>,
 ) -> (Option<Agreed>, Vec<String>) {
     let chain = ctx.observed.answers.chains.get(name).map(|chain| &chain.governance);
-    let is_known = |id: &NodeId| known.nodes.values().any(|known| known == id);
-    let are_known = chain
-        .is_some_and(|chain| chain.sealers().as_slice().iter().all(is_known) && chain.observers().iter().all(is_known));
-    let mut gone = vec![];
-    let agreed = agreed.map(|mut agreed| {
-        agreed.members.retain(|member| {
-            let is_here = ctx.manifests.nodes.contains_key(member.node.as_str());
-            let is_gone = are_known && !is_here && member.role == MemberRole::Free;
-            if is_gone {
-                let node = &member.node;
-                gone.push(format!(
-                    "spec.agreed.members[{node}]: there is no Node {node}, and every member of the group has a Node, so this entry is ignored"
-                ));
-            }
-            !is_gone
-        });
-        agreed
+    let (Some(chain), Some(declared)) = (chain, &agreed) else {
+        return (agreed, vec![]);
+    };
+    let are_nodes_known = chain.members().keys().all(|id| known.nodes.values().any(|it| it == id));
+    let are_seats_known = chain
+        .seats()
+        .keys()
+        .all(|id| known.accounts.values().any(|it| it == id));
+    let nodes = declared.latest_members().filter(|member| {
+        are_nodes_known && member.role == MemberRole::Free && !ctx.manifests.nodes.contains_key(member.node.as_str())
     });
-    (agreed, gone)
+    let nodes: Vec<_> = nodes.map(|member| member.node.as_str()).collect();
+    let agencies = declared.latest_seats().filter(|seat| {
+        are_seats_known && seat.weight == 0 && !ctx.manifests.agencies.contains_key(seat.agency.as_str())
+    });
+    let agencies: Vec<_> = agencies.map(|seat| seat.agency.as_str()).collect();
+    let is_replaced = |entry: &AgreedPermission| {
+        let mut latest = declared.latest_permissions();
+        latest.any(|it| it.permission == entry.permission && it.change > entry.change)
+    };
+    let mut kept = declared.clone();
+    kept.members.retain(|it| !nodes.contains(&it.node.as_str()));
+    kept.committee.retain(|it| !agencies.contains(&it.agency.as_str()));
+    // The permissions from before the removal still name the deleted Agency.
+    kept.permissions.retain(|it| agencies.is_empty() || !is_replaced(it));
+    for list in &mut kept.proposals {
+        list.members.retain(|it| !nodes.contains(&it.node.as_str()));
+        list.committee.retain(|it| !agencies.contains(&it.agency.as_str()));
+    }
+    let gone = nodes.iter().map(|node| {
+        format!(
+            "spec.agreed.members[{node}]: there is no Node {node}, and every member of the group has a Node, so this entry is ignored"
+        )
+    });
+    (Some(kept), gone.collect())
 }

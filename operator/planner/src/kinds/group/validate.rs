@@ -72,7 +72,7 @@ pub fn validate(ctx: &Context<'_>, name: &GroupName, object: &Group) -> Outcome<
     for member in spec
         .agreed
         .iter()
-        .flat_map(|agreed| &agreed.members)
+        .flat_map(|agreed| agreed.latest_members())
         .filter(|m| m.role != MemberRole::Free)
     {
         members.insert(node("spec.agreed.members", &member.node)?);

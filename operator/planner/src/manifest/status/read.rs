@@ -49,6 +49,9 @@ impl From<&AgencyStatus> for StatusDetails {
             access_digest: parsed(status.access_digest.as_ref()),
             certificate_not_after: time(status.certificate_not_after.as_ref()),
             certificate_signing_request: status.certificate_signing_request.clone(),
+            governance_key: status.governance_key,
+            former_accounts: status.former_accounts.iter().filter_map(|it| it.parse().ok()).collect(),
+            announced_keys: status.announced_keys.clone(),
             ca_key: status.ca_key,
             next_ca_key: status.next_ca_key,
             unused_ca_key: status.unused_ca_key,
@@ -58,6 +61,7 @@ impl From<&AgencyStatus> for StatusDetails {
             bundle: status.bundle,
             source: status.source,
             asks: status.requests.clone(),
+            offers: status.offers.clone(),
             attestation: status.attestation.clone(),
             ..Self::default()
         }
@@ -160,6 +164,7 @@ fn agency_requests(live: &AgencyRequests) -> Option<(AgencyName, SignedRequests)
 fn change(live: &ChangeStatus) -> Option<Change> {
     Some(Change {
         id: live.id.clone(),
+        title: live.title.clone(),
         subject: live.subject.clone(),
         from: live.from.clone(),
         to: live.to.clone(),

@@ -16,8 +16,10 @@ use crate::pki::inspect;
 
 /// The maximum size of a PEM field that the status schemas accept, in bytes.
 const PEM_BYTES_MAX: usize = 8192;
-/// The maximum length of a list of nodes or agencies that a Group's status schema accepts.
-const MEMBERS_MAX: usize = 256;
+/// The maximum length of a list of agencies that a Group's status schema accepts.
+const AGENCIES_MAX: usize = 256;
+/// The maximum length of a list of nodes that a Group's status schema accepts.
+const MEMBERS_MAX: usize = althing_governance::GovernanceLimits::MEMBERS;
 /// The maximum number of governance changes that a Group's status schema accepts.
 const CHANGES_MAX: usize = 256;
 /// The maximum number of groups that a Node's status schema accepts.
@@ -64,6 +66,9 @@ impl From<&StatusDetails> for AgencyStatus {
     fn from(details: &StatusDetails) -> Self {
         Self {
             certificate_signing_request: pem(details.certificate_signing_request.as_ref()),
+            governance_key: details.governance_key,
+            former_accounts: details.former_accounts.iter().map(ToString::to_string).collect(),
+            announced_keys: details.announced_keys.clone(),
             ca_key: details.ca_key,
             next_ca_key: details.next_ca_key,
             unused_ca_key: details.unused_ca_key,
@@ -86,6 +91,7 @@ impl From<&StatusDetails> for AgencyStatus {
             bundle: details.bundle,
             source: details.source,
             requests: details.asks.clone(),
+            offers: details.offers.clone(),
             attestation: details.attestation.clone(),
             ..Self::default()
         }
@@ -100,7 +106,7 @@ impl From<&StatusDetails> for GroupStatus {
             observers: members(&details.observers),
             had_archive_node: details.had_archive_node,
             recoveries: details.recoveries.and_then(|it| i32::try_from(it).ok()),
-            voted_out_by: details.voted_out_by.iter().take(MEMBERS_MAX).cloned().collect(),
+            voted_out_by: details.voted_out_by.iter().take(AGENCIES_MAX).cloned().collect(),
             voted_out: details
                 .voted_out
                 .iter()
@@ -115,10 +121,15 @@ impl From<&StatusDetails> for GroupStatus {
             attestations: details
                 .attestations
                 .iter()
-                .take(MEMBERS_MAX)
+                .take(AGENCIES_MAX)
                 .map(|it| signed(details, it))
                 .collect(),
-            requests: details.requests.iter().take(MEMBERS_MAX).map(agency_requests).collect(),
+            requests: details
+                .requests
+                .iter()
+                .take(AGENCIES_MAX)
+                .map(agency_requests)
+                .collect(),
             ..Self::default()
         }
     }
@@ -175,6 +186,7 @@ fn change(change: &Change) -> ChangeStatus {
     let weight = |weight: u64| i64::try_from(weight).unwrap_or(i64::MAX);
     ChangeStatus {
         id: change.id.clone(),
+        title: change.title.clone(),
         subject: change.subject.clone(),
         from: change.from.clone(),
         to: change.to.clone(),

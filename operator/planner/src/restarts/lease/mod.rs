@@ -215,7 +215,11 @@ impl<'a> ChainLeases<'a> {
             return Err(LeaseWait::blocked(messages::no_chain_view(shared.name, node)));
         };
         let view = shared.chain.view;
-        let terms = LeaseTerms::of(view, shared.group.pause_until.filter(|until| now < *until));
+        let terms = if shared.group.pauses_for(why) {
+            LeaseTerms::for_restart_with_pause(view)
+        } else {
+            LeaseTerms::of(view, shared.group.pause_until.filter(|until| now < *until))
+        };
         let (requester, found) = match self.context.lease_state(shared.chain, own.id) {
             LeaseState::Own(lease) if !lease.granted => {
                 return Err(LeaseWait {

@@ -57,6 +57,15 @@ impl LeaseTerms {
         }
     }
 
+    /// Computes the terms for a group with `spec.local.pauseForRestarts`. They are the usual ones, and ask for a pause only
+    /// if the chain itself tolerates no fault.
+    pub(super) fn for_restart_with_pause(view: &ChainView) -> Self {
+        Self {
+            pause: view.governance.faults_tolerated() == 0,
+            ..Self::of(view, None)
+        }
+    }
+
     /// Returns whether a granted restart lease lasts long enough to take the node down, and has the required `pause`
     /// flag, which lets the group stop making blocks.
     pub(super) const fn accept(&self, lease: &Lease) -> bool {

@@ -73,6 +73,7 @@ fn ledger(smallest: usize) -> impl Strategy<Value = Ledger> {
                 .collect(),
             sealers,
             paused,
+            pause_for_restarts: false,
         })
 }
 

@@ -202,6 +202,20 @@ fn group_rolls_only_in_pause_when_it_tolerates_no_fault() {
 }
 
 #[test]
+fn group_pauses_for_a_restart_only_while_its_other_sealers_are_live() {
+    let mut world = World::rolling(3);
+    world.groups[0].pause_for_restarts = true;
+    world.members[1].own = false;
+    world.members[2].own = false;
+    assert_eq!(world.chosen(&world.decide()), Some(0));
+    world.members[2].up = false;
+    let decided = world.decide();
+    let (rule, why) = blocked_by(&decided, 0).unwrap();
+    assert_eq!(rule, Rule::QuorumFirst);
+    assert!(why.contains("only while all its other sealers are live"), "{why}");
+}
+
+#[test]
 fn external_sealer_is_down_unless_synced_node_reports_it() {
     let mut world = World::rolling(4);
     world.members[2].own = false;

@@ -57,6 +57,7 @@ pub(super) struct Ledger {
     pub(super) observers: Vec<usize>,
     pub(super) leader: usize,
     pub(super) paused: bool,
+    pub(super) pause_for_restarts: bool,
 }
 
 pub(super) fn name(i: usize) -> NodeName {
@@ -106,6 +107,7 @@ impl World {
                 observers: vec![],
                 leader: 0,
                 paused: false,
+                pause_for_restarts: false,
             }],
             evictable: BTreeSet::new(),
         }
@@ -201,6 +203,7 @@ impl World {
             fault_model: FaultModel::Byzantine,
             witnesses: althing_planner::governance::Witnesses::default(),
             pause_until: ledger.paused.then(|| now() + SignedDuration::from_mins(5)),
+            pause_for_restarts: ledger.pause_for_restarts,
         });
         let wanted = all().map(|i| {
             let member = &self.members[i];

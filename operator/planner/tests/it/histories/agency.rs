@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use althing_governance::{Governance, Subject, Value};
+use althing_governance::{Change, Governance, OpenProposal, Proposal, ProposalId, Subject, Value};
+use althing_planner::governance::tolerance::Owners;
 use althing_planner::governance::{
-    Call, ChainView, Entry, GovernanceTransaction, Names, VotePlan, Voter, VotingContext, plan_votes,
+    Call, ChainView, Directory, Entry, GovernanceTransaction, Names, VotePlan, Voter, VotingContext, needs_manual_vote,
+    plan_votes,
 };
 use althing_planner::name::GroupName;
 use althing_planner::transaction::ChainTarget;
@@ -32,6 +34,39 @@ pub(super) fn intent(entry: &Entry, passed: &Passed, state: &Governance) -> Inte
     (if has_lapsed { next } else { entry.number }, wanted.0, wanted.1)
 }
 
+/// Returns the only change of a proposal. These histories declare no lists.
+pub(super) fn only(proposal: &Proposal) -> &Change {
+    let [change] = proposal.changes() else {
+        panic!("a list of changes: {proposal:?}");
+    };
+    change
+}
+
+/// Returns the value and the `force` flag for which `account` has an open vote on `subject`.
+pub(super) fn vote_of(state: &Governance, subject: &Subject, account: &Address) -> Option<(Value, bool)> {
+    let is_it =
+        |open: &OpenProposal| open.votes.contains_key(account) && only(&open.proposal).request.subject() == *subject;
+    let open = state.proposals().find(is_it)?;
+    let change = only(&open.proposal);
+    Some((change.request.to(), change.force))
+}
+
+/// Returns the subject of the open proposal `id`.
+pub(super) fn subject_of(state: &Governance, id: &ProposalId) -> Subject {
+    let open = state.proposals().find(|open| open.id == *id).unwrap();
+    only(&open.proposal).request.subject()
+}
+
+/// Calls `read` with a directory that knows no names.
+pub(super) fn with_directory<T>(read: impl FnOnce(Directory<'_>) -> T) -> T {
+    let names = Names {
+        nodes: &BTreeMap::new(),
+        accounts: &BTreeMap::new(),
+    };
+    let owners = &Owners::default();
+    read(Directory { names, owners })
+}
+
 pub(super) struct Agency {
     pub(super) seat: SeatConfig,
     pub(super) account: Address,
@@ -54,7 +89,7 @@ impl Agency {
     }
 
     pub(super) fn needs_person(&self, entry: &Entry) -> bool {
-        self.seat.is_manual || entry.needs_manual_approval()
+        self.seat.is_manual || needs_manual_vote(&Proposal::single(entry.change()))
     }
 
     pub(super) fn commit(&mut self, manifest: Vec<Entry>) {
@@ -63,22 +98,22 @@ impl Agency {
     }
 
     pub(super) fn vote_plan(&self) -> VotePlan {
-        let context = VotingContext {
-            group: &GroupName::new("group-1").unwrap(),
-            chain: ChainTarget {
-                chain_id: 20_260,
-                group: GroupId::try_from(1).unwrap(),
-                height: self.seen.now.height,
-            },
-            entries: &self.manifest,
-            requests: &[],
-            voters: std::slice::from_ref(&self.voter),
-            names: Names {
-                nodes: &BTreeMap::new(),
-                accounts: &BTreeMap::new(),
-            },
-        };
-        plan_votes(&context, &self.seen)
+        with_directory(|directory| {
+            let context = VotingContext {
+                group: &GroupName::new("group-1").unwrap(),
+                chain: ChainTarget {
+                    chain_id: 20_260,
+                    group: GroupId::try_from(1).unwrap(),
+                    height: self.seen.now.height,
+                },
+                entries: &self.manifest,
+                requests: &[],
+                voters: std::slice::from_ref(&self.voter),
+                directory,
+                live: &[],
+            };
+            plan_votes(&context, &self.seen)
+        })
     }
 
     /// The agency's transactions. Checks that the manifest justifies each and that the observed chain refuses none.
@@ -89,8 +124,8 @@ impl Agency {
         let mut simulated = state.clone();
         for transaction in &transactions {
             let subject = match &transaction.call {
-                Call::Vote { ballot, .. } => ballot.request.subject(),
-                Call::Withdraw { subject, .. } => subject.clone(),
+                Call::Vote(proposal) => only(proposal).request.subject(),
+                Call::Withdraw { id, .. } => subject_of(state, id),
                 Call::Advance(id) => {
                     let pending = state.pending(now).into_iter().find(|found| found.id == *id);
                     Subject::Node(
@@ -108,18 +143,16 @@ impl Agency {
             let intent = intent(entry, passed, state);
             let is_next = intent.0 == state.next_number(&subject);
             match &transaction.call {
-                Call::Vote { ballot, .. } => {
-                    let voted = (ballot.number, ballot.request.to(), ballot.force);
+                Call::Vote(proposal) => {
+                    let change = only(proposal);
+                    let voted = (change.number, change.request.to(), change.force);
                     prop_assert_eq!(voted, intent, "{}", transaction);
                     prop_assert!(is_next && !self.needs_person(entry), "{transaction}: {entry:?}");
                 }
                 Call::Withdraw { .. } => {
-                    let vote = state.vote_of(&subject, &self.account).cloned().unwrap();
+                    let vote = vote_of(state, &subject, &self.account).unwrap();
                     prop_assert!(is_next, "{transaction}: {entry:?}");
-                    prop_assert!(
-                        (vote.to, vote.force) != (entry.request.to(), entry.force),
-                        "{transaction}: {entry:?}"
-                    );
+                    prop_assert!(vote != (entry.request.to(), entry.force), "{transaction}: {entry:?}");
                 }
                 Call::Advance(_) => {
                     prop_assert_eq!(state.target_value(&subject), entry.request.to(), "{}", transaction)

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use althing_governance::{Ballot, BlockTime, GovernanceRefusal, Subject, Value, WAIT_MS_MAX};
-use althing_planner::governance::{Stage, open};
+use althing_governance::{BlockTime, Change, GovernanceRefusal, Proposal, Subject, Value, WAIT_MS_MAX};
+use althing_planner::governance::Stage;
 use proptest::prelude::*;
 
-use super::agency::intent;
+use super::agency::{intent, only, vote_of};
 use super::world::World;
 use super::{Checked, Freshness, NODES, subjects};
 
@@ -18,7 +18,7 @@ const QUIET_ROUNDS: u32 = 9;
 /// A change that agencies above the threshold declare, each of them willing.
 struct Expected {
     subject: Subject,
-    ballot: Ballot,
+    change: Change,
     who: Vec<usize>,
 }
 
@@ -35,14 +35,14 @@ impl World {
                 if !is_next || !is_willing || self.chain.target_value(&subject) == entry.request.to() {
                     continue;
                 }
-                let ballot = Ballot {
+                let change = Change {
                     request: entry.request.clone(),
                     number: intent.0,
                     force: entry.force,
                 };
                 let expected = by_request.entry((subject.clone(), intent)).or_insert(Expected {
                     subject,
-                    ballot,
+                    change,
                     who: vec![],
                 });
                 expected.who.push(who);
@@ -86,8 +86,8 @@ impl World {
             if rounds == 1 {
                 // Until everybody has acted on the last manifest, a change may pass that was wanted before.
                 let rival = |expected: &Expected| {
-                    let passed = self.passed.get(&(expected.subject.clone(), expected.ballot.number));
-                    passed.is_some_and(|passed| passed.0 != expected.ballot.request.to())
+                    let passed = self.passed.get(&(expected.subject.clone(), expected.change.number));
+                    passed.is_some_and(|passed| passed.0 != expected.change.request.to())
                 };
                 expected.retain(|expected| !rival(expected));
             }
@@ -111,15 +111,16 @@ impl World {
             let account = agency.account;
             let mine = agency.manifest.iter().filter(|entry| {
                 let subject = entry.request.subject();
-                let vote = view.governance.vote_of(&subject, &account);
-                let has_voted = vote.is_some_and(|vote| (&vote.to, vote.force) == (&entry.request.to(), entry.force));
+                let has_voted =
+                    vote_of(&view.governance, &subject, &account) == Some((entry.request.to(), entry.force));
                 let number = intent(entry, &self.passed, &view.governance).0;
                 agency.needs_person(entry) && number == view.governance.next_number(&subject) && !has_voted
             });
             let words: Vec<_> = mine.map(|entry| (entry.request.clone(), entry.force)).collect();
-            for open in open(&view, &agency.manifest) {
-                if words.contains(&(open.ballot.request.clone(), open.ballot.force)) {
-                    taken += usize::from(self.by_hand(who, open.ballot)?);
+            for proposal in self.votable(who) {
+                let change = only(&proposal);
+                if words.contains(&(change.request.clone(), change.force)) {
+                    taken += usize::from(self.by_hand(who, proposal)?);
                 }
             }
         }
@@ -128,25 +129,27 @@ impl World {
 
     /// It passed with its number, or the chain refuses it and its agencies say so.
     fn is_not_lost(&self, expected: &Expected) -> Checked {
-        let Expected { subject, ballot, who } = expected;
-        let passed = self.passed.get(&(subject.clone(), ballot.number));
-        if passed.is_some_and(|passed| passed.0 == ballot.request.to()) {
+        let Expected { subject, change, who } = expected;
+        let passed = self.passed.get(&(subject.clone(), change.number));
+        if passed.is_some_and(|passed| passed.0 == change.request.to()) {
             return Ok(());
         }
-        let ballot = Ballot {
+        let change = Change {
             number: self.chain.next_number(subject),
-            ..ballot.clone()
+            ..change.clone()
         };
-        let refusal = self
-            .chain
-            .clone()
-            .vote(self.now, self.agencies[who[0]].account, &ballot, self.now.height);
+        let refusal = self.chain.clone().vote(
+            self.now,
+            self.agencies[who[0]].account,
+            &Proposal::single(change.clone()),
+            self.now.height,
+        );
         prop_assert!(
             matches!(
                 refusal,
                 Err(GovernanceRefusal::LastSealer | GovernanceRefusal::Config { .. })
             ),
-            "lost: {ballot:?}, {passed:?} instead: {refusal:?}"
+            "lost: {change:?}, {passed:?} instead: {refusal:?}"
         );
         let name = match subject {
             Subject::Config(key) => key.clone(),
@@ -156,15 +159,14 @@ impl World {
         for agency in who.iter().map(|who| &self.agencies[*who]) {
             let is_asked = agency.entry(subject).is_some_and(|entry| agency.needs_person(entry));
             // Given before the chain would have refused it; it counts again when others can vote too.
-            let vote = self.chain.vote_of(subject, &agency.account);
-            let has_voted = vote.is_some_and(|vote| (&vote.to, vote.force) == (&ballot.request.to(), ballot.force));
+            let has_voted = vote_of(&self.chain, subject, &agency.account) == Some((change.request.to(), change.force));
             let changes = agency.vote_plan().changes;
             let is_shown = changes
                 .iter()
-                .any(|change| change.subject == name && change.stage == Stage::Refused);
+                .any(|listed| listed.subject == name && listed.stage == Stage::Refused);
             prop_assert!(
                 is_asked || has_voted || is_shown || passed.is_some(),
-                "{ballot:?}: {changes:?}"
+                "{change:?}: {changes:?}"
             );
         }
         Ok(())
@@ -191,7 +193,7 @@ impl World {
     fn governance_state(&self) -> String {
         let pending = self.chain.pending(self.now);
         let pending: Vec<_> = pending.iter().map(|found| (found.id, found.is_deferred)).collect();
-        let votes = self.chain.votes();
+        let votes: Vec<_> = self.chain.proposals().collect();
         let members = self.chain.members();
         let values: Vec<_> = subjects()
             .iter()

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use althing_governance::{Ballot, BlockTime, Governance, Proof, Subject};
-use althing_planner::governance::{Call, ChainView, Entry, Voter, open};
+use althing_governance::{BlockTime, Change, Governance, Proof, Proposal, SEEN_MS, Subject};
+use althing_planner::governance::{Call, ChainView, Entry, Voter, votable};
 use althing_planner::name::AgencyName;
 use althing_types::genesis::{Committee, Genesis, Seat};
 use althing_types::{Address, B256, GroupId, SealerSet};
 use proptest::prelude::*;
 use proptest::test_runner::TestCaseError;
 
-use super::agency::{Agency, Passed};
+use super::agency::{Agency, Passed, only, subject_of, vote_of, with_directory};
 use super::{Checked, DeclaredValue, Freshness, History, SeatConfig, Step, node, subjects};
 
 /// Sealers are the first of the nodes.
@@ -21,8 +21,8 @@ pub(super) struct World {
     pub(super) chain: Governance,
     pub(super) now: BlockTime,
     pub(super) passed: Passed,
-    /// The votes that the chain took, and whose they were.
-    taken: Vec<(usize, Call, u64)>,
+    /// The votes that the chain took, each with its agency, the height that it named and the time of its block.
+    taken: Vec<(usize, Call, u64, u64)>,
 }
 
 impl World {
@@ -93,6 +93,7 @@ impl World {
                         number: number.saturating_add_signed(*ahead).max(1),
                         force: *force && matches!(want, DeclaredValue::Role(..)),
                         request,
+                        list: None,
                     });
                     agency.commit(manifest);
                 }
@@ -115,9 +116,9 @@ impl World {
             Step::Turn { who, freshness } => self.agencies[who % count].freshness = *freshness,
             Step::Person { who, choice } => {
                 let who = who % count;
-                let open = open(&self.newest(), &self.agencies[who].manifest);
+                let open = self.votable(who);
                 if let Some(open) = open.get(choice % open.len().max(1)) {
-                    self.by_hand(who, open.ballot.clone())?;
+                    self.by_hand(who, open.clone())?;
                 }
             }
             Step::Late => self.replay_votes()?,
@@ -127,16 +128,28 @@ impl World {
         Ok(())
     }
 
+    /// Returns the proposals that a person at an agency can vote for on the newest block.
+    pub(super) fn votable(&self, who: usize) -> Vec<Proposal> {
+        let entries = &self.agencies[who].manifest;
+        let all = with_directory(|directory| votable(&self.newest().governance, entries, &[], directory));
+        all.into_iter().map(|it| it.proposal).collect()
+    }
+
     /// A person votes, on the newest block and in the next one; whether the chain takes it.
-    pub(super) fn by_hand(&mut self, who: usize, ballot: Ballot) -> Checked<bool> {
+    pub(super) fn by_hand(&mut self, who: usize, proposal: Proposal) -> Checked<bool> {
         let seen = self.now.height;
         self.now.height += 1;
-        self.call(who, &Call::Vote { ballot }, seen)
+        self.call(who, &Call::Vote(proposal), seen)
     }
 
     /// A leader replays a signed copy of every vote: none may count a second time.
     fn replay_votes(&self) -> Checked {
-        for (who, vote, seen) in &self.taken {
+        // The contract refuses a call that is older than this before it looks at the vote.
+        let unexpired = self
+            .taken
+            .iter()
+            .filter(|(.., unix_ms)| self.now.unix_ms - unix_ms <= SEEN_MS);
+        for (who, vote, seen, _) in unexpired {
             let taken = vote.simulate(&mut self.chain.clone(), self.now, self.agencies[*who].account, *seen);
             prop_assert!(taken.is_err(), "agency {who} votes a second time: {vote:?}");
         }
@@ -181,8 +194,8 @@ impl World {
             for transaction in &transactions {
                 made += 1;
                 let subject = match &transaction.call {
-                    Call::Vote { ballot, .. } => ballot.request.subject(),
-                    Call::Withdraw { subject, .. } => subject.clone(),
+                    Call::Vote(proposal) => only(proposal).request.subject(),
+                    Call::Withdraw { id, .. } => subject_of(&self.agencies[who].seen.governance, id),
                     Call::WithdrawAll | Call::Advance(_) | Call::RequestLease { .. } | Call::ReturnLease { .. } => {
                         Subject::Threshold
                     }
@@ -204,22 +217,23 @@ impl World {
         let before = self.newest().governance;
         let account = self.agencies[who].account;
         let is_taken = what.simulate(&mut self.chain, self.now, account, seen).is_ok();
-        if let (Call::Withdraw { subject, voted_in }, true) = (what, is_taken) {
-            let vote = before.vote_of(subject, &account).map(|vote| vote.at.height);
+        if let (Call::Withdraw { id, voted_in }, true) = (what, is_taken) {
+            let vote = before.vote_of(id, &account).map(|at| at.height);
             prop_assert_eq!(vote, Some(*voted_in), "a vote that was not seen is taken back");
         }
-        let ballot = match what {
-            Call::Vote { ballot, .. } if is_taken => {
-                self.taken.push((who, what.clone(), seen));
-                let intent = (ballot.number, ballot.request.to(), ballot.force);
+        let change = match what {
+            Call::Vote(proposal) if is_taken => {
+                let change = only(proposal);
+                self.taken.push((who, what.clone(), seen, self.now.unix_ms));
+                let intent = (change.number, change.request.to(), change.force);
                 // A manual vote, or one cast on a stale view, overrides the earlier intent.
-                self.agencies[who].intents.remove(&ballot.request.subject());
-                self.agencies[who].voted.insert(ballot.request.subject(), intent);
-                Some(ballot)
+                self.agencies[who].intents.remove(&change.request.subject());
+                self.agencies[who].voted.insert(change.request.subject(), intent);
+                Some(change)
             }
             _ => None,
         };
-        self.check(&before, ballot.map(|ballot| (account, ballot)))?;
+        self.check(&before, change.map(|change| (account, change)))?;
         Ok(is_taken)
     }
 
@@ -239,7 +253,7 @@ impl World {
     }
 
     /// Checks that a decided value changes only through a vote, with its number raised by one and its supporters above the threshold.
-    pub(super) fn check(&mut self, before: &Governance, vote: Option<(Address, &Ballot)>) -> Checked {
+    pub(super) fn check(&mut self, before: &Governance, vote: Option<(Address, &Change)>) -> Checked {
         let after = self.newest().governance;
         for subject in subjects() {
             let number = before.next_number(&subject);
@@ -248,14 +262,14 @@ impl World {
                 prop_assert_eq!(before.target_value(&subject), after.target_value(&subject));
                 continue;
             }
-            let vote = vote.filter(|(_, ballot)| ballot.request.subject() == subject);
-            let (voter, ballot) = vote.ok_or_else(|| TestCaseError::fail(format!("{subject:?} moved by itself")))?;
-            let intent = (number, ballot.request.to(), ballot.force);
-            prop_assert_eq!((ballot.number, next), (number, number + 1));
+            let vote = vote.filter(|(_, change)| change.request.subject() == subject);
+            let (voter, change) = vote.ok_or_else(|| TestCaseError::fail(format!("{subject:?} moved by itself")))?;
+            let intent = (number, change.request.to(), change.force);
+            prop_assert_eq!((change.number, next), (number, number + 1));
             prop_assert_eq!(&after.target_value(&subject), &intent.1);
             let agrees = |agency: &&Agency| {
-                let vote = before.vote_of(&subject, &agency.account);
-                agency.account == voter || vote.is_some_and(|vote| (&vote.to, vote.force) == (&intent.1, intent.2))
+                let vote = vote_of(before, &subject, &agency.account);
+                agency.account == voter || vote == Some((intent.1.clone(), intent.2))
             };
             let agreed: Vec<_> = self.agencies.iter().filter(agrees).collect();
             for agency in &agreed {

@@ -36,11 +36,13 @@ fn event() -> impl Strategy<Value = Event> {
     ]
 }
 
-/// Generates node owners and sealer sets: groups of four and of seven that share nodes.
+/// Generates node owners and sealer sets: groups of four to seven that share nodes, and groups of two or three that pause
+/// for restarts. The larger groups have that setting too, where it must change nothing.
 fn world() -> impl Strategy<Value = World> {
     let owners = prop::collection::vec(0..3_usize, NODES);
     let all: Vec<usize> = (0..NODES).collect();
     let group = prop_oneof![
+        prop::sample::subsequence(all.clone(), 2..=3),
         prop::sample::subsequence(all.clone(), 4),
         prop::sample::subsequence(all.clone(), 5),
         prop::sample::subsequence(all, 7),
@@ -52,7 +54,9 @@ fn world() -> impl Strategy<Value = World> {
             *owner = operator;
         }
         let groups: Vec<&[usize]> = groups.iter().map(Vec::as_slice).collect();
-        World::new(&owners, &groups)
+        let mut world = World::new(&owners, &groups);
+        world.groups.iter_mut().for_each(|it| it.pause_for_restarts = true);
+        world
     })
 }
 

@@ -373,6 +373,41 @@ fn lease_is_limited_to_pause_when_group_tolerates_no_fault() {
     assert_eq!((verdict(&decided, 0), taken.transactions.len()), (Ok(()), 0));
 }
 
+/// Four agencies seal the first group, and the first two of them a private group that pauses for restarts.
+fn with_private_group() -> World {
+    let mut world = World::new(&[0, 1, 2, 3], &[&[0, 1, 2, 3], &[0, 1]]);
+    world.groups[1].pause_for_restarts = true;
+    world
+}
+
+#[test]
+fn private_group_pauses_for_one_restart_at_a_time_under_both_leases() {
+    let mut world = with_private_group();
+    world.members[0].outdated = true;
+    for _ in 0..2 {
+        waits(&world.turn(0, 0, 9).0, 0);
+        world.blocks();
+        world.blocks();
+    }
+    let pauses = world.groups.iter().map(|it| it.chain().lease().unwrap().pause);
+    assert_eq!(Vec::from_iter(pauses), [false, true]);
+    world.members[1].outdated = true;
+    waits(&world.turn(1, 0, 9).0, 1);
+    assert_eq!(verdict(&world.turn(0, 0, 9).0, 0), Ok(()));
+}
+
+#[test]
+fn pause_for_restarts_costs_no_group_that_tolerates_a_fault_its_quorum() {
+    let mut world = with_private_group();
+    world.groups[0].pause_for_restarts = true;
+    world.members[0].outdated = true;
+    world.members[3].is = MemberState::Crashed;
+    world.blocks();
+    let (rule, why) = verdict(&world.turn(0, 0, 9).0, 0).unwrap_err();
+    assert_eq!(rule, Rule::QuorumFirst);
+    assert!(why.starts_with("group group-1 needs 3 live sealers"), "{why}");
+}
+
 #[test]
 fn lease_is_kept_while_node_may_be_evicted() {
     let mut world = two_agencies();

@@ -1,6 +1,7 @@
 //! Manifests compared with the chain's state: votes, their unmet requirements and the reported status (spec/governance.md 1).
 
 mod conflicts;
+mod decisions;
 mod recoveries;
 mod removed;
 mod tolerance;
@@ -8,7 +9,9 @@ mod witnesses;
 
 use std::collections::BTreeMap;
 
-use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance, GovernanceRefusal, Proof, Role, VOTE_MS};
+use althing_governance::{
+    BlockTime, Change, ChangeRequest, Governance, GovernanceRefusal, Proof, Proposal, Role, VOTE_MS,
+};
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::governance::{Call, ChainView, GovernanceTransaction, Stage};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectStatus, Reason};
@@ -92,7 +95,7 @@ impl Fixture {
         for transaction in transactions {
             let account = self.account(transaction.agency.as_str());
             match &transaction.call {
-                Call::Vote { .. } | Call::Withdraw { .. } | Call::Advance(_) => {
+                Call::Vote(_) | Call::Withdraw { .. } | Call::Advance(_) => {
                     transaction
                         .call
                         .simulate(&mut self.chain, self.now, account, transaction.chain.height)
@@ -308,7 +311,7 @@ fn a_changed_entry_takes_its_vote_back_or_votes_anew() {
     fixture.declare(member("node-2", "Observer", 1));
     let plan = fixture.plan();
     assert!(
-        matches!(&plan.transactions[..], [GovernanceTransaction { call: Call::Vote { ballot, .. }, .. }] if ballot.number == 1),
+        matches!(&plan.transactions[..], [GovernanceTransaction { call: Call::Vote(proposal), .. }] if proposal.changes()[0].number == 1),
         "{:?}",
         plan.transactions
     );
@@ -359,7 +362,7 @@ fn earlier_vote_is_withdrawn_when_entry_becomes_unvotable() {
         fixture.block(&plan.transactions);
         let plan = fixture.plan();
         assert_eq!((plan.transactions.len(), stages(&plan)), (0, vec![stage]));
-        assert!(fixture.chain.votes().is_empty());
+        assert_eq!(fixture.chain.proposals().count(), 0);
     }
 }
 
@@ -450,12 +453,23 @@ fn another_chain_under_the_same_number_causes_no_vote() {
     );
 }
 
-#[test]
-fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
+/// Returns a group that has made `node-1` an observer and then approved its promotion, which waits for attestations.
+fn with_approved_promotion() -> Fixture {
     let mut fixture = Fixture::new();
     fixture.declare(member("node-1", "Observer", 1));
     let plan = fixture.plan();
     fixture.block(&plan.transactions);
+    fixture.prove_all_live();
+    fixture.now.unix_ms += althing_governance::PROOF_AGE_MS_MAX;
+    fixture.declare(member("node-1", "Sealer", 2));
+    let plan = fixture.plan();
+    fixture.block(&plan.transactions);
+    fixture
+}
+
+#[test]
+fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
+    let mut fixture = with_approved_promotion();
     fixture.now.unix_ms += althing_governance::WAIT_MS_MAX + 1;
     fixture.now.height += 10;
     // Only one sealer proves that it lives, which is a look at what waits.
@@ -492,33 +506,30 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
         plan.transactions
     );
     fixture.block(&plan.transactions);
-    assert_eq!(fixture.role("node-1"), Role::Observer);
+    assert_eq!(fixture.role("node-1"), Role::Sealer);
 }
 
 #[test]
 fn lapsed_entry_is_voted_for_again_unless_outdated() {
-    let mut fixture = Fixture::new();
-    fixture.declare(member("node-1", "Observer", 1));
-    let plan = fixture.plan();
-    fixture.block(&plan.transactions);
+    let mut fixture = with_approved_promotion();
     // A week passes without liveness proofs.
     fixture.now.unix_ms += VOTE_MS;
     fixture.block(&[]);
     let plan = fixture.plan();
     let sentences: Vec<_> = plan.transactions.iter().map(ToString::to_string).collect();
     let expected =
-        ["agency-a", "agency-b"].map(|of| format!("{of} votes in group-1: node-1 is to be Observer (change 2)"));
+        ["agency-a", "agency-b"].map(|of| format!("{of} votes in group-1: node-1 is to be Sealer (change 3)"));
     assert_eq!((sentences, stages(&plan)), (expected.to_vec(), vec![Stage::Voting]));
     fixture.block(&plan.transactions);
     fixture.prove_all_live();
-    assert_eq!(fixture.role("node-1"), Role::Observer);
+    assert_eq!(fixture.role("node-1"), Role::Sealer);
     assert_eq!(in_sync(&fixture.plan()).0, ConditionStatus::True);
     // Another change is decided, and the entry is an older one from then on.
-    fixture.declare(member("node-1", "Sealer", 3));
+    fixture.declare(member("node-1", "Observer", 4));
     let plan = fixture.plan();
     fixture.block(&plan.transactions);
     fixture.prove_all_live();
-    fixture.declare(member("node-1", "Observer", 1));
+    fixture.declare(member("node-1", "Sealer", 2));
     let plan = fixture.plan();
     assert_eq!(
         (plan.transactions.len(), stages(&plan)),
@@ -539,15 +550,15 @@ fn manual_vote_is_not_withdrawn_when_view_is_stale() {
         panic!("{:?}", plan.transactions);
     };
     let account = fixture.account("agency-a");
-    let ballot = Ballot {
+    let proposal = Proposal::single(Change {
         request: ChangeRequest::Role(fixture.id("node-2"), Role::Free),
         number: 1,
         force: true,
-    };
+    });
     fixture.now.height += 1;
     fixture
         .chain
-        .vote(fixture.now, account, &ballot, fixture.now.height)
+        .vote(fixture.now, account, &proposal, fixture.now.height)
         .unwrap();
     fixture.publish_reports();
     let late = withdrawal.call.simulate(
@@ -556,10 +567,7 @@ fn manual_vote_is_not_withdrawn_when_view_is_stale() {
         account,
         withdrawal.chain.height,
     );
-    assert!(
-        matches!(late, Err(GovernanceRefusal::VersionMismatch { .. })),
-        "{late:?}"
-    );
+    assert_eq!(late, Err(GovernanceRefusal::Unknown("vote")));
     assert!(
         fixture.plan().transactions.is_empty(),
         "and the newest view asks for none"
@@ -573,12 +581,13 @@ fn rule_11_undeclared_group_neither_votes_nor_withdraws() {
     fixture.declare(member("node-2", "Free", 1));
     let plan = fixture.plan();
     fixture.block(&plan.transactions);
-    let votes = fixture.chain.votes().clone();
+    let open: Vec<_> = fixture.chain.proposals().collect();
     fixture.all = changed(&fixture.all, "trade", |namespace| {
         namespace.groups.remove(&group());
     });
     assert!(fixture.plan().transactions.is_empty());
-    assert_eq!((votes.len(), fixture.chain.votes()), (1, &votes));
+    assert_eq!(open.len(), 1);
+    assert_eq!(Vec::from_iter(fixture.chain.proposals()), open);
 }
 
 #[test]
@@ -648,15 +657,15 @@ fn entry_gets_no_vote_when_node_facts_are_unsigned() {
 #[test]
 fn change_for_an_unnamed_key_is_marked_and_gets_no_automatic_vote() {
     let mut fixture = Fixture::new();
-    let ballot = Ballot {
+    let proposal = Proposal::single(Change {
         request: ChangeRequest::Role(NodeId::new([7; 64]), Role::Observer),
         number: 1,
         force: false,
-    };
+    });
     let proposer = fixture.account("agency-a");
     fixture
         .chain
-        .vote(fixture.now, proposer, &ballot, fixture.now.height)
+        .vote(fixture.now, proposer, &proposal, fixture.now.height)
         .unwrap();
     fixture.block(&[]);
     let plan = fixture.plan();

@@ -8,6 +8,7 @@ use althing_crds::v1alpha1::Agency;
 
 use super::{Echo, renewals};
 use crate::exchange::bundle_gossip::bundle::retain_newest;
+use crate::exchange::bundle_gossip::record::is_declared;
 use crate::exchange::bundle_gossip::{BundleError, GroupContents, Record, SignedBundle};
 use crate::exchange::check::{Checker, pinned_key};
 use crate::exchange::confirmed_keys::ConfirmedKeys;
@@ -32,8 +33,19 @@ pub(crate) struct Arrivals {
     pub(crate) refusals: BTreeMap<AgencyName, String>,
     /// For each local agency whose renewed certificate was refused, the reason.
     pub(crate) refused_renewals: BTreeMap<AgencyName, renewals::Refusal>,
+    /// For each declared agency, the certificates of unconfirmed keys that have signed bundles in its name, the newest first.
+    pub(crate) other_keys: BTreeMap<AgencyName, Vec<String>>,
     /// Local agencies' bundles that came back from peers and are not stored here.
     pub(crate) echoes: Vec<Echo>,
+}
+
+/// The signed group bundles of a local agency.
+#[derive(Debug, Default)]
+pub(crate) struct GroupBundles {
+    /// The bundles about Groups that have a manifest.
+    pub(crate) declared: BTreeMap<GroupName, SignedBundle>,
+    /// The bundles that withdraw the offers of deleted Groups, by number.
+    pub(crate) withdrawn: BTreeMap<u32, SignedBundle>,
 }
 
 impl Arrivals {
@@ -42,7 +54,7 @@ impl Arrivals {
         &mut self,
         outcomes: &Outcomes,
         public: &BTreeMap<AgencyName, SignedBundle>,
-        of_groups: &BTreeMap<AgencyName, BTreeMap<GroupName, SignedBundle>>,
+        of_groups: &BTreeMap<AgencyName, GroupBundles>,
     ) {
         for agency in outcomes.agencies.values().flatten() {
             let name = &agency.name;
@@ -52,13 +64,11 @@ impl Arrivals {
             }
             if let Some(bundles) = of_groups
                 .get(name)
-                .filter(|it| !it.is_empty() || self.records.contains_key(name))
+                .filter(|it| !it.declared.is_empty() || self.records.contains_key(name))
             {
-                self.records
-                    .entry(name.clone())
-                    .or_insert_with(empty)
-                    .groups
-                    .clone_from(bundles);
+                let record = self.records.entry(name.clone()).or_insert_with(empty);
+                record.groups.clone_from(&bundles.declared);
+                record.undeclared.clone_from(&bundles.withdrawn);
             }
         }
     }
@@ -73,9 +83,7 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
         ..Arrivals::default()
     };
     for record in arrivals.records.values_mut() {
-        record
-            .groups
-            .retain(|group, _| ctx.manifests.groups.contains_key(group));
+        record.follow(ctx.manifests);
     }
     let received = ctx.observed.answers.received.values();
     let received = received.filter_map(|it| Some((&**it, Certificate::read(&it.certificate).ok()?)));
@@ -127,7 +135,11 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
             }
             // A newcomer knows only an agency's present key, while nodes still hold the last bundle of its former one.
             Some(agency) if declared.is_none() && is_older_than_known(certificate, agency) => continue,
-            Some(_) if declared.is_none() => Err(Rejection::OtherKey),
+            Some(_) if declared.is_none() => {
+                let others = arrivals.other_keys.entry(name.clone()).or_default();
+                others.extend(bundle.group.is_none().then(|| certificate.pem.clone()));
+                Err(Rejection::OtherKey)
+            }
             Some(agency) if agency.spec.external.is_none() => {
                 let echo = Echo::open(bundle, &key).map_err(Rejection::Bundle);
                 echo.map(|it| arrivals.echoes.push(it))
@@ -180,7 +192,7 @@ enum Rejection {
     #[error(transparent)]
     Bundle(#[from] BundleError),
     #[error(
-        "it is not signed by the key that is already known for this agency (a new key must be confirmed with `bundle import --new-key`)"
+        "it is not signed by the key that is already known for this agency (a new key must be confirmed with `bundle import --new-key`, or a new governance key with `vote --phrase`)"
     )]
     OtherKey,
     #[error("the agency is revoked")]
@@ -244,31 +256,37 @@ impl Arrival<'_> {
         // What another key has signed is not kept.
         let mut groups = record.map(|it| it.groups.clone()).unwrap_or_default();
         groups.retain(|_, it| it.signer() == Some(self.key));
+        let mut undeclared = record.map(|it| it.undeclared.clone()).unwrap_or_default();
+        undeclared.retain(|_, it| it.signer() == Some(self.key));
         let record = record.filter(|_| before.is_some());
         let mut nodes = record.map(|it| it.nodes.clone()).unwrap_or_default();
         nodes.extend(before.into_iter().flat_map(|it| it.nodes));
-        let is_declared = |node: &str| {
+        let has_manifest = |node: &str| {
             manifests
                 .nodes
                 .get(node)
                 .is_some_and(|it| it.spec.agency == self.name.as_str())
         };
-        nodes.retain(|node, _| is_declared(node.as_str()) && !contents.nodes.contains_key(node));
+        nodes.retain(|node, _| has_manifest(node.as_str()) && !contents.nodes.contains_key(node));
         let record = Record {
             bundle: Some(self.bundle.clone()),
             groups,
+            undeclared,
             nodes,
             ..Record::empty(contents.consortium)
         };
         self.insert(record, records)
     }
 
-    /// Stores a group bundle, if its Group has a manifest here. Any other stays among the received bundles, and is stored
-    /// when that manifest appears.
+    /// Stores a group bundle, if its Group has a manifest here or it is an offer. Any other stays among the received bundles,
+    /// and is stored when that manifest appears.
     fn store_group(&self, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
-        let name = self.bundle.parse::<GroupContents>()?.group;
-        let Some(group) = self.ctx.manifests.groups.get(&name) else {
-            return Ok(());
+        let unverified = self.bundle.parse::<GroupContents>()?;
+        let name = unverified.group.clone();
+        let group = self.ctx.manifests.groups.get(&name);
+        let is_another = unverified.concerns_offer() && !is_declared(self.ctx.manifests, &name, self.bundle);
+        let Some(group) = group.filter(|_| !is_another) else {
+            return self.store_offer(unverified.offer.is_some(), records);
         };
         let record = records.get(self.name);
         let stored = record.and_then(|it| it.groups.get(&name));
@@ -285,6 +303,37 @@ impl Arrival<'_> {
         let mut record = record.cloned().unwrap_or_else(|| Record::empty(contents.consortium));
         record.groups.insert(name, self.bundle.clone());
         retain_newest(&mut record.groups);
+        self.insert(record, records)
+    }
+
+    /// Stores a bundle about a group without a manifest, if it offers that group to a local agency. Otherwise the bundle only
+    /// removes the sender's earlier offer with the same number.
+    fn store_offer(&self, is_offer: bool, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
+        let manifests = self.ctx.manifests;
+        let record = records.get(self.name);
+        let stored = record.and_then(|it| it.undeclared.get(&self.bundle.group?));
+        let is_older = stored.is_some_and(|it| it.version() >= self.bundle.version() && it.verify(&self.key).is_ok());
+        if is_older || !manifests.agencies.contains_key(self.name) || (!is_offer && stored.is_none()) {
+            return Ok(());
+        }
+        let contents = self.bundle.open_group(&self.key)?;
+        self.check_names(&contents.agency, &contents.consortium)?;
+        let checked = Checker::for_plan(self.ctx).group_bundle(&contents, self.key);
+        checked.map_err(Rejection::InvalidPublicData)?;
+        let mut founders = contents.offer.iter().flat_map(|it| &it.founders);
+        let is_own = |name: &str| {
+            manifests
+                .agencies
+                .get(name)
+                .is_some_and(|it| it.spec.external.is_none())
+        };
+        let is_addressed = founders.any(|it| is_own(&it.agency));
+        let mut record = record.cloned().unwrap_or_else(|| Record::empty(contents.consortium));
+        if is_addressed {
+            record.add_undeclared(self.bundle.clone());
+        } else {
+            record.undeclared.retain(|number, _| Some(*number) != self.bundle.group);
+        }
         self.insert(record, records)
     }
 

@@ -97,9 +97,10 @@ impl Overlay<'_, '_> {
             self.add_group(&mut newest, of_group);
         }
         let object = ObjectRef::Agency(name.clone());
-        if effective_account(written) != effective_account(&newest) {
-            let why =
-                "it names another governance account than spec.external does, and an agency's account never changes";
+        let confirmed = ConfirmedKeys::of(&self.manifests, name.as_str());
+        let is_allowed = |account| confirmed.check_account(effective_account(written), account).is_ok();
+        if !effective_account(&newest).is_some_and(is_allowed) {
+            let why = "it names another governance account than spec.external does, which you have not confirmed";
             self.result.refusals.insert(object, why.to_owned());
             return None;
         }

@@ -3,6 +3,8 @@
 //! Nobody reviews these certificates, and the registrar chooses their contents. A renewal is therefore adopted only if
 //! it serves wherever the present certificate does. Otherwise the registrar could disconnect all nodes at any time.
 
+use althing_types::Address;
+
 use super::admit::Arrivals;
 use super::root_of;
 use crate::exchange::bundle_gossip::{Contents, Record};
@@ -53,7 +55,10 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
             .filter_map(|it| Some((root_of(chain, &it)?, it)))
             .max_by_key(|(_, it)| version(it));
         let Some((root, offered)) = newest else { continue };
-        if let Err(refusal) = check(chain, &present, &offered, root) {
+        let account = offered.info.governance_account;
+        let new_account = account.filter(|it| outcomes.accounts.get(name) == Some(it));
+        let new_account = new_account.filter(|_| offered.info.key() != present.info.key());
+        if let Err(refusal) = check(chain, &present, &offered, root, new_account) {
             arrivals.refused_renewals.insert(name.clone(), refusal);
             continue;
         }
@@ -62,12 +67,13 @@ pub(super) fn adopt(ctx: &Context<'_>, outcomes: &Outcomes, arrivals: &mut Arriv
     }
 }
 
-/// Checks that `offered`, which `root` has issued, can take the place of `present`.
+/// Checks that `offered`, which `root` has issued, can take the place of `present`. It may name `new_account`.
 fn check(
     chain: &PlannedConsortium,
     present: &Certificate,
     offered: &Certificate,
     root: &Certificate,
+    new_account: Option<Address>,
 ) -> Result<(), Refusal> {
     // A certificate is of no use after its root expires. The newest root may expire early, because a person has chosen
     // to trust it.
@@ -76,7 +82,8 @@ fn check(
     if offered.info.not_after.min(root.info.not_after) < required_until {
         return Err(Refusal::ExpiresEarlier);
     }
-    if !renewal::keeps_contents(&present.pem, &offered.pem, &root.pem) {
+    let accounts = present.info.governance_account.zip(new_account);
+    if !renewal::keeps_contents(&present.pem, &offered.pem, &root.pem, accounts) {
         return Err(Refusal::OtherContents);
     }
     Ok(())

@@ -55,6 +55,7 @@ pub(super) struct Group {
     pub(super) sealers: Vec<usize>,
     pub(super) blocks: Vec<Block>,
     pub(super) pause_until: Option<Timestamp>,
+    pub(super) pause_for_restarts: bool,
     pool: Vec<Transaction>,
     /// The transactions already included in a block; none is included twice.
     used: Vec<Transaction>,
@@ -137,6 +138,7 @@ impl Group {
             }],
             sealers,
             pause_until: None,
+            pause_for_restarts: false,
             pool: vec![],
             used: vec![],
         }
@@ -322,7 +324,9 @@ impl World {
             for (g, group) in sealed {
                 let away = |i: &&usize| matches!(self.members[**i].is, MemberState::Disturbed(_));
                 let away: Vec<_> = group.sealers.iter().filter(away).collect();
-                let is_paused = group.pause_until.is_some();
+                let tolerates_no_fault = FaultModel::Byzantine.faults_tolerated(group.sealers.len()) == 0;
+                let pauses_for_one = group.pause_for_restarts && tolerates_no_fault && away.len() == 1;
+                let is_paused = group.pause_until.is_some() || pauses_for_one;
                 assert!(
                     is_paused || group.sealers.len() - away.len() >= FaultModel::Byzantine.quorum(group.sealers.len()),
                     "nodes {away:?} of group {g} are away on purpose together; lease: {:?}",

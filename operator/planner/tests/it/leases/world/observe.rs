@@ -87,6 +87,7 @@ impl World {
             genesis_hash: None,
             fault_model: FaultModel::Byzantine,
             pause_until: group.pause_until,
+            pause_for_restarts: group.pause_for_restarts,
             witnesses: althing_planner::governance::Witnesses::default(),
         });
         let wanted = own().map(|(i, member)| {
