@@ -132,6 +132,11 @@ pub trait Backend: Send + Sync {
     /// Reads a private key of this namespace. A key in an HSM is connected to its signer, and may block when it signs.
     fn key(&self, identity: Identity) -> Pending<'_, PrivateKey>;
 
+    /// Returns the identity of the governance key with which a local agency votes now.
+    fn voting_key(&self, agency: &AgencyName) -> anyhow::Result<Identity> {
+        Ok(Identity::Governance(agency.clone()))
+    }
+
     /// Reads one entry of a Secret that a user has provided.
     fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String>;
 

@@ -12,8 +12,8 @@ use crate::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::{
-    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, lock_out, recover, state, store,
-    token, vote,
+    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, lock_out, members, recover, state,
+    store, token, vote,
 };
 
 /// The pause between two queries of `status --watch`.
@@ -23,9 +23,9 @@ const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// and how it opens backends from those options.
 #[allow(async_fn_in_trait, reason = "a program runs its one command on one thread")]
 pub trait Program: Sized {
-    /// The additional options of `init`, the invitation commands, `token revoke` and `lock-out`.
+    /// The additional options of the commands that edit a folder of manifests, such as `init`, `expel` and `vote`.
     type FoundingOptions: Args + Debug;
-    /// The additional options of `approvals` and `vote`.
+    /// The additional options of `approvals`.
     type VoteOptions: Args + Debug;
     /// The additional options of commands that run the `althing-node` executable.
     type NodeOptions: Args + Debug;
@@ -73,15 +73,20 @@ pub enum Command<P: Program> {
         #[arg(value_name = "[KIND/]NAME")]
         object: Option<String>,
     },
-    /// List the changes that are open to a vote
+    /// List the proposals that are open to a vote
     Approvals(P::VoteOptions),
-    /// Vote for a change as one of your agencies
+    /// Adopt a proposal into your manifests, and vote for it
+    ///
+    /// A proposal that admits an agency needs the phrase of that agency. For a proposal that has passed already, the command
+    /// only updates your manifests.
     Vote {
         #[command(flatten)]
         args: vote::VoteArgs,
         #[command(flatten)]
-        options: P::VoteOptions,
+        common: founding::Common<P::FoundingOptions>,
     },
+    #[command(flatten)]
+    Members(members::Command<P::FoundingOptions>),
     /// Restart a group that has permanently lost its quorum
     ///
     /// The command creates, signs or checks the recovery document, which then goes into spec.recovery of the Group.
@@ -135,8 +140,19 @@ impl<P: Program> Command<P> {
             Self::Approvals(options) => {
                 vote::show(&StatusClient::new(open(Selection::Vote(options)).await?), format).await
             }
-            Self::Vote { args, options } => {
-                vote::run(&StatusClient::new(open(Selection::Vote(options)).await?), args, format).await
+            Self::Vote { args, common } => {
+                let client = StatusClient::new(open(Selection::Namespace).await?);
+                let editor = open(Selection::Founding(common)).await;
+                let workspace = editor.map(|backend| founding::Workspace::new(backend, common));
+                Box::pin(vote::run(&client, &workspace, args, format)).await
+            }
+            Self::Members(command) => {
+                Box::pin(members::run(
+                    &open(Selection::Founding(command.common())).await?,
+                    command,
+                    format,
+                ))
+                .await
             }
             Self::Recover(args) => recover::run(&*open(Selection::Namespace).await?, args, format).await,
             Self::LockOut { args, common } => {

@@ -17,11 +17,13 @@
 //! - `backend` defines the input and output operations on a namespace.
 //! - `state` makes and loads the snapshots with which a group can begin.
 //! - `status` builds the model of a namespace's state that the commands and the web console read.
+//! - `ledger` reads blocks, transactions and events from the nodes.
 //!
 //! The commands:
 //!
 //! - `doctor` diagnoses problems, and `logs` has the shared parts of printing a node's log.
 //! - `founding` creates a consortium and invites agencies, and `bundle` exchanges their public data.
+//! - `members` opens the proposals that change who is in a group.
 //! - `vote` lists and casts governance votes, and `recover` prepares the recovery of a group that has lost its quorum.
 //! - `resume` decides which groups of a restored namespace can be recovered without other agencies, and `restore_groups`
 //!   recovers them.
@@ -60,11 +62,13 @@ pub mod fuzzing;
 pub mod group_arg;
 pub mod import;
 mod key_file;
+pub mod ledger;
 pub mod lifecycle;
 mod lifetime;
 pub mod lock_out;
 pub mod logs;
 pub mod manual;
+pub mod members;
 pub mod node_arg;
 mod outcome;
 pub mod paths;

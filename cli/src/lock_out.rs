@@ -149,7 +149,7 @@ pub async fn run<F: Args>(
         .next
         .extend(own_steps(&applied, agency, &name, backend.platform(), &command));
     report.next.extend(keys_without_owner(&*backend, &applied).await);
-    report.needs_partners = partner_steps(&applied, agency, &name);
+    report.needs_partners = partner_steps(&applied, agency, &name, &command);
     report.show(format).map(|()| is_complete)
 }
 
@@ -291,20 +291,26 @@ fn own_steps(
 }
 
 /// Lists what only the other agencies can repair.
-fn partner_steps(applied: &NamespaceManifests, agency: &Agency, name: &AgencyName) -> Vec<String> {
+fn partner_steps(
+    applied: &NamespaceManifests,
+    agency: &Agency,
+    name: &AgencyName,
+    command: &dyn Fn(&str) -> String,
+) -> Vec<String> {
     let is_in_hsm = |identity: Identity| {
         let place = agency.status.as_ref().and_then(|it| it.keys.get(&identity.to_string()));
         place.is_some_and(|place| place != KEY_IN_FILE)
     };
-    let mut steps = vec![if is_in_hsm(Identity::Governance(name.clone())) {
-        "The governance key: the intruder may hold votes for FISCO's contracts, and other transactions, that the HSM has signed for later. \
-         They stay valid until a vote has moved your seat and permissions to a new key."
-            .to_owned()
+    let danger = if is_in_hsm(applied.voting_key(name)) {
+        "the intruder may hold votes for FISCO's contracts, and other transactions, that the HSM has signed for later. They stay valid"
     } else {
-        "The governance key: the intruder can have copied it, and can then vote as you through a partner's node until a vote has moved your \
-         seat and permissions to a new key."
-            .to_owned()
-    }];
+        "the intruder can have copied it, and can then vote as you through a partner's node"
+    };
+    let mut steps = vec![format!(
+        "The governance key: {danger} until a vote has moved your seat and permissions to a new key. Start that now, with {}. Its \
+         phrase also confirms the new CA key.",
+        command(&format!("replace-key {name} --yes"))
+    )];
     let nodes = applied.nodes.iter().filter(|(_, it)| it.spec.agency == name.as_str());
     let copied = nodes
         .map(|(node, _)| node)

@@ -10,11 +10,15 @@ use std::str::FromStr;
 use alloy_primitives::{U256, keccak256};
 use althing_crds::v1alpha1::Agency;
 use althing_planner::exchange::claims::effective_account;
+use althing_planner::exchange::confirmed_keys::ClaimedKeys;
 use althing_planner::manifest::NamespaceManifests;
 use althing_planner::pki::{inspect, request};
 use althing_types::{Address, NodeId};
 use anyhow::Context;
 use serde_json::{Value, json};
+
+/// The name of the file in the manifest folder that keeps an invited agency's own phrase.
+pub(crate) const PHRASE_FILE: &str = "phrase.txt";
 
 const GROUP_DIGITS: usize = 5;
 /// The number of values that a group of digits can have.
@@ -88,7 +92,16 @@ impl Phrase {
     /// Fails if the agency has no key yet, or if its certificate or signing request is invalid.
     pub fn of(name: &str, agency: &Agency) -> anyhow::Result<Self> {
         let (key, account) = keys_of(name, agency)?;
-        Ok(Self::hash(&json!([name, key.to_string(), account])))
+        Ok(Self::of_keys(name, key, account))
+    }
+
+    /// Computes the phrase that the agency `name` has with the keys that are `claimed` for it.
+    pub(crate) fn of_claim(name: &str, claimed: &ClaimedKeys) -> Self {
+        Self::of_keys(name, claimed.ca_key, Some(claimed.account))
+    }
+
+    fn of_keys(name: &str, ca_key: NodeId, account: Option<Address>) -> Self {
+        Self::hash(&json!([name, ca_key.to_string(), account]))
     }
 
     /// Returns whether `known` already has an Agency `name` with the key and the account that this phrase covers. The

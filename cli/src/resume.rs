@@ -61,7 +61,7 @@ pub fn next_step(status: &NamespaceStatus, group: &GroupState, installed: Option
 /// Describes a member that may still bring later blocks, or returns `None` if all have opened their ledgers.
 fn missing_ledger(status: &NamespaceStatus, group: &GroupState) -> Option<String> {
     let agreed = group.name.as_ref().and_then(|name| status.index.agreed.get(name));
-    for member in agreed.into_iter().flat_map(|it| &it.members) {
+    for member in agreed.into_iter().flat_map(|it| it.latest_members()) {
         if member.role != MemberRole::Free && !status.nodes.iter().any(|it| it.name.as_str() == member.node) {
             return Some(format!("Node {} is not applied", member.node));
         }

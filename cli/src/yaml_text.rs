@@ -18,7 +18,7 @@ pub fn to_yaml(value: &impl Serialize) -> anyhow::Result<String> {
 
 /// Splits a YAML file into documents, and returns the byte range and the parsed value of each. Documents that are
 /// invalid or are not mappings are skipped.
-pub fn documents(text: &str) -> Vec<(Range<usize>, Value)> {
+pub(crate) fn documents(text: &str) -> Vec<(Range<usize>, Value)> {
     let mut ranges = vec![];
     let mut start = 0;
     let mut at = 0;
@@ -45,7 +45,7 @@ pub fn documents(text: &str) -> Vec<(Range<usize>, Value)> {
 /// # Errors
 ///
 /// Fails if the document is not valid YAML, or if `path` leads through a value that is not a mapping.
-pub fn set(document: &str, path: &[&str], value: impl Serialize) -> anyhow::Result<String> {
+pub(crate) fn set(document: &str, path: &[&str], value: impl Serialize) -> anyhow::Result<String> {
     let before: Value = serde_yaml::from_str(document).context("read YAML")?;
     let mut wanted = before.clone();
     let mut place = &mut wanted;

@@ -452,6 +452,10 @@ impl Backend for ClusterBackend {
         })
     }
 
+    fn voting_key(&self, agency: &AgencyName) -> anyhow::Result<Identity> {
+        Ok(self.snapshot().manifests.voting_key(agency))
+    }
+
     fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String> {
         Box::pin(async move {
             let text = secrets::texts(&self.secret(name).await?).remove(key);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use althing_cli::backend::{ABI_FILES_MAX, AbiFile};
 use althing_cli::status::{Gap, Observation};
 use althing_operator::{names, secrets};
+use althing_planner::health::status::ObjectRef;
 use althing_planner::name::AgencyName;
 use althing_planner::plan::{Identity, IdentityKind};
 use anyhow::anyhow;
@@ -37,7 +38,9 @@ impl Extras {
         let own = &observation.index.own;
         let mut extras = Self::default();
         for agency in own {
-            let secret = names::key_secret(&Identity::Governance(agency.clone()));
+            let status = observation.status(&ObjectRef::Agency(agency.clone()));
+            let key = Identity::voting_key(agency, status.and_then(|it| it.details.governance_key));
+            let secret = names::key_secret(&key);
             if may_get_secret(client, namespace, &secret).await {
                 extras.signers.insert(agency.clone());
             } else {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use althing_cli::lifecycle::{self, LifecycleArgs, Request};
+use althing_cli::members::restart_advice;
 use althing_cli::status::{Platform, StatusClient, object_state};
 use althing_cli::terminal::output::{self, Format};
 use althing_crds::v1alpha1::Node;
@@ -141,9 +142,12 @@ impl Subject {
                     "The request stays in force, and the operator carries it out when it can",
                 ),
             };
-            wait.pause(self.obstacle(usual).await?)
-                .await
-                .map_err(|error| anyhow!("{error}\n{outlook}"))?;
+            if let Err(error) = wait.pause(self.obstacle(usual).await?).await {
+                let client = StatusClient::new(Arc::<ClusterBackend>::clone(&self.backend));
+                let status = Box::pin(client.fetch()).await;
+                let way_out = status.map(|it| restart_advice(&it, &self.node)).unwrap_or_default();
+                bail!("{error}{way_out}\n{outlook}");
+            }
         }
     }
 

@@ -71,7 +71,14 @@ async fn run(cli: &Cli) -> anyhow::Result<ExitStatus> {
         Command::Shared(command) => return Box::pin(command.run(&Cluster::new(target.clone()), output)).await,
         Command::Web(args) => {
             let backend = ClusterBackend::connect(target, Purpose::Web).await?;
-            return althing_web::serve(StatusClient::new(Arc::new(backend)), args, target.selectors()).await;
+            let client = StatusClient::new(Arc::new(backend));
+            return Box::pin(althing_web::serve(
+                client,
+                Cluster::new(target.clone()),
+                args,
+                target.selectors(),
+            ))
+            .await;
         }
         Command::SharedConsole => return Box::pin(shared_console::run()).await,
         Command::Restart(args) => Box::pin(lifecycle::run(target, Request::Restart, args, output)).await,

@@ -210,6 +210,7 @@ mod tests {
             .conditions
             .push(condition("QuorumAtRisk", "False", "FaultsTolerated", ""));
         recorded.changes.push(ChangeStatus {
+            title: None,
             id: format!("0x{}", "cd".repeat(32)),
             subject: "node-3".into(),
             from: "Sealer".into(),
@@ -233,7 +234,7 @@ mod tests {
         let [approval] = status.approvals.as_slice() else {
             panic!("one change is open")
         };
-        assert!(approval.effect.as_ref().unwrap().lowers_tolerance() && approval.may_vote.is_empty());
+        assert!(approval.risks[0].contains("fewer failed sealers") && approval.may_vote.is_empty());
     }
 
     #[test]

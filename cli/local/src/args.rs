@@ -10,7 +10,7 @@ use clap::Args;
 pub(crate) const DEFAULT_NAMESPACE: &str = "default";
 
 /// Options of every command.
-#[derive(Debug, Args)]
+#[derive(Clone, Debug, Args)]
 pub(crate) struct GlobalArgs {
     /// The directory for keys, configuration and data [default: $XDG_STATE_HOME/althing or ~/.local/state/althing]
     #[arg(long, global = true, help_heading = GLOBAL_OPTIONS, value_name = "DIR", env = "ALTHING_STATE")]

@@ -133,6 +133,10 @@ impl Backend for LocalBackend {
         Box::pin(async move { Ok(self.local.private_key(&self.namespace, &identity)?) })
     }
 
+    fn voting_key(&self, agency: &AgencyName) -> anyhow::Result<Identity> {
+        Ok(self.local.voting_key(&self.namespace, agency)?)
+    }
+
     fn secret_text<'a>(&'a self, name: &'a str, key: &'a str) -> Pending<'a, String> {
         Box::pin(async move {
             let all = up::read(&self.source().context("no folder of manifests is recorded")?)?;

@@ -44,7 +44,7 @@ pub(crate) async fn web(global: &GlobalArgs, mut args: WebArgs) -> anyhow::Resul
         args.no_open = true;
         publish(*args.port.get_or_insert(WEB_PORT)).await;
     }
-    althing_web::serve(client, &args, global.selectors()).await
+    althing_web::serve(client, global.clone(), &args, global.selectors()).await
 }
 
 /// Runs the sample consortium with its supervisor and the web console, until a signal arrives.

@@ -23,7 +23,7 @@ use althing_bridge::{Artifacts, Key, Party};
 use althing_bridge_types::{Side, Sides, is_mistyped};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::PrivateKey;
-use althing_planner::plan::{Identity, KeyKind, KeyPurpose};
+use althing_planner::plan::{KeyKind, KeyPurpose};
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -89,7 +89,7 @@ impl Senders {
     async fn keys(&self, backend: &dyn Backend) -> anyhow::Result<Sides<Key>> {
         let foreign = read_key(&self.key)?;
         let home = match &self.agency {
-            Some(agency) => ethereum_key(&backend.key(Identity::Governance(AgencyName::new(agency)?)).await?)?,
+            Some(agency) => ethereum_key(&backend.key(backend.voting_key(&AgencyName::new(agency)?)?).await?)?,
             None => foreign.clone(),
         };
         Ok(Sides { foreign, home })

@@ -52,7 +52,7 @@ pub struct ImportArgs {
     /// Accept this group, by name or number, although none of your agencies or nodes is in it yet; may be given several times
     #[arg(long = "join", value_name = "GROUP")]
     pub joins: Vec<String>,
-    /// The 35-digit phrase that an agency read out to you; give one for each agency that is new to you
+    /// The 35-digit phrase that an agency read out to you; give one for each agency that is new to you or has a new governance key
     #[arg(long = "phrase", value_name = "DIGITS")]
     pub phrases: Vec<Phrase>,
     /// Confirm that an agency has replaced its CA key, by the hash that it read out to you; may be given several times

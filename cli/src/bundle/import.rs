@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::args::ImportArgs;
 use super::diff::{Change, FieldChange, ImportContext, Outcome, diff, differences, fields, text};
 use super::export::document;
-use super::new_key::{Confirmation, confirm};
+use super::new_key::{Confirmation, confirm, confirm_by_phrases};
 use super::read;
 use crate::phrase::Phrase;
 use crate::terminal::output::{self, Format};
@@ -39,6 +39,9 @@ pub fn plan_import(known: &NamespaceManifests, args: &ImportArgs) -> anyhow::Res
         let objects =
             objects.with_context(|| format!("the bundle has nothing for the namespace {}", known.namespace))?;
         consortiums.insert(confirm(&mut known, objects, key)?);
+    }
+    if let Some(objects) = bundle.namespaces.get_mut(&known.namespace) {
+        consortiums.extend(confirm_by_phrases(&mut known, objects, &args.phrases)?);
     }
     let known = &known;
     let context = ImportContext {

@@ -17,7 +17,7 @@ mod diff;
 pub mod export;
 pub mod import;
 pub mod inspect;
-mod new_key;
+pub(crate) mod new_key;
 mod public_data;
 mod read;
 pub mod revocations;

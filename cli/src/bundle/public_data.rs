@@ -3,6 +3,7 @@
 
 use althing_crds::v1alpha1::{Agency, Attestation, ExternalAgency, ExternalNode, Node, ServiceType};
 use althing_planner::exchange::attestation::{self, Baseline, Statement};
+use althing_planner::exchange::check::known_account;
 use althing_planner::exchange::confirmed_keys::announced_key;
 use althing_planner::kinds::PlanError;
 use althing_planner::manifest::NamespaceManifests;
@@ -42,6 +43,8 @@ fn verify_attestation(
 pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAgency, NotExportable> {
     let status = agency.status.as_ref().ok_or(NotExportable::NoCertificate)?;
     let certificate = status.certificate.clone();
+    // While a governance key is being replaced, the status has the new account, and the certificate the old one.
+    let certified = known_account(&status.into());
     let external = ExternalAgency {
         attestation: if certificate.is_some() {
             status.attestation.clone()
@@ -50,7 +53,9 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
         },
         certificate,
         certificate_signing_request: status.certificate_signing_request.clone(),
-        governance_account: status.governance_account.clone(),
+        governance_account: certified
+            .map(|it| it.to_string())
+            .or_else(|| status.governance_account.clone()),
         governance_proof: status.governance_proof.clone(),
         trust: status.trust.clone(),
         genesis: vec![],
@@ -70,6 +75,7 @@ pub(super) fn external_agency(name: &str, agency: &Agency) -> Result<ExternalAge
         return Ok(ExternalAgency {
             certificate: None,
             attestation: None,
+            governance_account: status.governance_account.clone(),
             ..external
         });
     }

@@ -13,6 +13,7 @@ mod history;
 pub(crate) mod hsm;
 mod location;
 mod log;
+mod members;
 mod node;
 #[cfg(test)]
 mod reference;
@@ -63,9 +64,11 @@ pub async fn examine(
     findings.extend(history::examine(status));
     findings.extend(bridge::examine(status));
     findings.extend(tolerance::examine(status));
+    findings.extend(members::examine(status));
     findings.extend(accounts::examine(backend, status).await);
     findings.extend(backend.examine(observation, status).await?);
     drop_repeated_conditions(&mut findings, status);
+    findings.retain(|it| !tolerance::is_chosen(status, it));
     drop_effects_of_a_restore(&mut findings);
     drop_effects_of_a_wait(&mut findings);
     for_platform(&mut findings, status);

@@ -2,7 +2,7 @@
 
 use althing_crds::v1alpha1::{AgencyPowers, Power};
 use althing_planner::governance::tolerance::{caveats, describe_powers, unaccepted};
-use althing_planner::health::status::Reason;
+use althing_planner::health::status::{ObjectRef, Reason};
 
 use super::finding::Finding;
 use super::location::Subject;
@@ -12,6 +12,17 @@ use crate::status::{GroupState, NamespaceStatus};
 pub(super) fn examine(status: &NamespaceStatus) -> impl Iterator<Item = Finding> {
     let hosted = status.groups.iter().filter(|it| status.hosts(it.id).next().is_some());
     hosted.filter_map(finding)
+}
+
+/// Returns whether `finding` only says that a group tolerates no fault, which its `spec.local.pauseForRestarts` accepts.
+pub(super) fn is_chosen(status: &NamespaceStatus, finding: &Finding) -> bool {
+    let name = match &finding.location.subject {
+        Subject::Group(id) => status.group(*id).and_then(|it| it.name.as_ref()),
+        Subject::Object(ObjectRef::Group(name)) => Some(name),
+        _ => None,
+    };
+    let local = || status.manifests.as_ref()?.groups.get(name?)?.spec.local.as_ref();
+    finding.reason == Reason::NoFaultTolerated && local().is_some_and(|it| it.pause_for_restarts)
 }
 
 fn finding(group: &GroupState) -> Option<Finding> {

@@ -52,7 +52,7 @@ pub(super) struct SentTransaction {
 /// The progress of a committee vote on a change that has not passed yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Tally {
-    /// The identifier of the proposed change.
+    /// The id of the proposal that has only this change.
     pub change: String,
     /// Description of the proposed change.
     pub what: String,

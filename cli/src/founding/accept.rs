@@ -5,17 +5,17 @@
 //! phrase, or signed by a key that the phrase covers. The exceptions for a running group are the names of its founders, which
 //! give no rights, and which of the trusted chain certificates is issuing.
 
-use althing_planner::exchange::claims::effective_account;
+use althing_planner::governance::{AgencyRole, Decision, role_text};
 use althing_planner::health::status::ObjectRef;
 use althing_planner::kinds::consortium;
-use althing_planner::name::AgencyName;
+use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::pki::inspect;
 use althing_planner::suite;
 use althing_types::recovery::parse_recovery;
 use anyhow::{Context, bail, ensure};
 use serde_json::{Value, json};
 
-use super::folder::{DRAFT, Folder, name_of};
+use super::folder::{DRAFT, Folder, group_file, name_of};
 use super::init::GROUP;
 use super::join::{FRESH_START, check_same_consortium};
 use super::letter::{RunningGroup, Terms, Welcome};
@@ -74,7 +74,7 @@ fn install(view: &View, welcome: &Welcome) -> anyhow::Result<View> {
     ensure!(
         certificate.public_key == Some(key) && certificate.governance_account.is_none_or(|it| Some(it) == account),
         "the welcome has another key for {name} than yours, so somebody else has applied in your name. Tell the other companies by \
-         telephone not to accept or approve it"
+         telephone not to accept it or vote for it"
     );
     let mut roots = terms.trust.certificates.iter();
     ensure!(
@@ -105,6 +105,11 @@ fn install(view: &View, welcome: &Welcome) -> anyhow::Result<View> {
         let checked = consortium::validate(name, object).map_err(error_of);
         checked.context("the welcome's chain certificates or revocations were altered")?;
     }
+    with_partners(&view.with(folder)?, welcome)
+}
+
+/// Returns `view` with the welcome's manifests of the agencies that it does not know yet.
+fn with_partners(view: &View, welcome: &Welcome) -> anyhow::Result<View> {
     let mut objects = welcome.objects.clone();
     // An agency that is known from an earlier welcome may have newer data by now.
     objects.retain(|it| !view.known.agencies.contains_key(owner_of(it)));
@@ -116,12 +121,13 @@ fn install(view: &View, welcome: &Welcome) -> anyhow::Result<View> {
             external.insert("certificate".to_owned(), json!(pem));
         }
     }
-    let public_data = view.with(folder.clone())?.checked_public_data(&objects)?;
+    let public_data = view.checked_public_data(&objects)?;
     let mut claims = public_data.agencies.values().filter_map(|it| it.spec.external.as_ref());
     ensure!(
         claims.all(|it| it.genesis.is_empty() && it.requests.is_empty()),
         "the welcome has an agency's statements about groups, which only that agency's nodes may bring"
     );
+    let mut folder = view.folder.clone();
     folder.take(&public_data)?;
     view.with(folder)
 }
@@ -178,7 +184,7 @@ fn found(view: &View, welcome: &Welcome, is_registrar: bool) -> anyhow::Result<A
     };
     folder.files.insert(founders::PHRASE_FILE.to_owned(), text);
     let spec = view.group_spec(terms)?;
-    let file = format!("{group}.yaml");
+    let file = group_file(group);
     let object = ("Group", group.as_str());
     match folder.files.remove(&format!("{group}.{DRAFT}")) {
         // The registrar's draft keeps its comments and its local settings.
@@ -190,6 +196,13 @@ fn found(view: &View, welcome: &Welcome, is_registrar: bool) -> anyhow::Result<A
                     object,
                     &["spec", "genesis", "committee", "seats"],
                     json!(committee.seats),
+                )?;
+            }
+            if founders::is_closed(&founders::draft(view, group)?) {
+                folder.set(
+                    object,
+                    &["spec", "genesis", "permissions"],
+                    json!(spec.genesis.permissions),
                 )?;
             }
             let drafted = folder.manifests()?.groups.remove(group).map(|it| it.spec);
@@ -207,33 +220,38 @@ fn found(view: &View, welcome: &Welcome, is_registrar: bool) -> anyhow::Result<A
     })
 }
 
-/// Accepts the welcome to a running group, and declares the agency's request for sealers and a seat.
+/// Accepts the welcome to a running group, and declares the agency's request for the role that it was invited to.
 fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Result<Acceptance> {
     let terms = &welcome.terms;
     let group = ("Group", terms.group.as_str());
     let recorded = running.document()?;
     let phrase = running.phrase(terms.trusted(), &terms.group)?;
     let declared = view.known.groups.get(&terms.group);
+    // A founder's manifest need not have the hash.
+    let pinned = declared.and_then(|it| it.spec.genesis.hash.as_deref());
+    let hash = pinned.or_else(|| view.genesis_hash(terms.group.as_str()).ok());
     ensure!(
-        declared.is_none_or(|it| it.spec.genesis.hash == Some(recorded.hash.to_string())),
+        declared.is_none() || hash == Some(&recorded.hash.to_string()),
         "you have a Group {} with another genesis; join this one with {FRESH_START}",
         terms.group
     );
-    // Once the nodes know the chain, a welcome has nothing to add.
-    if declared.and_then(|it| it.status.as_ref()?.protocol_version).is_some() {
-        return Ok(Acceptance::unchanged(view, phrase));
+    if knows_chain(view, &terms.group) {
+        return Ok(Acceptance {
+            phrase,
+            obsolete: vec![],
+            folder: reenter(view, welcome, running)?,
+        });
     }
     members::check_spec(view, terms, &recorded)?;
-    let view = install(view, welcome)?;
+    // The members of a further group must not decide whom the agency's nodes trust in all its groups.
+    let mut others = view.known.groups.keys().filter(|it| **it != terms.group);
+    let view = if others.any(|it| view.may_have_started(it)) {
+        with_partners(view, welcome)?
+    } else {
+        install(view, welcome)?
+    };
+    check_members(&view, running, welcome.objects.iter().map(owner_of))?;
     let own = view.own_agency()?.0;
-    for name in welcome.objects.iter().map(owner_of) {
-        let external = view.known.agencies.get(name).and_then(|it| it.spec.external.as_ref());
-        let account = external.and_then(effective_account);
-        ensure!(
-            account.is_some() && account.as_ref() == running.members.get(name),
-            "the welcome has manifests of an agency that is not among its members with that account"
-        );
-    }
     let genesis = view.group_spec(terms)?.genesis;
     let nodes = view.own_nodes();
     let mut seats = genesis.committee.iter().flat_map(|it| &it.seats);
@@ -241,13 +259,6 @@ fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Resu
         seats.all(|it| it.agency != own.as_str()) && nodes.iter().all(|it| !genesis.sealers.contains(&it.to_string())),
         "the Group in the welcome names you or one of your nodes as a founder; join under other names"
     );
-    // The keys are new, so each entry is the first change of its subject on the chain.
-    let sealers = nodes
-        .iter()
-        .map(|node| json!({"node": node, "role": "Sealer", "change": 1}));
-    let seat = genesis
-        .committee
-        .map(|_| json!([{"agency": own, "weight": 1, "change": 1}]));
     let invitation = json!({
         "genesis": running.genesis,
         "checkpoint": serde_json::to_string(&running.checkpoint_file()?)?,
@@ -255,13 +266,14 @@ fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Resu
     });
     let mut folder = view.folder.clone();
     if folder.get(group.0, group.1).is_err() {
+        let (members, seat) = request(&view, welcome, genesis.committee.is_some())?;
         let spec = json!({
             "consortium": terms.consortium,
             "groupId": terms.spec["groupId"],
             "genesis": terms.spec["genesis"],
-            "agreed": {"members": Vec::from_iter(sealers), "committee": seat},
+            "agreed": {"members": members, "committee": seat.map(|it| [it])},
         });
-        folder.add(&format!("{}.yaml", terms.group), GROUP, group, spec)?;
+        folder.add(&group_file(&terms.group), GROUP, group, spec)?;
     }
     folder.set(group, &["spec", "invitation"], invitation)?;
     if let Some(text) = last_recovery(terms, running)? {
@@ -272,6 +284,85 @@ fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Resu
         obsolete: vec![],
         folder,
     })
+}
+
+/// Returns whether the agency's nodes have had the ledger of `group`, even if they have left it since.
+pub(super) fn knows_chain(view: &View, group: &GroupName) -> bool {
+    let status = view.known.groups.get(group).and_then(|it| it.status.as_ref());
+    status.is_some_and(|it| it.protocol_version.is_some())
+}
+
+/// Accepts a welcome to a group whose ledger the agency has. Only the members that it does not know are added, and its
+/// request to return if it has left.
+fn reenter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Result<Folder> {
+    let name = &welcome.terms.group;
+    let group = ("Group", name.as_str());
+    let extended = with_partners(view, welcome)?;
+    let owners = welcome.objects.iter().map(owner_of);
+    check_members(
+        &extended,
+        running,
+        owners.filter(|it| !view.known.agencies.contains_key(*it)),
+    )?;
+    let mut folder = extended.folder;
+    let own = view.own_agency()?.0;
+    // The entries of an agency that is in the group would be its votes, and the phrase does not cover them.
+    if members::has_node(view, name, own) {
+        return Ok(folder);
+    }
+    let spec = &view.known.groups.get(name).context("the Group has disappeared")?.spec;
+    let mut agreed = spec.agreed.clone().unwrap_or_default();
+    let (mut members, seat) = request(view, welcome, spec.genesis.committee.is_some())?;
+    members.retain(|new| {
+        let mut declared = agreed.latest_members();
+        !declared.any(|it| new["node"] == it.node && new["change"].as_i64() <= Some(it.change))
+    });
+    if members.is_empty() {
+        return Ok(folder);
+    }
+    folder.merge(group, &["spec", "agreed", "members"], "node", &members)?;
+    folder.merge(group, &["spec", "agreed", "committee"], "agency", seat.as_slice())?;
+    // The list that removed the agency would be reported as outdated once it has returned.
+    let removals = [Decision::Leave, Decision::Expel].map(|decision| Some(decision(own.clone()).to_string()));
+    if agreed
+        .proposals
+        .extract_if(.., |it| removals.contains(&it.title))
+        .count()
+        > 0
+    {
+        folder.set(group, &["spec", "agreed", "proposals"], json!(agreed.proposals))?;
+    }
+    Ok(folder)
+}
+
+/// Fails unless each of the `agencies` is a member of the group, with the account that `view` has for it.
+fn check_members<'a>(
+    view: &View,
+    running: &RunningGroup,
+    mut agencies: impl Iterator<Item = &'a str>,
+) -> anyhow::Result<()> {
+    let accounts = view.accounts();
+    ensure!(
+        agencies.all(|name| accounts
+            .get(name)
+            .is_some_and(|it| running.members.get(name) == Some(it))),
+        "the welcome has manifests of an agency that is not among its members with that account"
+    );
+    Ok(())
+}
+
+/// Returns the entries of `spec.agreed` with which the agency requests the role in `welcome`: those for its nodes, and the
+/// one for its seat if it is to get one.
+fn request(view: &View, welcome: &Welcome, has_committee: bool) -> anyhow::Result<(Vec<Value>, Option<Value>)> {
+    let own = view.own_agency()?.0;
+    let role = role_text(welcome.role.of_nodes());
+    let changes = &welcome.changes;
+    let nodes = view.own_nodes().into_iter();
+    let members =
+        nodes.map(|node| json!({"node": node, "role": role, "change": changes.nodes.get(node).unwrap_or(&1)}));
+    let seat = (has_committee && welcome.role == AgencyRole::Member)
+        .then(|| json!({"agency": own, "weight": 1, "change": changes.seat.unwrap_or(1)}));
+    Ok((members.collect(), seat))
 }
 
 /// Returns the document of the last recovery that the confirmed checkpoint names, which a node needs to fetch the ledger.

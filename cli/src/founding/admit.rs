@@ -1,12 +1,14 @@
 //! The logic of `admit`, with which the registrar verifies applications, certifies their agencies and builds the welcome.
-//! This module performs no I/O.
+//! Any member can admit an agency that has its certificate already. This module performs no I/O.
 //!
 //! An agency that joins a running group is verified by its own phrase first. Founders are certified before anybody has
 //! verified them, so that one call can confirm the whole group. A founder that is dropped is therefore revoked.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use althing_governance::{ChangeRequest, Governance, Subject};
 use althing_planner::genesis::GenesisDocument;
+use althing_planner::governance::AgencyRole;
 use althing_planner::health::status::ObjectRef;
 use althing_planner::kinds::edition;
 use althing_planner::manifest::NamespaceManifests;
@@ -19,7 +21,7 @@ use super::args::AdmitArgs;
 use super::folder::{Folder, INVITED};
 use super::invite::{self, invitations, registrar};
 use super::join::FRESH_START;
-use super::letter::{Application, Invitation, Welcome};
+use super::letter::{Application, ChangeNumbers, Invitation, Welcome};
 use super::view::View;
 use super::{founders, members};
 use crate::phrase::{GroupPhrase, Phrase};
@@ -31,6 +33,8 @@ pub(super) struct Admission {
     pub(super) group: GroupName,
     /// The agencies that get a welcome: all invited founders that remain, or the one that joins a running group.
     pub(super) agencies: BTreeSet<AgencyName>,
+    /// The role in the invitation of those agencies.
+    pub(super) role: AgencyRole,
     /// The invited founders whose applications have yet to be admitted.
     pub(super) silent: BTreeSet<AgencyName>,
     /// The objects of an earlier attempt at founding, which must be deleted before `folder` is applied.
@@ -118,14 +122,55 @@ fn add(view: &View, application: &Application, phrase: Option<&Phrase>) -> anyho
     Ok(Some(folder))
 }
 
-/// Verifies `applications`, and returns the changes that admit their agencies.
+/// Returns the admission of an agency whose keys a manifest here has already, which needs no change of the folder.
+fn admit_known(view: &View, name: &AgencyName, role: AgencyRole, group: Option<&str>) -> anyhow::Result<Admission> {
+    let group = invite::chosen_group(view, group)?;
+    ensure!(
+        view.may_have_started(&group),
+        "{group} has not started; admit {name} when it runs"
+    );
+    let agency = view.known.agencies.get(name).with_context(|| {
+        format!(
+            "no manifest here names {name}. If it is in the consortium, verify its keys with `bundle import`; otherwise the registrar \
+             begins with `invite {name}`"
+        )
+    })?;
+    ensure!(
+        agency.spec.external.is_some(),
+        "{name} is an agency of your own; add its nodes and its seat to spec.agreed of {group} (docs/guides/members.md, \"Declare a change\")"
+    );
+    let revoked = members::revoked(view.consortium()?.1.spec.revocations.as_ref());
+    let account = view.accounts().remove(name);
+    ensure!(
+        account.is_none_or(|it| !revoked.contains(&format!("{it:#x}"))),
+        "{name} is revoked, which is permanent; the registrar must invite the company under another name"
+    );
+    // Its nodes would become observers, and it would keep its seat.
+    ensure!(
+        role == AgencyRole::Member || !members::has_sealer(view, &group, name),
+        "{name} is a member of {group}; it must leave the group before it can return as an observer"
+    );
+    Ok(Admission {
+        group,
+        agencies: BTreeSet::from([name.clone()]),
+        role,
+        silent: BTreeSet::new(),
+        obsolete: vec![],
+        folder: view.folder.clone(),
+    })
+}
+
+/// Verifies `applications`, and returns the changes that admit their agencies, or the one that `--agency` names.
 pub(super) fn admit(view: &View, applications: &[Application], args: &AdmitArgs) -> anyhow::Result<Admission> {
+    if let Some((name, role)) = args.agency.as_ref().zip(args.role) {
+        return admit_known(view, name, role, args.group.as_deref());
+    }
     registrar(view)?;
     let Some(first) = applications.first() else {
         return admit_founders(view, applications, args);
     };
     let name = &first.from;
-    let terms = answered(view, first)?.terms;
+    let Invitation { terms, role, .. } = answered(view, first)?;
     if terms.is_founding() {
         return admit_founders(view, applications, args);
     }
@@ -139,6 +184,7 @@ pub(super) fn admit(view: &View, applications: &[Application], args: &AdmitArgs)
     Ok(Admission {
         group: terms.group,
         agencies: BTreeSet::from([name.clone()]),
+        role,
         silent: BTreeSet::new(),
         obsolete: vec![],
         folder: add(view, first, Some(phrase))?.unwrap_or_else(|| view.folder.clone()),
@@ -216,6 +262,7 @@ fn admit_founders(view: &View, applications: &[Application], args: &AdmitArgs) -
     Ok(Admission {
         group,
         agencies,
+        role: AgencyRole::Member,
         silent,
         obsolete,
         folder: next.folder,
@@ -278,10 +325,32 @@ pub(super) fn founding_welcome(
     let welcome = Welcome {
         from: view.own_agency()?.0.clone(),
         certificates,
+        role: AgencyRole::Member,
+        changes: ChangeNumbers::default(),
         terms,
         objects,
     };
     Ok((welcome, phrase))
+}
+
+/// Returns the numbers of the changes that give the nodes of `agency` their `role` in `state`, and the agency its seat.
+pub(super) fn change_numbers(view: &View, state: &Governance, agency: &AgencyName, role: AgencyRole) -> ChangeNumbers {
+    // If the admission has passed, the agency declares the changes that it has made.
+    let number = |subject: Subject, has_passed: bool| {
+        let number = i64::try_from(state.next_number(&subject)).ok()? - i64::from(has_passed);
+        (number > 1).then_some(number)
+    };
+    let ids = view.node_ids();
+    let nodes = view.nodes_of(agency).filter_map(|node| {
+        let id = *ids.get(node)?;
+        let has_passed = state.is_in_force(&ChangeRequest::Role(id, role.of_nodes()));
+        Some((node.clone(), number(Subject::Node(id), has_passed)?))
+    });
+    let account = view.accounts().remove(agency);
+    ChangeNumbers {
+        nodes: nodes.collect(),
+        seat: account.and_then(|it| number(Subject::Seat(it), state.seats().contains_key(&it))),
+    }
 }
 
 /// Builds the welcome for an agency that joins a running group, with notes on members whose data is left out. Fails until
@@ -291,6 +360,7 @@ pub(super) fn joining_welcome(
     group: &GroupName,
     recorded: &GenesisDocument,
     has_blocks: bool,
+    (role, changes): (AgencyRole, ChangeNumbers),
     certificates: BTreeMap<AgencyName, String>,
 ) -> anyhow::Result<(Welcome, Vec<String>)> {
     let terms = invite::terms(view, group, Some(recorded))?;
@@ -300,6 +370,8 @@ pub(super) fn joining_welcome(
     let welcome = Welcome {
         from: view.own_agency()?.0.clone(),
         certificates,
+        role,
+        changes,
         terms,
         objects,
     };

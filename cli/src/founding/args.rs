@@ -1,11 +1,13 @@
-//! The command-line arguments of `init`, `invite`, `join`, `admit`, `accept`, `phrase` and `approve`.
+//! The command-line arguments of `init`, `invite`, `join`, `admit`, `accept` and `phrase`.
 //!
 //! The type parameter `P` holds the options that differ between `althing` and `kubectl althing`.
 
 use std::path::PathBuf;
 use std::str::FromStr;
 
+use althing_planner::governance::AgencyRole;
 use althing_planner::name::{AgencyName, ConsortiumName, NameError, NodeName};
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 
 use crate::phrase::{GroupPhrase, Phrase};
@@ -44,6 +46,9 @@ pub enum Command<P: Args> {
         common: Common<P>,
     },
     /// Certify the agencies that have answered your invitations, and write their welcome file
+    ///
+    /// For an agency that joins a running group, the command also opens the proposal that admits it. With --agency, any member
+    /// of a group does that for an agency that is in the consortium already.
     Admit {
         #[command(flatten)]
         args: AdmitArgs,
@@ -68,13 +73,6 @@ pub enum Command<P: Args> {
         #[command(flatten)]
         common: Common<P>,
     },
-    /// Vote for the sealers and the committee seat that a new agency requests
-    Approve {
-        #[command(flatten)]
-        args: ApproveArgs,
-        #[command(flatten)]
-        common: Common<P>,
-    },
 }
 
 impl<P: Args> Command<P> {
@@ -86,8 +84,7 @@ impl<P: Args> Command<P> {
             | Self::Join { common, .. }
             | Self::Admit { common, .. }
             | Self::Accept { common, .. }
-            | Self::Phrase { common, .. }
-            | Self::Approve { common, .. } => common,
+            | Self::Phrase { common, .. } => common,
         }
     }
 }
@@ -96,7 +93,7 @@ impl<P: Args> Command<P> {
 pub struct Common<P: Args> {
     /// Your folder of manifests, which the command edits [default: on one machine that of the last up, otherwise manifests]
     #[arg(short = 'f', long, value_name = "DIR")]
-    manifests: Option<PathBuf>,
+    pub(crate) manifests: Option<PathBuf>,
     /// Only write the folder; repeat the command when it has been applied
     #[arg(long)]
     pub no_apply: bool,
@@ -136,6 +133,9 @@ pub(super) struct InitArgs {
     /// Start the group with one agency; others then join by vote
     #[arg(long)]
     pub(super) alone: bool,
+    /// Let only the founders read, send and deploy. Members that are admitted later get the same permissions
+    #[arg(long)]
+    pub(super) closed: bool,
     #[command(flatten)]
     pub(super) nodes: NodeArgs,
 }
@@ -185,6 +185,9 @@ pub(super) struct InviteArgs {
     /// The group that the invited agency is to join, by name or number [default: the only one]
     #[arg(long, value_name = "GROUP")]
     pub(super) group: Option<String>,
+    /// A member gets sealers, a seat and the members' permissions. An observer gets a copy of the ledger, and may only read
+    #[arg(long, value_name = "ROLE", default_value = "member", value_parser = role_parser())]
+    pub(super) role: AgencyRole,
     /// How long the invitation is valid, such as 12h or 14d; at most 366d
     #[arg(long, value_name = "DURATION", default_value = INVITATION_LIFETIME, value_parser = crate::lifetime::parse)]
     pub(super) expires_in: jiff::SignedDuration,
@@ -218,6 +221,19 @@ pub(super) struct AdmitArgs {
     /// Found the group without these invited agencies, named with commas; a certificate that they have is revoked
     #[arg(long, value_name = "AGENCY", value_delimiter = ',', value_parser = name::<AgencyName>)]
     pub(super) without: Vec<AgencyName>,
+    /// Admit this agency of the consortium to a further group, or to one that it has left; it needs no invitation
+    #[arg(long, value_name = "AGENCY", value_parser = name::<AgencyName>, requires = "role",
+          conflicts_with_all = ["files", "phrase", "without"])]
+    pub(super) agency: Option<AgencyName>,
+    /// With --agency, the group, by name or number [default: the only one]
+    #[arg(long, value_name = "GROUP", requires = "agency", conflicts_with = "files")]
+    pub(super) group: Option<String>,
+    /// With --agency, its role in the group
+    #[arg(long, value_name = "ROLE", value_parser = role_parser(), requires = "agency", conflicts_with = "files")]
+    pub(super) role: Option<AgencyRole>,
+    /// Let the new agency have more nodes than you have
+    #[arg(long)]
+    pub(super) allow_more: bool,
     /// The file to write [default: GROUP-welcome.yaml for founders, otherwise AGENCY-welcome.yaml]
     #[arg(long, value_name = "FILE")]
     pub(super) out: Option<PathBuf>,
@@ -235,23 +251,14 @@ pub(super) struct AcceptArgs {
     pub(super) no_wait: bool,
 }
 
-#[derive(Debug, Args)]
-pub(super) struct ApproveArgs {
-    /// The new agency
-    #[arg(value_name = "AGENCY", value_parser = name::<AgencyName>)]
-    pub(super) agency: AgencyName,
-    /// The 35-digit phrase that the new agency read out to you; not needed if you have admitted or imported it
-    #[arg(long, value_name = "DIGITS")]
-    pub(super) phrase: Option<Phrase>,
-    /// The group that the new agency joins, by name or number [default: the only one that it asks for]
-    #[arg(long, value_name = "GROUP")]
-    pub(super) group: Option<String>,
-    /// Let the new agency have more sealers than you have nodes, or a voting weight above 1
-    #[arg(long)]
-    pub(super) allow_more: bool,
+fn role_parser() -> impl TypedValueParser<Value = AgencyRole> {
+    PossibleValuesParser::new(["member", "observer"]).map(|text| match text.as_str() {
+        "observer" => AgencyRole::Observer,
+        _ => AgencyRole::Member,
+    })
 }
 
-fn name<N: TryFrom<String, Error = NameError>>(text: &str) -> Result<N, NameError> {
+pub(crate) fn name<N: TryFrom<String, Error = NameError>>(text: &str) -> Result<N, NameError> {
     N::try_from(text.to_owned())
 }
 

@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use althing_planner::manifest::{FILE_BYTES_MAX, NamespaceManifests, SourceFile, read};
-use althing_planner::name::Namespace;
+use althing_planner::name::{GroupName, Namespace};
 use anyhow::{Context, anyhow, ensure};
 use serde_json::{Value, json};
 
@@ -18,10 +18,10 @@ use crate::yaml_text::{self, documents, to_yaml};
 
 /// The file extension of a draft Group, which waits for its other founders. Tools that apply the folder ignore
 /// files with this extension.
-pub(super) const DRAFT: &str = "draft";
+pub(crate) const DRAFT: &str = "draft";
 /// The file extension of the copy that an agency keeps of each invitation that it sends. Tools that apply the folder
 /// ignore files with this extension.
-pub(super) const INVITED: &str = "invited";
+pub(crate) const INVITED: &str = "invited";
 const MANIFESTS: [&str; 3] = ["yaml", "yml", "json"];
 /// The kinds of manifests that the consortium set-up commands (such as `init` and `join`) handle, in the order in which
 /// they are applied.
@@ -30,22 +30,29 @@ const KINDS: [&str; 4] = ["Consortium", "Agency", "Node", "Group"];
 /// An in-memory copy of an agency's folder of manifests. Edits reach the disk only through `save`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Folder {
-    pub(super) namespace: Namespace,
+    pub(crate) namespace: Namespace,
     /// The content of each file, by file name.
-    pub(super) files: BTreeMap<String, String>,
+    pub(crate) files: BTreeMap<String, String>,
 }
 
 fn ending(file: &str) -> &str {
     file.rsplit_once('.').map_or("", |(_, ending)| ending)
 }
 
-pub(super) fn name_of(object: &Value) -> &str {
+/// Returns the name of the file for a new Group, which always begins with `group-`. A partner may have chosen `group`, and must
+/// not thereby choose a file that has another purpose, such as `kustomization.yaml`.
+pub(crate) fn group_file(group: &GroupName) -> String {
+    let name = group.as_str();
+    format!("group-{}.yaml", name.strip_prefix("group-").unwrap_or(name))
+}
+
+pub(crate) fn name_of(object: &Value) -> &str {
     object["metadata"]["name"].as_str().unwrap_or_default()
 }
 
 /// Validates `objects` against the CRD schemas, and converts them to typed manifests. `source` names their origin in
 /// error messages.
-pub(super) fn parse(objects: &[Value], source: &str, namespace: &Namespace) -> anyhow::Result<NamespaceManifests> {
+pub(crate) fn parse(objects: &[Value], source: &str, namespace: &Namespace) -> anyhow::Result<NamespaceManifests> {
     let file = |object: &Value| SourceFile {
         name: source.to_owned(),
         text: object.to_string(),
@@ -115,7 +122,7 @@ impl Folder {
     }
 
     /// Returns the stem and the content of each file whose extension is `wanted`.
-    pub(super) fn with_ending<'a>(&'a self, wanted: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    pub(crate) fn with_ending<'a>(&'a self, wanted: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
         self.files.iter().filter_map(move |(file, text)| {
             let (name, ending) = file.rsplit_once('.')?;
             (ending == wanted).then_some((name, text.as_str()))
@@ -135,7 +142,7 @@ impl Folder {
 
     /// Returns the folder's Consortiums, Agencies, Nodes and Groups, in that order. Objects of other namespaces are
     /// left out.
-    pub(super) fn objects(&self) -> Vec<Value> {
+    pub(crate) fn objects(&self) -> Vec<Value> {
         let mut all: Vec<_> = self.located().map(|(_, _, it)| it).collect();
         all.sort_by_key(|it| KINDS.iter().position(|kind| it["kind"] == *kind));
         all
@@ -167,12 +174,12 @@ impl Folder {
     }
 
     /// Returns the name of the file that contains the given object, or an error if no file does.
-    pub(super) fn file_of(&self, kind: &str, name: &str) -> anyhow::Result<String> {
+    pub(crate) fn file_of(&self, kind: &str, name: &str) -> anyhow::Result<String> {
         Ok(self.find(kind, name)?.0)
     }
 
     /// Appends a new manifest to `file`, with `comment` as a YAML comment above it. The file is created if necessary.
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         file: &str,
         comment: &str,
@@ -196,7 +203,7 @@ impl Folder {
 
     /// Removes a manifest with its comments, and its file if nothing else is in it. Returns the removed text, or `None` if
     /// the folder has no such object.
-    pub(super) fn remove(&mut self, kind: &str, name: &str) -> Option<String> {
+    pub(crate) fn remove(&mut self, kind: &str, name: &str) -> Option<String> {
         let (file, at, _) = self.find(kind, name).ok()?;
         let text = self.files.remove(&file)?;
         let before = &text[..at.start];
@@ -213,7 +220,7 @@ impl Folder {
     }
 
     /// Appends the YAML document `text` to `file`, which is created if necessary.
-    pub(super) fn append(&mut self, file: &str, text: &str) {
+    pub(crate) fn append(&mut self, file: &str, text: &str) {
         let all = self.files.entry(file.to_owned()).or_default();
         if !all.is_empty() {
             *all += if all.ends_with('\n') { "---\n" } else { "\n---\n" };
@@ -223,7 +230,7 @@ impl Folder {
 
     /// Merges `items` into the list at `path` in a manifest, which `object` identifies by kind and name. An item
     /// replaces the entry that equals it or has the same value in the field `key`, and is otherwise appended.
-    pub(super) fn merge(
+    pub(crate) fn merge(
         &mut self,
         object: (&str, &str),
         path: &[&str],
@@ -248,7 +255,7 @@ impl Folder {
 
     /// Adds or updates the manifests of other agencies and their nodes from `bundle`, copying only their signed public
     /// data. The caller must have verified the signatures.
-    pub(super) fn take(&mut self, bundle: &NamespaceManifests) -> anyhow::Result<()> {
+    pub(crate) fn take(&mut self, bundle: &NamespaceManifests) -> anyhow::Result<()> {
         let agencies = bundle.agencies.iter().map(|(name, it)| {
             let spec = json!({"consortium": it.spec.consortium, "external": it.spec.external});
             (("Agency", name.as_str()), name.as_str(), spec)

@@ -13,7 +13,7 @@ use anyhow::{Context, ensure};
 use serde_json::{Value, json};
 
 use super::folder::{DRAFT, Folder, parse};
-use super::init::seat;
+use super::init::{closed_permissions, seat};
 use super::letter::Terms;
 use super::members::{chain_certificates, revoked};
 use super::view::{View, error_of};
@@ -64,7 +64,9 @@ pub(super) fn draft(view: &View, group: &GroupName) -> anyhow::Result<Value> {
 
 /// Completes a draft's `spec`, so that exactly the `founders` have sealers and seats. All Nodes of the invited founders
 /// become sealers. A seat that the draft already gives to a founder keeps its weight.
+/// A draft that [`is_closed`] stays so.
 pub(super) fn complete(view: &View, spec: &mut Value, founders: &BTreeSet<AgencyName>) {
+    let was_closed = is_closed(spec);
     if let Some(Value::Array(sealers)) = spec.pointer_mut("/genesis/sealers") {
         let own = view.own_nodes();
         sealers.retain(|it| own.iter().any(|node| *it == node.as_str()));
@@ -80,6 +82,14 @@ pub(super) fn complete(view: &View, spec: &mut Value, founders: &BTreeSet<Agency
             }
         }
     }
+    if was_closed {
+        spec["genesis"]["permissions"] = closed_permissions(&spec["genesis"]);
+    }
+}
+
+/// Returns whether all permissions in a Group's `spec` admit exactly its seats, as `init --closed` writes them.
+pub(super) fn is_closed(spec: &Value) -> bool {
+    spec["genesis"]["permissions"] == closed_permissions(&spec["genesis"])
 }
 
 /// Returns the `invited` founders together with this namespace's own agencies.
@@ -89,7 +99,7 @@ pub(super) fn with_own(view: &View, invited: &BTreeSet<AgencyName>) -> BTreeSet<
 }
 
 /// Computes the genesis hash that the operator will derive from `spec` and the manifests in `view`.
-pub(super) fn genesis_hash(view: &View, spec: &GroupSpec) -> anyhow::Result<B256> {
+pub(crate) fn genesis_hash(view: &View, spec: &GroupSpec) -> anyhow::Result<B256> {
     ensure!(
         spec.genesis.hash.is_none() && spec.recovery.is_none(),
         "a new group must have neither spec.genesis.hash nor spec.recovery"

@@ -63,6 +63,17 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
             "--alone differs from the folder, whose group is a draft that waits for other founders; rename {FIRST_GROUP}.{DRAFT} to \
              {FIRST_GROUP}.yaml, and repeat this command"
         );
+        if args.closed {
+            let drafts = folder
+                .with_ending(DRAFT)
+                .filter_map(|(_, text)| serde_yaml::from_str(text).ok());
+            let mut groups = drafts.chain(folder.get("Group", FIRST_GROUP));
+            ensure!(
+                groups.all(|it: Value| !it["spec"]["genesis"]["permissions"].is_null()),
+                "--closed differs from the folder, whose group is open to everybody; set its permissions (docs/guides/access-control.md), \
+                 or begin again with another folder and another namespace or state directory"
+            );
+        }
         check_node_options(&folder, &args.agencies, &args.nodes, ground)?;
         return Ok(folder);
     }
@@ -88,11 +99,14 @@ pub(super) fn init(view: &View, args: &InitArgs, ground: Ground, chain_id: i64) 
     // Use the start of the day, because the genesis timestamp must not be in the future by another founder's clock.
     let day = jiff::Timestamp::from_second((view.now.as_second() - 3600) / DAY_SECONDS * DAY_SECONDS)?;
     let seats: Vec<_> = args.agencies.iter().map(seat).collect();
-    let spec = json!({
+    let mut spec = json!({
         "consortium": args.consortium,
         "groupId": 1,
         "genesis": {"timestamp": day, "sealers": sealers, "committee": {"seats": seats, "threshold": 50}},
     });
+    if args.closed {
+        spec["genesis"]["permissions"] = closed_permissions(&spec["genesis"]);
+    }
     let file = format!("{FIRST_GROUP}.{}", if is_draft { DRAFT } else { "yaml" });
     folder.add(&file, GROUP, ("Group", FIRST_GROUP), spec)?;
     Ok(folder)
@@ -148,6 +162,15 @@ pub(super) fn check_node_options(
 
 pub(super) fn seat(agency: &AgencyName) -> Value {
     json!({"agency": agency, "weight": 1})
+}
+
+/// Returns the permissions that admit exactly the agencies with a seat in `genesis`.
+pub(super) fn closed_permissions(genesis: &Value) -> Value {
+    let seats = genesis["committee"]["seats"].as_array().into_iter().flatten();
+    let entries: Vec<_> = seats
+        .filter_map(|it| Some(format!("agency/{}", it["agency"].as_str()?)))
+        .collect();
+    json!({"read": entries, "send": entries, "deploy": entries})
 }
 
 /// Returns the default number of nodes for an agency that joins a group with `sealers` sealers: one if that brings the

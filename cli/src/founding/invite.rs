@@ -3,6 +3,7 @@
 
 use althing_crds::v1alpha1::{Consortium, Trust};
 use althing_planner::genesis::GenesisDocument;
+use althing_planner::governance::AgencyRole;
 use althing_planner::name::{AgencyName, ConsortiumName, GroupName};
 use anyhow::{Context, ensure};
 use jiff::{SignedDuration, Timestamp};
@@ -57,9 +58,13 @@ pub(super) fn chosen_group(view: &View, wanted: Option<&str>) -> anyhow::Result<
     }
 }
 
-/// Checks that `agencies` can be invited to `group`.
-pub(super) fn check(view: &View, agencies: &[AgencyName], group: &GroupName) -> anyhow::Result<()> {
+/// Checks that `agencies` can be invited to `group` in this `role`.
+pub(super) fn check(view: &View, agencies: &[AgencyName], role: AgencyRole, group: &GroupName) -> anyhow::Result<()> {
     let is_founding = !view.may_have_started(group);
+    ensure!(
+        !is_founding || role == AgencyRole::Member,
+        "{group} has not started, and all its founders are members. Invite the observer when the group runs"
+    );
     // Founders get their manifests before the call has verified them, and a manifest lets its key be voted for.
     ensure!(
         !is_founding || view.known.groups.keys().all(|it| it == group),
@@ -70,7 +75,8 @@ pub(super) fn check(view: &View, agencies: &[AgencyName], group: &GroupName) -> 
     for agency in agencies {
         ensure!(
             !view.known.agencies.contains_key(agency),
-            "{agency} is in the consortium already; a member needs no invitation for a further group (docs/guides/members.md)"
+            "{agency} is in the consortium already, and needs no invitation. To admit it to {group}, run `admit --agency {agency} \
+             --group {group} --role ROLE`, with the role member or observer"
         );
         let mut seats = genesis.iter().flat_map(|it| &it.committee).flat_map(|it| &it.seats);
         ensure!(
@@ -84,10 +90,15 @@ pub(super) fn check(view: &View, agencies: &[AgencyName], group: &GroupName) -> 
 /// Returns the present terms of `group`. `recorded` is its genesis if it has started. Fails until the operator has
 /// published what they need, so the caller retries.
 pub(super) fn terms(view: &View, group: &GroupName, recorded: Option<&GenesisDocument>) -> anyhow::Result<Terms> {
-    let (name, consortium) = registrar(view)?;
+    let (name, consortium) = view.consortium()?;
     let status = consortium.status.as_ref().filter(|it| !it.trusted.is_empty());
     let status = status.with_context(|| format!("Consortium/{name} has no chain certificate yet"))?;
-    let [declared, signed] = [&consortium.spec.revocations, &status.revocations].map(|it| Some(it.as_ref()?.sequence));
+    // The other agencies have a copy of the list that the registrar has signed.
+    let revocations = match consortium.spec.registrar {
+        Some(_) => &status.revocations,
+        None => &consortium.spec.revocations,
+    };
+    let [declared, signed] = [&consortium.spec.revocations, revocations].map(|it| Some(it.as_ref()?.sequence));
     ensure!(declared <= signed, "the revocation list is not signed yet");
     let mut spec = founders::draft(view, group)?;
     if let Some(recorded) = recorded {
@@ -105,7 +116,7 @@ pub(super) fn terms(view: &View, group: &GroupName, recorded: Option<&GenesisDoc
             issuing: status.fingerprint.clone().filter(|_| status.trusted.len() > 1),
             waivers: vec![],
         },
-        revocations: status.revocations.clone(),
+        revocations: revocations.clone(),
         group: group.clone(),
         spec,
         running: recorded.map(|it| members::running(view, group, it)).transpose()?,
@@ -116,16 +127,20 @@ pub(super) fn terms(view: &View, group: &GroupName, recorded: Option<&GenesisDoc
 pub(super) fn invitation(
     view: &View,
     to: &AgencyName,
+    role: AgencyRole,
     terms: &Terms,
     lifetime: SignedDuration,
 ) -> anyhow::Result<Invitation> {
-    if let Some(open) = invitations(view).find(|it| it.to == *to && it.terms == *terms && view.now <= it.expires) {
+    if let Some(open) =
+        invitations(view).find(|it| it.to == *to && it.role == role && it.terms == *terms && view.now <= it.expires)
+    {
         return Ok(open);
     }
     let from = view.own_agency()?.0;
     let nodes = match &terms.running {
         None => view.nodes_of(from).count(),
-        // A member needs `approve --allow-more` for a newcomer with more sealers than it has nodes.
+        Some(_) if role == AgencyRole::Observer => 1,
+        // A member needs `vote --allow-more` for a newcomer with more nodes than it has.
         Some(running) => {
             let status = view.known.groups.get(&terms.group).and_then(|it| it.status.as_ref());
             let wanted = nodes_beside(status.map_or(0, |it| it.sealers.len()));
@@ -137,6 +152,7 @@ pub(super) fn invitation(
         from: from.clone(),
         to: to.clone(),
         expires: Timestamp::from_second(view.now.as_second())? + lifetime,
+        role,
         nodes: u8::try_from(nodes).unwrap_or(u8::MAX).clamp(1, SUGGESTED_NODES_MAX),
         terms: terms.clone(),
     })

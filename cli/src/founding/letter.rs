@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 
 use alloy_primitives::{Address, B256, keccak256};
 use althing_crds::v1alpha1::{Cryptography, Revocations, Trust};
+use althing_planner::governance::AgencyRole;
 use althing_planner::manifest::FILE_BYTES_MAX;
-use althing_planner::name::{AgencyName, ConsortiumName, GroupName};
+use althing_planner::name::{AgencyName, ConsortiumName, GroupName, NodeName};
 use anyhow::{Context, anyhow, ensure};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -38,6 +39,8 @@ pub struct Invitation {
     pub from: AgencyName,
     pub to: AgencyName,
     pub expires: Timestamp,
+    /// The part that the agency is to play. A founder is always a member.
+    pub role: AgencyRole,
     /// The number of nodes with which the agency gets the same share as the other members.
     pub nodes: u8,
     pub terms: Terms,
@@ -108,9 +111,28 @@ pub struct Welcome {
     pub from: AgencyName,
     /// The certificate of each admitted agency, in PEM.
     pub certificates: BTreeMap<AgencyName, String>,
+    /// The role in the invitation. It decides only what the agency requests: the members vote on the role that they see.
+    pub role: AgencyRole,
+    #[serde(default, skip_serializing_if = "ChangeNumbers::is_empty")]
+    pub changes: ChangeNumbers,
     pub terms: Terms,
     /// The public Agency and Node manifests of the founders, or of the members of a running group.
     pub objects: Vec<Value>,
+}
+
+/// The values of `change` with which an agency requests its roles and its seat. Only those above 1 are listed, which an
+/// agency has if it returns to a group. They need no verification, because a wrong number makes the request void.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ChangeNumbers {
+    pub nodes: BTreeMap<NodeName, i64>,
+    pub seat: Option<i64>,
+}
+
+impl ChangeNumbers {
+    fn is_empty(&self) -> bool {
+        self.nodes.is_empty() && self.seat.is_none()
+    }
 }
 
 impl Invitation {

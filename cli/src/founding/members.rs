@@ -56,7 +56,7 @@ pub(super) fn chain_certificates(texts: &[String]) -> anyhow::Result<BTreeSet<St
 }
 
 /// Returns the sorted entries of a revocation list, in lower case.
-pub(super) fn revoked(list: Option<&Revocations>) -> BTreeSet<String> {
+pub(crate) fn revoked(list: Option<&Revocations>) -> BTreeSet<String> {
     let entries = list.iter().flat_map(|it| [&it.accounts, &it.key_hashes, &it.node_ids]);
     entries.flatten().map(|it| it.to_lowercase()).collect()
 }
@@ -79,13 +79,26 @@ fn nodes(view: &View, group: &GroupName) -> BTreeMap<NodeId, Option<AgencyName>>
     ids.map(|id| (id, owners.get(&id).copied().cloned())).collect()
 }
 
+/// Returns whether `agency` has a sealer in `group`, as far as this namespace knows.
+pub(super) fn has_sealer(view: &View, group: &GroupName, agency: &AgencyName) -> bool {
+    let status = view.known.groups.get(group).and_then(|it| it.status.as_ref());
+    let is_sealer = |id: &NodeId| status.is_some_and(|it| it.sealers.contains(&id.to_string()));
+    let mut nodes = nodes(view, group).into_iter();
+    nodes.any(|(id, owner)| owner.as_ref() == Some(agency) && is_sealer(&id))
+}
+
+/// Returns whether `agency` has a sealer or an observer in `group`, as far as this namespace knows.
+pub(super) fn has_node(view: &View, group: &GroupName, agency: &AgencyName) -> bool {
+    nodes(view, group).values().flatten().any(|it| it == agency)
+}
+
 /// Returns a warning for each reason why this namespace's phrase of `group` may differ from that of other members.
 pub(super) fn doubts(view: &View, group: &GroupName) -> Vec<String> {
     let mut notes = vec![];
     let unknown = nodes(view, group).into_values().filter(Option::is_none).count();
     if unknown > 0 {
         notes.push(format!(
-            "warning: {unknown} nodes of {group} belong to agencies that have no manifest here. Run `approve` for those agencies, and \
+            "warning: {unknown} nodes of {group} belong to agencies that have no manifest here. Verify those agencies as `approvals` shows, and \
              repeat this command, or your phrase will differ from that of the other members."
         ));
     }

@@ -7,31 +7,26 @@ use std::fs::File;
 use std::io::{IsTerminal, Read, stdin};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
+use althing_planner::governance::{AgencyRole, Decision, DecisionError};
 use althing_planner::manifest::FILE_BYTES_MAX;
 use althing_planner::name::{AgencyName, GroupName};
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 
 use super::accept::Acceptance;
-use super::args::{AcceptArgs, AdmitArgs, ApproveArgs, Command, INVITATION_LIFETIME, InitArgs, InviteArgs, JoinArgs};
+use super::args::{AcceptArgs, AdmitArgs, Command, INVITATION_LIFETIME, InitArgs, InviteArgs, JoinArgs};
 use super::folder::{DRAFT, INVITED, name_of};
 use super::init::{self, FIRST_GROUP};
-use super::letter::{Invitation, Letter, Welcome};
-use super::session::{NotApplied, POLL_INTERVAL, Report, Session};
+use super::letter::{ChangeNumbers, Invitation, Letter, Welcome};
+use super::session::{NotApplied, Report, Session, Workspace};
 use super::view::View;
-use super::{accept, admit, approve, founders, invite, join, members, tolerance};
+use super::{accept, admit, founders, invite, join, members, tolerance};
 use crate::backend::Backend;
-use crate::phrase::{GroupPhrase, Phrase};
-use crate::status::{Approval, Platform, StatusClient, render};
+use crate::phrase::{GroupPhrase, PHRASE_FILE, Phrase};
+use crate::status::{Platform, Review};
 use crate::terminal::output::{self, Format};
-use crate::terminal::paint::Painter;
-use crate::terminal::wrap::{WIDTH, wrap};
-use crate::{describe_error, vote};
-
-/// The name of the file in the manifest folder that keeps an invited agency's own phrase.
-const PHRASE_FILE: &str = "phrase.txt";
+use crate::vote;
 
 /// Runs a consortium set-up command (such as `init` or `join`), and prints its report with the next steps. Returns true
 /// on success; every failure is an error.
@@ -55,25 +50,15 @@ pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, form
 }
 
 fn print<P: Args>(command: &Command<P>, report: &Report) -> anyhow::Result<()> {
-    let label = match command {
+    match command {
         // The digits alone go to standard output, for scripts.
         Command::Phrase { .. } => {
             report.notes.iter().for_each(output::note);
-            return output::text(&format!("{}\n", report.phrase.as_deref().unwrap_or_default()));
+            output::text(&format!("{}\n", report.phrase.as_deref().unwrap_or_default()))
         }
-        Command::Join { .. } => "Your agency's phrase",
-        _ => "The group's phrase",
-    };
-    let written: Vec<_> = report.written.iter().map(|it| it.display().to_string()).collect();
-    let written = (!written.is_empty()).then(|| format!("Written, for Git: {}", written.join(", ")));
-    let notes = written.iter().chain(&report.notes).flat_map(|note| wrap(note, WIDTH));
-    let phrase = report.phrase.iter().map(|it| format!("{label}:\n  {it}"));
-    // Not wrapped, so that a command can be copied.
-    let next = report.next.iter().map(|it| format!("Next, {it}"));
-    let groups = render::endpoint_table(&report.groups, Painter::for_stdout());
-    let groups = (!groups.is_empty()).then(|| format!("\n{}", groups.trim_end()));
-    let lines = notes.chain(phrase).chain(groups).chain([String::new()]).chain(next);
-    output::text(&lines.map(|line| line + "\n").collect::<String>())
+        Command::Join { .. } => report.print(Format::Table, "Your agency's phrase"),
+        _ => report.print(Format::Table, "The group's phrase"),
+    }
 }
 
 /// Runs a consortium set-up command (such as `init` or `join`), and returns its report without printing it. `confirmed`
@@ -87,16 +72,8 @@ pub async fn carry_out<P: Args>(
     command: &Command<P>,
     confirmed: Option<GroupPhrase>,
 ) -> anyhow::Result<Report> {
-    let common = command.common();
-    let dir = common.folder(backend.source());
-    let mut session = Session {
-        backend,
-        dir: &dir,
-        applies: !common.no_apply,
-        timeout: Duration::from_secs(common.timeout),
-        senders: vec![],
-        report: Report::default(),
-    };
+    let workspace = Workspace::new(Arc::clone(backend), command.common());
+    let mut session = workspace.session();
     let done = match command {
         Command::Init { args, .. } => Box::pin(session.init(args)).await,
         Command::Invite { args, .. } => Box::pin(session.invite(args)).await,
@@ -104,17 +81,9 @@ pub async fn carry_out<P: Args>(
         Command::Admit { args, .. } => Box::pin(session.admit(args)).await,
         Command::Accept { args, .. } => Box::pin(session.accept(args, confirmed)).await,
         Command::Phrase { group, .. } => Box::pin(session.phrase(group.as_deref())).await,
-        Command::Approve { args, .. } => Box::pin(session.approve(args)).await,
     };
-    if let Err(error) = done {
-        let NotApplied(why) = error.downcast()?;
-        session.note(format!("The rest waits until the manifests are applied: {why}."));
-        session.next(
-            "you",
-            format!("have {} applied, and repeat this command", dir.display()),
-        );
-    }
-    Ok(session.report)
+    let (report, done) = session.finish(done);
+    done.map(|()| report)
 }
 
 fn read_letter(path: &Path) -> anyhow::Result<Letter> {
@@ -125,15 +94,6 @@ fn read_letter(path: &Path) -> anyhow::Result<Letter> {
 }
 
 impl Session<'_> {
-    /// Adds a note on how the `requests` of a new `agency` change what single agencies can do to a running group.
-    async fn note_tolerance(&mut self, view: &View, agency: &AgencyName, requests: &approve::Requests) {
-        let client = StatusClient::new(Arc::clone(self.backend));
-        let status = Box::pin(client.fetch()).await.ok();
-        self.report
-            .notes
-            .extend(tolerance::after_joining(view, status.as_ref(), agency, requests));
-    }
-
     async fn init(&mut self, args: &InitArgs) -> anyhow::Result<()> {
         let view = self.view().await?;
         let mut random = [0; 4];
@@ -165,6 +125,7 @@ impl Session<'_> {
             let invite = InviteArgs {
                 agencies: args.invite.clone(),
                 group: None,
+                role: AgencyRole::Member,
                 expires_in: crate::lifetime::parse(INVITATION_LIFETIME).map_err(anyhow::Error::msg)?,
                 out: None,
             };
@@ -185,7 +146,7 @@ impl Session<'_> {
         let view = self.view().await?;
         invite::registrar(&view)?;
         let group = invite::chosen_group(&view, args.group.as_deref())?;
-        invite::check(&view, &args.agencies, &group)?;
+        invite::check(&view, &args.agencies, args.role, &group)?;
         let mut recorded = None;
         if view.may_have_started(&group) {
             self.until(|view| view.genesis_hash(group.as_str()).map(drop)).await?;
@@ -199,7 +160,7 @@ impl Session<'_> {
             members::check_spec(&view, &terms, recorded)?;
         }
         for (agency, path) in args.agencies.iter().zip(paths) {
-            let invitation = invite::invitation(&view, agency, &terms, args.expires_in)?;
+            let invitation = invite::invitation(&view, agency, args.role, &terms, args.expires_in)?;
             self.note(describe(&invitation));
             let letter = Letter::Invitation(Box::new(invitation));
             self.keep(&view, format!("{agency}.{INVITED}"), letter.to_text()?)?;
@@ -259,7 +220,8 @@ impl Session<'_> {
         let view = self.view().await?;
         let admission = admit::admit(&view, &applications, args)?;
         let group = &admission.group;
-        let newcomer = admission.agencies.first().filter(|_| args.phrase.is_some());
+        let is_running = args.phrase.is_some() || args.agency.is_some();
+        let newcomer = admission.agencies.first().filter(|_| is_running);
         let subject = newcomer.map_or(group.as_str(), AgencyName::as_str);
         let out = self.outbox(args.out.as_deref(), subject, "welcome")?;
         self.replace(&view, &admission.obsolete, None, admission.folder).await?;
@@ -299,11 +261,22 @@ impl Session<'_> {
             return Ok(());
         };
         self.senders = view.known.agencies.keys().cloned().collect();
+        self.until(certificates).await?;
+        // The vote comes before the welcome, because it may make the group's first block, which the phrase then covers.
+        let role = admission.role;
+        let noted = self.report.notes.len();
+        let changes = Box::pin(self.propose_admission(group, name, role, args.allow_more)).await?;
+        let votes = std::mem::take(&mut self.report.next);
         let recorded = self.recorded(group).await?;
         let has_blocks = self.has_blocks(group).await;
-        let ready = |view: &View| admit::joining_welcome(view, group, &recorded, has_blocks, certificates(view)?);
+        let ready = |view: &View| {
+            let request = (role, changes.clone());
+            admit::joining_welcome(view, group, &recorded, has_blocks, request, certificates(view)?)
+        };
         let (view, (welcome, notes)) = self.until(ready).await?;
-        self.note(format!("{name} has its certificate."));
+        if args.agency.is_none() {
+            self.report.notes.insert(noted, format!("{name} has its certificate."));
+        }
         self.report.notes.extend(notes);
         self.report.notes.extend(members::doubts(&view, group));
         let file = self.send(&Letter::Welcome(Box::new(welcome)), out)?;
@@ -315,7 +288,7 @@ impl Session<'_> {
             name,
             format!("[kubectl] althing accept {file} --phrase \"PHRASE OF {group}\""),
         );
-        self.next("you, after that", self.command(&view, &format!("approve {name}")));
+        self.report.next.extend(votes);
         Ok(())
     }
 
@@ -345,6 +318,7 @@ impl Session<'_> {
         let is_on_cluster = self.backend.platform() == Platform::Cluster;
         if is_new
             && is_on_cluster
+            && welcome.terms.is_founding()
             && view
                 .known
                 .groups
@@ -360,30 +334,51 @@ impl Session<'_> {
         let view = if welcome.terms.is_founding() {
             Box::pin(self.await_founders(group, args.no_wait)).await?
         } else {
-            let view = self.until_running(None).await?;
-            for member in welcome.terms.running.iter().flat_map(|it| it.members.keys()) {
-                if !view.known.agencies.contains_key(member) {
-                    self.note(format!(
-                        "warning: the welcome lacks the keys and addresses of the member {member}. Have {} run `admit` again and accept the \
-                         new file, or get them from {member} with `bundle import`.",
-                        welcome.from
-                    ));
-                }
-            }
-            self.note(format!("Your nodes run, and wait to be voted into {group}."));
-            let approve = format!(
-                "[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"",
-                view.own_agency()?.0
-            );
-            self.next(
-                format!("each agency with a seat, after you have read out {PHRASE_FILE}"),
-                approve,
-            );
-            view
+            let is_return = is_new && accept::knows_chain(&view, group);
+            Box::pin(self.await_nodes(&welcome, is_return)).await?
         };
         let status = self.status_command(&view);
         self.next("you", format!("commit the folder, back up your keys, and see {status}"));
         Ok(())
+    }
+
+    /// Waits for the nodes of an agency that has accepted the welcome to a running group, and reports what is left to do.
+    /// `is_return` says whether they have been in that group before.
+    async fn await_nodes(&mut self, welcome: &Welcome, is_return: bool) -> anyhow::Result<View> {
+        let group = &welcome.terms.group;
+        let view = self.until_running(None).await?;
+        let own = view.own_agency()?.0;
+        let mut is_admitted = accept::knows_chain(&view, group) && members::has_node(&view, group, own);
+        for member in welcome.terms.running.iter().flat_map(|it| it.members.keys()) {
+            is_admitted |= member == own;
+            if !view.known.agencies.contains_key(member) {
+                self.note(format!(
+                    "warning: the welcome lacks the keys and addresses of the member {member}. Have {} run `admit` again and accept the \
+                     new file, or get them from {member} with `bundle import`.",
+                    welcome.from
+                ));
+            }
+        }
+        if is_admitted {
+            self.note(format!("Your nodes run, and you have been admitted to {group}."));
+        } else {
+            let role = welcome.role.with_article();
+            self.note(format!(
+                "Your nodes run. They fetch {group} as soon as its members have admitted you as {role}."
+            ));
+            self.next(
+                format!("each agency with a seat that has not voted, after you have read out {PHRASE_FILE}"),
+                format!("[kubectl] althing vote ID --phrase \"PHRASE OF {own}\", with the id from `approvals`"),
+            );
+        }
+        if is_return {
+            let approvals = self.backend.platform().command(&view.known.namespace, "approvals");
+            self.next(
+                "you, when your nodes have caught up",
+                format!("{approvals}, and vote on the proposals that have passed without you"),
+            );
+        }
+        Ok(view)
     }
 
     /// Reports the terms and the phrase of a new group, for the founders' call.
@@ -463,75 +458,61 @@ impl Session<'_> {
         Ok(())
     }
 
-    async fn approve(&mut self, args: &ApproveArgs) -> anyhow::Result<()> {
-        self.view().await?.consortium()?;
-        self.senders = vec![args.agency.clone()];
-        let (view, asked) = self.until(|view| approve::asked(view, args)).await?;
-        let (folder, requests) = approve::approve(&view, &asked, args)?;
-        let members = requests
-            .members
-            .iter()
-            .map(|it| format!("{} of {} as {:?}", it.node, args.agency, it.role));
-        let seat = requests
-            .seat
-            .map(|it| format!("a seat of weight {} for {}", it.weight, args.agency));
-        let declared: Vec<_> = members.chain(seat).collect();
-        if !declared.is_empty() {
-            self.note(format!("You declare in {}: {}.", requests.group, declared.join(", ")));
-            self.note_tolerance(&view.with(folder.clone())?, &args.agency, &requests)
-                .await;
-        }
-        self.commit(&view, folder, false).await?;
-        let (view, ()) = self
-            .until(|view| approve::check_accepted(view, args, &requests))
-            .await?;
-        let mut missing = Box::pin(self.vote(&args.agency, &requests)).await?;
-        missing.sort();
-        missing.dedup();
-        if missing.is_empty() {
-            self.note("The votes have passed. A node begins to seal once it has caught up.".to_owned());
-            self.next("you", self.status_command(&view));
-        } else {
-            let approve = format!("[kubectl] althing approve {0} --phrase \"PHRASE OF {0}\"", args.agency);
-            self.next(missing.join(", "), approve);
-        }
-        Ok(())
-    }
-
-    /// Casts the outstanding votes of this namespace's agencies for a new agency's requested node roles and committee
-    /// seat. Returns the names of the committee members that have yet to vote.
-    async fn vote(&self, agency: &AgencyName, requests: &approve::Requests) -> anyhow::Result<Vec<String>> {
-        let client = StatusClient::new(Arc::clone(self.backend));
-        let started = Instant::now();
-        let is_asked = |it: &&Approval| {
-            let is_subject =
-                it.subject == agency.as_str() || requests.members.iter().any(|member| member.node == it.subject);
-            it.group.as_str() == requests.group && it.declared && is_subject
+    /// Opens the proposal that admits an agency with all its Nodes. If that is not possible yet, says who opens it and when.
+    /// Returns the numbers of the changes that the agency is to request.
+    async fn propose_admission(
+        &mut self,
+        group: &GroupName,
+        agency: &AgencyName,
+        role: AgencyRole,
+        allow_more: bool,
+    ) -> anyhow::Result<ChangeNumbers> {
+        let decision = Decision::Admit(agency.clone(), role);
+        let observed = self.view_with_status().await.ok();
+        let reviewed = observed.as_ref().and_then(|(view, status)| {
+            let state = status.groups.iter().find(|it| it.name.as_ref() == Some(group))?;
+            Some((view, status, Review::of(status, state)?))
+        });
+        // The welcome is still of use, because the agency can start its nodes meanwhile.
+        let Some((view, status, review)) = reviewed else {
+            let program = self.backend.platform().program();
+            self.note(format!(
+                "warning: no proposal to {decision} was opened, because none of your nodes reports the state of {group}."
+            ));
+            self.next(
+                "you",
+                format!("correct what `{program} doctor` reports, and repeat this command"),
+            );
+            return Ok(ChangeNumbers::default());
         };
-        loop {
-            let status = client.fetch().await?;
-            let is_it = |name: &GroupName| name.as_str() == requests.group;
-            let group = status.groups.iter().find(|it| it.name.as_ref().is_some_and(is_it));
-            let open = || status.approvals.iter().filter(is_asked);
-            let why = match open().find_map(|it| Some((it, it.may_vote.first()?))) {
-                _ if group.is_none_or(|it| it.chain.is_none()) => {
-                    format!("no node gives the state of {}", requests.group)
-                }
-                None => return Ok(open().flat_map(|it| it.missing.clone()).collect()),
-                // The operator may cast the same vote at this moment, so after a failure the state is read again.
-                Some((approval, voter)) => {
-                    match vote::cast(&client, &status, approval, &vote::Voter::agency(&status, voter)?, false).await {
-                        Ok(_) if started.elapsed() < self.timeout => continue,
-                        Ok(_) => format!("the time ran out after the vote on {}", approval.subject),
-                        Err(error) => describe_error(&error),
-                    }
-                }
-            };
-            if started.elapsed() >= self.timeout {
-                bail!("the votes are not cast: {why}; repeat this command to continue");
-            }
-            tokio::time::sleep(POLL_INTERVAL).await;
+        let chain = review.state();
+        let changes = admit::change_numbers(view, chain, agency, role);
+        let nodes = status.owners.nodes_of(agency.as_str()).collect();
+        let approval = match decision.proposal(chain, status.directory(), &nodes) {
+            Err(DecisionError::NothingToChange) => return Ok(changes),
+            proposal => review.proposal(proposal?),
+        };
+        vote::check_share(&approval, allow_more || approval.declared)?;
+        let Some(own) = approval.may_withdraw.iter().chain(&approval.may_vote).next().cloned() else {
+            self.next(
+                format!("one agency with a seat, after {agency} has accepted"),
+                format!("import the bundle of {agency} with its phrase, and vote on what `approvals` then lists"),
+            );
+            return Ok(changes);
+        };
+        let own_accounts = status.index.own.iter().filter_map(|it| status.index.accounts.get(it));
+        if chain.weight_of(&own_accounts.copied().collect()) < chain.required_weight() {
+            return self.propose(view, status, vec![approval], &own).await.map(|()| changes);
         }
+        // A seat for an agency that never starts its nodes could keep the group from passing anything again.
+        self.note(format!(
+            "Your vote alone decides, so the proposal waits until {agency} has accepted."
+        ));
+        let more = if allow_more { " --allow-more" } else { "" };
+        let words = format!("vote {} --as {own}{more}", approval.id);
+        self.next("you, after that", self.command(view, &words));
+        self.report.proposals.push(approval);
+        Ok(changes)
     }
 }
 
@@ -571,9 +552,13 @@ fn describe_founders(welcome: &Welcome) -> String {
 fn describe(invitation: &Invitation) -> String {
     let Invitation { from, to, expires, .. } = invitation;
     let terms = &invitation.terms;
-    let verb = if terms.is_founding() { "found" } else { "join" };
+    let (verb, role) = if terms.is_founding() {
+        ("found", String::new())
+    } else {
+        ("join", format!(" as {}", invitation.role.with_article()))
+    };
     format!(
-        "{from} invites {to} to {verb} {} of {} (chain id {}, {:?} edition), until {expires}.",
+        "{from} invites {to} to {verb} {} of {} (chain id {}, {:?} edition){role}, until {expires}.",
         terms.group, terms.consortium, terms.chain_id, terms.cryptography
     )
 }

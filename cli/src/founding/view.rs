@@ -8,6 +8,7 @@ use althing_crds::Kind;
 use althing_crds::v1alpha1::{Agency, Attestation, Consortium, GroupSpec};
 use althing_planner::exchange::check::external_id;
 use althing_planner::exchange::claims::effective_account;
+use althing_planner::exchange::confirmed_keys::ConfirmedKeys;
 use althing_planner::health::status::{ObjectRef, Reason};
 use althing_planner::kinds::PlanError;
 use althing_planner::manifest::{Manifests, NamespaceManifests};
@@ -24,25 +25,25 @@ use crate::bundle::import::refusals;
 
 /// The state on which a consortium set-up command (such as `init` or `join`) bases its decisions: the manifest folder,
 /// the applied objects, other agencies' manifests relayed by peer nodes, and the current time.
-pub(super) struct View {
-    pub(super) folder: Folder,
+pub(crate) struct View {
+    pub(crate) folder: Folder,
     /// The union of the folder's objects and the applied objects. Each has the status of its applied version, and also
     /// that version's spec if it holds a newer signed copy of another agency's public data.
-    pub(super) known: NamespaceManifests,
-    pub(super) applied: NamespaceManifests,
+    pub(crate) known: NamespaceManifests,
+    pub(crate) applied: NamespaceManifests,
     /// The unverified manifests of other agencies that peers have relayed, as read by
     /// [`crate::backend::Backend::received`].
-    pub(super) received: Vec<Value>,
-    pub(super) now: Timestamp,
+    pub(crate) received: Vec<Value>,
+    pub(crate) now: Timestamp,
 }
 
-pub(super) fn error_of(error: PlanError) -> anyhow::Error {
+pub(crate) fn error_of(error: PlanError) -> anyhow::Error {
     let (PlanError::Pending(cause) | PlanError::Stalled(cause)) = error;
     anyhow!("{}", cause.message)
 }
 
 /// Returns the name of the agency that a manifest belongs to: `spec.agency` for a Node, and its own name for an Agency.
-pub(super) fn owner_of(object: &Value) -> &str {
+pub(crate) fn owner_of(object: &Value) -> &str {
     object["spec"]["agency"].as_str().unwrap_or_else(|| name_of(object))
 }
 
@@ -52,7 +53,7 @@ fn sequence(object: &Value) -> Option<i64> {
 }
 
 impl View {
-    pub(super) fn new(
+    pub(crate) fn new(
         folder: Folder,
         applied: NamespaceManifests,
         received: Vec<Value>,
@@ -82,12 +83,12 @@ impl View {
 
     /// Returns a copy of this view that uses the edited `folder`. Fails if the folder's manifests do not match the CRD
     /// schemas.
-    pub(super) fn with(&self, folder: Folder) -> anyhow::Result<Self> {
+    pub(crate) fn with(&self, folder: Folder) -> anyhow::Result<Self> {
         Self::new(folder, self.applied.clone(), self.received.clone(), self.now)
     }
 
     /// Returns a copy of this view in which `objects` are neither in the folder nor applied.
-    pub(super) fn without(&self, objects: &[ObjectRef]) -> anyhow::Result<Self> {
+    pub(crate) fn without(&self, objects: &[ObjectRef]) -> anyhow::Result<Self> {
         let mut folder = self.folder.clone();
         let mut applied = self.applied.clone();
         for object in objects {
@@ -115,7 +116,7 @@ impl View {
 
     /// Returns the folder's objects that should be applied. Another agency's Agency or Node manifest is left out if a
     /// newer signed version has already been applied, for example by `bundle import`.
-    pub(super) fn objects_to_apply(&self) -> Vec<Value> {
+    pub(crate) fn objects_to_apply(&self) -> Vec<Value> {
         let key = |it: &Value| (it["kind"].to_string(), name_of(it).to_owned());
         let live: BTreeMap<_, _> = self.applied_objects().map(|it| (key(&it), sequence(&it))).collect();
         let mut objects = self.folder.objects();
@@ -125,7 +126,7 @@ impl View {
 
     /// Returns a message for each applied object whose `Stalled` condition is true, which means that it needs manual
     /// intervention.
-    pub(super) fn stalled(&self) -> Vec<String> {
+    pub(crate) fn stalled(&self) -> Vec<String> {
         let message = |object: Value| {
             let found = condition(&object, "Stalled").filter(|it| it["status"] == "True")?;
             let kind = object["kind"].as_str()?;
@@ -136,7 +137,7 @@ impl View {
     }
 
     /// Checks that an object has been applied and is `Ready`. The error says why it is not.
-    pub(super) fn check_ready(&self, kind: &str, name: &str) -> anyhow::Result<()> {
+    pub(crate) fn check_ready(&self, kind: &str, name: &str) -> anyhow::Result<()> {
         let object = self
             .applied_objects()
             .find(|it| it["kind"] == kind && name_of(it) == name);
@@ -148,7 +149,7 @@ impl View {
     }
 
     /// Returns whether `group` is applied, and waits for other founders to sign the same genesis. No local node has it then.
-    pub(super) fn awaits_founders(&self, group: &GroupName) -> bool {
+    pub(crate) fn awaits_founders(&self, group: &GroupName) -> bool {
         let reasons = [Reason::GenesisUnconfirmed, Reason::GenesisHashDiffers].map(Reason::as_str);
         let object = json!(self.applied.groups.get(group));
         let is_waiting = |ready: &Value| reasons.iter().any(|it| ready["reason"] == *it);
@@ -156,12 +157,12 @@ impl View {
     }
 
     /// Returns whether `group` has been applied and may have started.
-    pub(super) fn may_have_started(&self, group: &GroupName) -> bool {
+    pub(crate) fn may_have_started(&self, group: &GroupName) -> bool {
         self.applied.groups.contains_key(group) && !self.awaits_founders(group)
     }
 
     /// Validates the Group's spec in `terms`, and returns it. Fails if it has a field that only this namespace may write.
-    pub(super) fn group_spec(&self, terms: &Terms) -> anyhow::Result<GroupSpec> {
+    pub(crate) fn group_spec(&self, terms: &Terms) -> anyhow::Result<GroupSpec> {
         let object = document("Group", terms.group.as_str(), terms.spec.clone());
         let mut found = parse(&[object], "the Group in the file", &self.known.namespace)?;
         let spec = found.groups.remove(&terms.group).context("the file has no Group")?.spec;
@@ -181,7 +182,7 @@ impl View {
     ///
     /// Also fails if the Consortium is not in the manifest folder, which means that the user chose the wrong folder.
     /// Applying that one would overwrite the Consortium or stop its nodes.
-    pub(super) fn consortium(&self) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
+    pub(crate) fn consortium(&self) -> anyhow::Result<(&ConsortiumName, &Consortium)> {
         let namespace = &self.known.namespace;
         match Vec::from_iter(&self.known.consortiums).as_slice() {
             [(name, consortium)] => self
@@ -195,20 +196,20 @@ impl View {
         }
     }
 
-    pub(super) fn own_agencies(&self) -> impl Iterator<Item = (&AgencyName, &Agency)> {
+    pub(crate) fn own_agencies(&self) -> impl Iterator<Item = (&AgencyName, &Agency)> {
         self.known.agencies.iter().filter(|(_, it)| it.spec.external.is_none())
     }
 
     /// Returns the agency on whose behalf the consortium set-up commands (such as `init` and `join`) act: the first, by
     /// name, whose keys are in this namespace. Fails if there is none.
-    pub(super) fn own_agency(&self) -> anyhow::Result<(&AgencyName, &Agency)> {
+    pub(crate) fn own_agency(&self) -> anyhow::Result<(&AgencyName, &Agency)> {
         self.own_agencies()
             .next()
             .context("the folder has no Agency of your own")
     }
 
     /// Returns the nodeID of each Node whose manifest or status has one.
-    pub(super) fn node_ids(&self) -> BTreeMap<NodeName, NodeId> {
+    pub(crate) fn node_ids(&self) -> BTreeMap<NodeName, NodeId> {
         let ids = self.known.nodes.iter().filter_map(|(name, it)| {
             // A Node with an empty `external` has got its nodeID by gossip.
             let reported = || it.status.as_ref()?.node_id.as_ref()?.parse().ok();
@@ -219,10 +220,12 @@ impl View {
     }
 
     /// Returns the governance account of each Agency whose manifest or status has one.
-    pub(super) fn accounts(&self) -> BTreeMap<AgencyName, Address> {
+    pub(crate) fn accounts(&self) -> BTreeMap<AgencyName, Address> {
         let accounts = self.known.agencies.iter().filter_map(|(name, it)| {
             let account = match &it.spec.external {
-                Some(external) => effective_account(external)?,
+                Some(external) => {
+                    ConfirmedKeys::of(&self.known, name.as_str()).newest_account(effective_account(external)?)
+                }
                 None => it.status.as_ref()?.governance_account.as_ref()?.parse().ok()?,
             };
             Some((name.clone(), account))
@@ -231,19 +234,19 @@ impl View {
     }
 
     /// Returns the names of an agency's Nodes.
-    pub(super) fn nodes_of<'a>(&'a self, agency: &'a AgencyName) -> impl Iterator<Item = &'a NodeName> {
+    pub(crate) fn nodes_of<'a>(&'a self, agency: &'a AgencyName) -> impl Iterator<Item = &'a NodeName> {
         let nodes = self.known.nodes.iter();
         nodes.filter_map(move |(name, it)| (it.spec.agency == agency.as_str()).then_some(name))
     }
 
-    pub(super) fn own_nodes(&self) -> Vec<&NodeName> {
+    pub(crate) fn own_nodes(&self) -> Vec<&NodeName> {
         let own = self.known.nodes.iter().filter(|(_, it)| it.spec.external.is_none());
         own.map(|(name, _)| name).collect()
     }
 
     /// Returns notes for the user that list the node addresses given to other agencies, with a warning if some are
     /// unreachable from outside this machine or cluster.
-    pub(super) fn address_notes(&self) -> Vec<String> {
+    pub(crate) fn address_notes(&self) -> Vec<String> {
         let mut all = vec![];
         let mut local = vec![];
         for (name, node) in self.known.nodes.iter().filter(|(_, it)| it.spec.external.is_none()) {
@@ -270,7 +273,7 @@ impl View {
         told.into_iter().chain(warning).collect()
     }
 
-    pub(super) fn genesis_hash(&self, group: &str) -> anyhow::Result<&str> {
+    pub(crate) fn genesis_hash(&self, group: &str) -> anyhow::Result<&str> {
         let status = self.known.groups.get(group).and_then(|it| it.status.as_ref());
         let hash = status.and_then(|it| it.genesis_hash.as_deref());
         hash.with_context(|| format!("the genesis of Group/{group} is not computed here yet"))
@@ -278,7 +281,7 @@ impl View {
 
     /// Parses the objects of a received file into typed manifests, without verifying their signatures. Fails unless all
     /// are Agencies and Nodes that are run elsewhere (`spec.external`).
-    pub(super) fn parse_public_data(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
+    pub(crate) fn parse_public_data(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
         let is_public_data = |it: &Value| {
             (it["kind"] == "Agency" || it["kind"] == "Node")
                 && it["spec"]["external"].is_object()
@@ -293,7 +296,7 @@ impl View {
 
     /// Parses and verifies the public identity data of other agencies. Fails unless each agency has a certificate and
     /// the objects pass every check of `bundle import`.
-    pub(super) fn checked_public_data(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
+    pub(crate) fn checked_public_data(&self, objects: &[Value]) -> anyhow::Result<NamespaceManifests> {
         let public_data = self.parse_public_data(objects)?;
         for (name, agency) in &public_data.agencies {
             let certificate = agency.spec.external.as_ref().and_then(|it| it.certificate.as_ref());
@@ -304,7 +307,7 @@ impl View {
     }
 
     /// Fails unless `public_data` passes every check of `bundle import`.
-    pub(super) fn check_import(&self, public_data: &NamespaceManifests) -> anyhow::Result<()> {
+    pub(crate) fn check_import(&self, public_data: &NamespaceManifests) -> anyhow::Result<()> {
         let bundle = Manifests {
             namespaces: BTreeMap::from([(public_data.namespace.clone(), public_data.clone())]),
             ..Manifests::default()
@@ -315,7 +318,7 @@ impl View {
     }
 
     /// Returns the manifests of `agency` that peers have relayed, or an empty list if none have arrived.
-    pub(super) fn received_from(&self, agency: &str) -> Vec<Value> {
+    pub(crate) fn received_from(&self, agency: &str) -> Vec<Value> {
         self.received
             .iter()
             .filter(|it| owner_of(it) == agency)

@@ -10,9 +10,20 @@ const HEADINGS: [(&str, &[&str]); 7] = [
     ),
     (
         "Found or join a consortium",
-        &["init", "invite", "join", "admit", "accept", "phrase", "approve"],
+        &["init", "invite", "join", "admit", "accept", "phrase"],
     ),
-    ("Change a consortium", &["approvals", "vote", "bundle"]),
+    (
+        "Change a consortium",
+        &[
+            "approvals",
+            "vote",
+            "expel",
+            "leave",
+            "open-group",
+            "replace-key",
+            "bundle",
+        ],
+    ),
     ("Connect applications", &["token", "sdk", "console"]),
     (
         "Back up and repair",

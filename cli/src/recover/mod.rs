@@ -17,7 +17,6 @@ use althing_governance::{ChangeRequest, Governance, Role};
 use althing_planner::genesis::GenesisDocument;
 use althing_planner::governance::{ChainView, Names, UnverifiedKey, rpc};
 use althing_planner::name::{AgencyName, GroupName, NodeName};
-use althing_planner::plan::Identity;
 use althing_planner::recovery;
 use althing_types::genesis::Cryptography;
 use althing_types::recovery::{RECOVERY_BYTES_MAX, parse_recovery, render_recovery};
@@ -418,7 +417,7 @@ impl RecoveryContext {
                     names.join(", ")
                 )
             })?;
-        let key = backend.key(Identity::Governance(agency.clone())).await?;
+        let key = backend.key(backend.voting_key(agency)?).await?;
         let seats = self.survivor.1.governance.seats();
         let is_seat = key
             .public()

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use althing_crds::v1alpha1::{Group, MemberRole};
 use althing_governance::Role;
+use althing_planner::governance::Directory;
 use althing_planner::governance::tolerance::{Owners, Shares, unaccepted};
 use althing_planner::health::diagnosis::{GroupEvidence, NodeEvidence, liveness};
 use althing_planner::health::status::{ConditionStatus, ConditionType, ObjectRef, ObjectStatus, Reason};
@@ -16,8 +17,8 @@ use althing_types::{FaultModel, GroupId, NodeId};
 use super::model::{
     AgencyState, ChainRole, GroupState, MemberHealth, MemberState, NamespaceStatus, NodeState, RaisedVersion, Verdict,
 };
-use super::observation::{Listeners, NodeHealth, Observation, Platform};
-use super::{approval, bridge, certificate};
+use super::observation::{Gap, Listeners, NodeHealth, Observation, Platform};
+use super::{NamespaceIndex, Review, approval, bridge, certificate, requests};
 
 impl NamespaceStatus {
     /// Derives the status of a namespace from the data that a backend has read. The list of `doctor` findings is left
@@ -43,11 +44,11 @@ impl NamespaceStatus {
                 }
             }
         }
-        let mut gaps = observation.gaps.clone();
-        let approvals = groups
-            .iter()
-            .flat_map(|it| approval::of_group(observation, &owners, it, &mut gaps));
-        Self {
+        let index = NamespaceIndex {
+            asks: requests::all(observation),
+            ..observation.index.clone()
+        };
+        let mut status = Self {
             namespace: observation.index.namespace.clone(),
             platform: observation.platform,
             edition: observation.edition,
@@ -56,15 +57,47 @@ impl NamespaceStatus {
             objects: super::object::all(observation),
             certificates: certificate::all(observation),
             keys: super::key::all(observation),
-            approvals: approvals.collect(),
+            approvals: vec![],
+            offers: super::offer::all(observation),
             nodes,
             groups,
             findings: vec![],
-            gaps,
-            index: observation.index.clone(),
+            gaps: observation.gaps.clone(),
+            index,
             owners,
             manifests: observation.manifests.clone(),
             source: observation.source.clone(),
+        };
+        status.review_proposals();
+        // On a machine, the recorded status dates from the last `up` and may be outdated, so it is not used.
+        let unread = status
+            .groups
+            .iter()
+            .filter(|it| it.chain.is_none() && status.platform == Platform::Cluster);
+        let recorded = unread.filter_map(|group| {
+            let changes = &observation.group_status(group.id)?.details.changes;
+            Some(approval::recorded(&status, group, changes))
+        });
+        let recorded: Vec<_> = recorded.flatten().collect();
+        status.approvals.extend(recorded);
+        status
+    }
+
+    /// Computes `approvals`, and the gaps in `spec.agreed`, from the groups' chains and the index.
+    pub(crate) fn review_proposals(&mut self) {
+        let reviews: Vec<_> = self.groups.iter().filter_map(|group| Review::of(self, group)).collect();
+        let approvals = reviews.iter().flat_map(Review::approvals).collect();
+        let gaps: Vec<_> = reviews.into_iter().flat_map(|review| review.gaps).collect();
+        self.approvals = approvals;
+        self.gaps.retain(|gap| !matches!(gap, Gap::Entry { .. }));
+        self.gaps.extend(gaps);
+    }
+
+    /// Returns the names and the owners of the keys that the namespace knows.
+    pub const fn directory(&self) -> Directory<'_> {
+        Directory {
+            names: self.index.names(),
+            owners: &self.owners,
         }
     }
 }
@@ -209,7 +242,15 @@ impl Observation {
     }
 
     fn owners(&self) -> Owners {
-        Owners::new(&self.index.nodes, &self.index.accounts, |node| self.agency_of(node))
+        let owners = Owners::new(&self.index.nodes, &self.index.accounts, |node| self.agency_of(node));
+        self.statuses
+            .iter()
+            .fold(owners, |owners, status| match &status.object {
+                ObjectRef::Agency(name) => {
+                    owners.with_keys(name, &status.details.former_accounts, &status.details.announced_keys)
+                }
+                _ => owners,
+            })
     }
 
     /// Fills in what single agencies can do to `group`, and which of those powers its manifest does not accept.

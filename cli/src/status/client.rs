@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use althing_planner::governance::{ChainView, GovernanceTransaction, rpc, sign_transactions};
-use althing_planner::plan::Identity;
 use althing_types::{B256, GroupId};
 use anyhow::{Context, anyhow};
 use futures::future::{join_all, try_join_all};
@@ -189,10 +188,7 @@ impl StatusClient {
     ///
     /// Fails if the key cannot be read or used, or if no node accepts the transaction.
     pub async fn submit(&self, status: &NamespaceStatus, transaction: &GovernanceTransaction) -> anyhow::Result<B256> {
-        let key = self
-            .backend
-            .key(Identity::Governance(transaction.agency.clone()))
-            .await?;
+        let key = self.backend.key(self.backend.voting_key(&transaction.agency)?).await?;
         self.submit_with(status, transaction, &key).await
     }
 

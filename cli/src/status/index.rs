@@ -19,7 +19,8 @@ pub struct NamespaceIndex {
     pub own: BTreeSet<AgencyName>,
     /// The desired governance state (`spec.agreed`) that the manifests declare for each group.
     pub agreed: BTreeMap<GroupName, Agreed>,
-    /// The changes that agencies without a committee seat have requested, by group.
+    /// The changes that agencies without a committee seat have requested, by group. A backend leaves this map empty,
+    /// and [`super::NamespaceStatus::of`] fills it in.
     pub asks: BTreeMap<GroupName, Vec<AgencyRequest>>,
     /// Advice on starting the nodes, shown when none responds.
     pub remedy: &'static str,

@@ -6,7 +6,7 @@
 //!    The raw result is an `Observation` (module `observation`).
 //! 2. `StatusClient` (module `client`) adds the governance state of each group.
 //! 3. `NamespaceStatus::of` (module `build`) derives roles, live sealers and verdicts, without I/O. The resulting types
-//!    are in `model`, `approval`, `bridge`, `certificate`, and `object`.
+//!    are in `model`, `approval`, `bridge`, `certificate`, `object` and `offer`.
 //! 4. If the caller uses `StatusClient::diagnose`, the findings of `doctor` are added.
 //!
 //! `render` formats the result as tables or as JSON.
@@ -22,13 +22,16 @@ mod key;
 mod model;
 mod object;
 mod observation;
+mod offer;
 pub mod render;
+mod requests;
 mod restrict;
 #[cfg(test)]
 mod tests;
 
 pub use althing_planner::disk::DiskForecast;
-pub use approval::Approval;
+pub(crate) use approval::Review;
+pub use approval::{Approval, ApprovalChange};
 pub use bridge::{AgentHealth, BridgeState, BridgeVerdict, SignerState};
 pub use certificate::Certificate;
 pub use client::StatusClient;
@@ -43,3 +46,4 @@ pub use observation::{
     Agents, Answer, Answers, Gap, KnownGroup, Listeners, NodeHealth, Observation, OwnAgent, OwnNode, Platform,
     Unreachable,
 };
+pub use offer::{Founder, GroupOffer};

@@ -53,6 +53,8 @@ pub struct NamespaceStatus {
     pub keys: Vec<super::KeyPlace>,
     /// The governance changes that are open to a vote, ordered by group.
     pub approvals: Vec<Approval>,
+    /// The offers to open a private group that wait for a founder, sorted by the group's name.
+    pub offers: Vec<super::GroupOffer>,
     /// The findings of `doctor`, with problems before warnings. Only [`super::StatusClient::diagnose`] fills in this
     /// list.
     pub findings: Vec<Finding>,
@@ -425,7 +427,8 @@ impl NamespaceStatus {
     /// Returns whether a running node is in none of its groups yet, and other agencies have still to vote it in. Until then it gets
     /// no blocks, so it may not become ready.
     pub fn awaits_partners(&self, node: &NodeState) -> bool {
-        let mut pending = self.approvals.iter().filter(|it| it.subject == node.name.as_str());
+        let concerns_it = |it: &&Approval| it.changes.iter().any(|change| change.subject == node.name.as_str());
+        let mut pending = self.approvals.iter().filter(concerns_it);
         node.state.is_running()
             && node.groups.iter().all(MemberState::is_outside)
             && pending.any(|it| it.votes < it.needed)

@@ -52,6 +52,8 @@ impl NamespaceStatus {
             keys: vec![],
             certificates: kept(&self.certificates, |it| visible.has_certificate(it, &agencies)),
             approvals: kept(&self.approvals, |it| ids.contains(&it.group_id)),
+            // An offer is about a group that no grant can name yet.
+            offers: vec![],
             findings: kept(&self.findings, |it| visible.has_finding(it, &bridges)),
             gaps: kept(&self.gaps, |it| visible.has_gap(it)),
             index: visible.index(&self.index),

@@ -14,7 +14,7 @@ use althing_planner::pki::PrivateKey;
 use althing_planner::plan::Identity;
 use althing_planner::plan::{KeyKind, KeyPurpose};
 use althing_types::genesis::{Cryptography, Genesis};
-use anyhow::bail;
+use anyhow::{Context, bail};
 use futures::future::LocalBoxFuture;
 use serde_json::Value;
 
@@ -35,6 +35,8 @@ pub(crate) struct FakeBackend {
     pub records: PathBuf,
     /// The bundles that the nodes have received, by agency.
     pub received: Mutex<BTreeMap<String, String>>,
+    /// The result of observing the namespace. Without one, that fails.
+    pub observation: Mutex<Option<Observation>>,
     /// The requests so far, each with its recipient.
     pub requests: Mutex<Vec<(NodeName, Value)>>,
 }
@@ -49,6 +51,7 @@ impl Default for FakeBackend {
             is_running: true,
             records: PathBuf::new(),
             received: Mutex::default(),
+            observation: Mutex::default(),
             requests: Mutex::default(),
         }
     }
@@ -93,7 +96,7 @@ impl Backend for FakeBackend {
     }
 
     fn observe(&self) -> Pending<'_, Observation> {
-        Box::pin(async move { bail!("no node runs") })
+        Box::pin(async move { self.observation.lock().unwrap().clone().context("no node runs") })
     }
 
     fn examine<'a>(&'a self, _: &'a Observation, _: &'a NamespaceStatus) -> Pending<'a, Vec<Finding>> {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use althing_cli::status::Observation;
-use althing_governance::{Ballot, BlockTime, ChangeRequest, Governance};
+use althing_governance::{BlockTime, ChangeRequest, Governance};
 use althing_planner::governance::ChainView;
 use althing_planner::name::AgencyName;
 use althing_types::genesis::{Genesis, Seat};
@@ -24,12 +24,7 @@ pub(crate) fn propose(seen: &mut Observation, voter: Address, request: ChangeReq
     genesis.committee.threshold = 50;
     let mut governance = Governance::new(&genesis, B256::ZERO);
     let now = BlockTime { height: 1, unix_ms: 1 };
-    let ballot = Ballot {
-        request,
-        number: 1,
-        force: false,
-    };
-    governance.vote(now, voter, &ballot, now.height).unwrap();
+    governance.vote_for_next(now, voter, request).unwrap();
     seen.chains.insert(
         group,
         ChainView {

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use althing_governance::{Ballot, ChangeRequest, Governance};
+use althing_governance::{ChangeRequest, Governance, Proposal, ProposalId};
 use althing_planner::governance::{Call, GovernanceTransaction, Names, rpc};
 use althing_planner::name::AgencyName;
 use althing_planner::pki::PrivateKey;
@@ -11,6 +11,7 @@ use althing_types::Address;
 use anyhow::{Context, bail, ensure};
 use serde::Serialize;
 
+use super::adopt::phrase_needed;
 use super::verification::check_verified;
 use crate::status::{Approval, NamespaceStatus, StatusClient};
 
@@ -23,27 +24,29 @@ pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(300);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "outcome", rename_all = "camelCase")]
 pub enum Outcome {
-    /// The vote or withdrawal was recorded, but the change has not passed. `votes` is the committee weight now in
+    /// The vote or withdrawal was recorded, but the proposal has not passed. `votes` is the committee weight now in
     /// favour, and `needed` is the weight required.
     Recorded {
         votes: u64,
         needed: u64,
     },
     Passed,
-    /// A different change to the same node, committee seat or setting passed first.
+    /// Another proposal passed first, and changed the committee or one of the same subjects.
     Overtaken,
 }
 
 impl Outcome {
-    pub(super) fn describe(self, approval: &Approval, names: Names<'_>) -> String {
-        let name = &approval.subject;
-        match (self, &approval.ballot) {
+    /// Describes the result of a vote on `approval` in one clause.
+    pub(crate) fn describe(self, approval: &Approval, names: Names<'_>) -> String {
+        match (self, &approval.proposal) {
             (Self::Recorded { votes, needed }, _) => {
-                format!("recorded: the change has {votes} of the {needed} votes that it needs")
+                format!("recorded: the proposal has {votes} of the {needed} votes that it needs")
             }
-            (Self::Passed, Some(ballot)) => format!("passed: {}", names.request(&ballot.request)),
-            (Self::Passed, None) => "passed".to_owned(),
-            (Self::Overtaken, _) => format!("the vote had no effect, because another change of {name} passed first"),
+            (Self::Passed, Some(proposal)) => format!("passed: {}", names.proposal(proposal)),
+            (Self::Passed, None) => format!("passed earlier: {}", approval.title.as_deref().unwrap_or_default()),
+            (Self::Overtaken, _) => {
+                "the vote had no effect, because another proposal passed first and made this one void".to_owned()
+            }
         }
     }
 }
@@ -52,7 +55,7 @@ impl Outcome {
 #[derive(Debug)]
 pub struct Voter {
     /// The agency's name or, for a key file, a name made from its account.
-    name: AgencyName,
+    pub(super) name: AgencyName,
     pub(super) account: Address,
     /// The key from the file, or `None` to sign with the agency's governance key.
     key: Option<PrivateKey>,
@@ -85,12 +88,27 @@ impl Voter {
     }
 }
 
-/// Builds the unsigned transaction with which `voter` casts or withdraws its vote on a change.
+/// Fails if nobody here should vote for `approval`, because it is refused or gives a right to an unverified key.
+pub(crate) fn check_acceptable(status: &NamespaceStatus, approval: &Approval) -> anyhow::Result<()> {
+    if let Some(refusal) = &approval.refusal {
+        bail!("{refusal}");
+    }
+    if let Some(agency) = &approval.newcomer {
+        bail!("{}", phrase_needed(agency));
+    }
+    Ok(check_verified(
+        &approval.unverified,
+        status.platform,
+        approval.group_id,
+    )?)
+}
+
+/// Builds the unsigned transaction with which `voter` casts or withdraws its vote on a proposal.
 ///
 /// # Errors
 ///
 /// Fails if the group's state or genesis is unknown, if the voter has no committee seat or has no
-/// vote to withdraw, if the vote is for an unverified key, or if the group lacks the quorum to record the transaction.
+/// vote to withdraw, if the proposal is refused or has an unverified key, or if the group lacks the quorum to record the transaction.
 pub fn build_transaction(
     status: &NamespaceStatus,
     approval: &Approval,
@@ -101,14 +119,14 @@ pub fn build_transaction(
     let name = &approval.group;
     let program = status.platform.program();
     if !withdraw {
-        check_verified(&approval.unverified, status.platform, approval.group_id).context("the vote was not sent")?;
+        check_acceptable(status, approval).context("the vote was not sent")?;
     }
     let unread = || format!("none of your nodes reports the state of group {name}; {program} doctor says why");
     let group = status.group(approval.group_id).with_context(unread)?;
-    let (view, ballot) = group
+    let (view, proposal) = group
         .chain
         .as_ref()
-        .zip(approval.ballot.as_ref())
+        .zip(approval.proposal.as_ref())
         .with_context(unread)?;
     let genesis = group.genesis.as_ref();
     let genesis = genesis.with_context(|| format!("the genesis of group {name} cannot be read"))?;
@@ -127,31 +145,32 @@ pub fn build_transaction(
         group.sealers.len(),
         group.quorum
     );
-    let call = if withdraw {
-        let subject = ballot.request.subject();
-        let given = view.governance.vote_of(&subject, &account);
-        let missing = || {
-            format!(
-                "{agency} has not voted on {} in group {name}, so there is no vote to withdraw",
-                approval.subject
-            )
+    let names = status.index.names();
+    let (call, subject) = if withdraw {
+        let subjects = names.subjects(proposal);
+        let given = view.governance.vote_of(&approval.id, &account);
+        let missing =
+            || format!("{agency} has not voted on {subjects} in group {name}, so there is no vote to withdraw");
+        let call = Call::Withdraw {
+            id: approval.id,
+            voted_in: given.with_context(missing)?.height,
         };
-        let voted_in = given.with_context(missing)?.at.height;
-        Call::Withdraw { subject, voted_in }
+        (call, subjects)
     } else {
-        Call::Vote { ballot: ballot.clone() }
+        (Call::Vote(proposal.clone()), names.proposal(proposal))
     };
     Ok(GovernanceTransaction {
         group: name.clone(),
         chain: ChainTarget::of(genesis, view),
         block_hash: view.hash,
         agency: agency.clone(),
-        subject: call.subject_text(&ballot.request.subject(), status.index.names()),
+        subject,
         call,
     })
 }
 
-/// Casts or withdraws the vote of `voter` on a change, and waits until the chain shows the result.
+/// Casts or withdraws the vote of `voter` on a proposal, and waits until the chain shows the result. Nothing is sent
+/// if `status` shows the result already.
 ///
 /// # Errors
 ///
@@ -164,17 +183,19 @@ pub async fn cast(
     voter: &Voter,
     withdraw: bool,
 ) -> anyhow::Result<Outcome> {
-    let transaction = build_transaction(status, approval, voter, withdraw)?;
     let account = voter.account;
+    let result_in = |state: &Governance| outcome(state, approval.id, approval.proposal.as_ref()?, &account, withdraw);
+    let chain = status.group(approval.group_id).and_then(|group| group.chain.as_ref());
+    // The operator votes by itself for most proposals that the manifests declare.
+    if let Some(outcome) = chain.and_then(|view| result_in(&view.governance)) {
+        return Ok(outcome);
+    }
+    let transaction = build_transaction(status, approval, voter, withdraw)?;
     let hash = match &voter.key {
         Some(key) => client.submit_with(status, &transaction, key).await?,
         None => client.submit(status, &transaction).await?,
     };
     let receipt_request = rpc::receipt_request(approval.group_id, hash);
-    let is_access = approval
-        .ballot
-        .as_ref()
-        .is_some_and(|ballot| matches!(ballot.request, ChangeRequest::Access(..)));
     let started = Instant::now();
     let request = rpc::state_request();
     let mut newer = None;
@@ -195,14 +216,12 @@ pub async fn cast(
                 .group(approval.group_id)
                 .and_then(|it| it.chain.clone()),
         };
-        let found = match (view.zip(approval.ballot.as_ref()), &receipt) {
-            (Some((view, ballot)), Some((code, reason))) if is_access => {
-                Some(access_outcome(&view.governance, ballot, *code, reason)?)
-            }
-            (Some((view, ballot)), _) if !is_access => outcome(&view.governance, ballot, &account, withdraw),
-            _ => None,
-        };
-        if let Some(outcome) = found {
+        if matches!(receipt, Some((1, _))) {
+            return Ok(Outcome::Passed);
+        }
+        // For access rules the state cannot tell which proposal has passed, so only the receipt counts then.
+        let found = view.and_then(|view| result_in(&view.governance));
+        if let Some(outcome) = found.filter(|it| *it != Outcome::Overtaken || receipt.is_some()) {
             return Ok(outcome);
         }
         if let Some((code @ ..0, reason)) = receipt {
@@ -221,36 +240,29 @@ pub async fn cast(
     }
 }
 
-/// Returns the result of an account's vote on `ballot`, or of its withdrawal, according to the governance `state`.
-/// Returns `None` if the state does not reflect it yet.
-pub fn outcome(state: &Governance, ballot: &Ballot, account: &Address, withdraw: bool) -> Option<Outcome> {
-    let subject = ballot.request.subject();
-    let to = ballot.request.to();
-    if state.next_number(&subject) > ballot.number {
-        let is_it = state.target_value(&subject) == to;
-        return Some(if is_it { Outcome::Passed } else { Outcome::Overtaken });
+/// Returns the result of an account's vote for `proposal`, or of its withdrawal, according to the governance `state`.
+/// `id` is the proposal's id when the voter saw it. Returns `None` if the state does not reflect the call yet.
+pub fn outcome(
+    state: &Governance,
+    id: ProposalId,
+    proposal: &Proposal,
+    account: &Address,
+    withdraw: bool,
+) -> Option<Outcome> {
+    let is_used = |change: &althing_governance::Change| state.next_number(&change.request.subject()) > change.number;
+    let mut visible = proposal
+        .requests()
+        .filter(|it| !matches!(it, ChangeRequest::Access(..)))
+        .peekable();
+    let is_in_force = visible.peek().is_some() && visible.all(|it| state.is_in_force(it));
+    if proposal.changes().iter().all(is_used) && is_in_force {
+        return Some(Outcome::Passed);
     }
-    (state.has_voted(account, ballot) != withdraw).then(|| recorded(state, ballot))
-}
-
-/// Returns the result of a vote on an access rule, or of its withdrawal, from the `code` and `reason` in its receipt. The
-/// governance state does not contain these rules, so it cannot show whether the change was made.
-fn access_outcome(state: &Governance, ballot: &Ballot, code: i64, reason: &str) -> anyhow::Result<Outcome> {
-    ensure!(
-        code >= 0,
-        "the group refused the vote with code {code} ({reason}); check whether a manager or another vote has made the change already"
-    );
-    Ok(if code == 0 {
-        recorded(state, ballot)
-    } else {
-        Outcome::Passed
-    })
-}
-
-fn recorded(state: &Governance, ballot: &Ballot) -> Outcome {
-    let request = &ballot.request;
-    Outcome::Recorded {
-        votes: state.tally(&request.subject(), &request.to(), ballot.force).0,
+    if proposal.changes().iter().any(is_used) || state.id_of(proposal) != id {
+        return Some(Outcome::Overtaken);
+    }
+    (state.vote_of(&id, account).is_some() != withdraw).then(|| Outcome::Recorded {
+        votes: state.weight_for(&id),
         needed: state.required_weight(),
-    }
+    })
 }

@@ -1,69 +1,103 @@
-//! `approvals` lists the changes that are open to a vote, and `vote` submits a manual vote.
+//! `approvals` lists the proposals that are open to a vote, and `vote` adopts one into the manifests and votes for it.
 //!
 //! Both work on this machine and on a cluster, through a [`StatusClient`].
 
+pub(crate) mod adopt;
 mod cast;
+mod new_key;
+mod offer;
 mod render;
+mod support;
 #[cfg(test)]
 mod tests;
 mod verification;
 mod void;
 
-use std::time::{Duration, Instant};
-
+use althing_governance::ProposalId;
 use althing_planner::name::AgencyName;
-use althing_planner::plan::KeyPurpose;
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, ensure};
 use clap::Args;
 
-use crate::key_file;
-use crate::status::{Approval, Gap, GroupState, NamespaceStatus, StatusClient};
+use crate::founding::Workspace;
+use crate::members::{Acceptance, accept_offer, withdraw_offer};
+use crate::phrase::Phrase;
+use crate::status::{Approval, Gap, GroupOffer, NamespaceStatus, StatusClient};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 
+pub(crate) use cast::check_acceptable;
 pub use cast::{Outcome, Voter, build_transaction, cast, outcome};
+pub(crate) use render::card;
+pub use support::{Choice, Supported, support};
+pub(crate) use support::{check_share, command_after_sync, conclude, own_agency};
 pub use verification::Verification;
 pub(crate) use verification::{Unverified, check_verified};
 pub(crate) use void::void_earlier_votes;
 
-/// The minimum number of hex digits of a governance change's id that the user must give to select that change.
-const ID_LETTERS_MIN: usize = 6;
-/// How long `vote` waits for the group to have a quorum before it gives up. Nodes that have just started need a moment
-/// to connect to each other.
-const QUORUM_WAIT: Duration = Duration::from_secs(10);
-
 /// Arguments of `vote`.
 #[derive(Debug, Args)]
 pub struct VoteArgs {
-    /// The id of the change, or a prefix of it, as listed by approvals
-    #[arg(required_unless_present = "withdraw_all")]
-    change: Option<String>,
+    /// The whole id of each proposal or offer, as listed by approvals
+    #[arg(value_name = "ID", required_unless_present = "withdraw_all", value_parser = parse_id)]
+    ids: Vec<ProposalId>,
     /// The agency that votes [default: the only one that has a seat and has not voted]
     #[arg(long = "as", value_name = "AGENCY")]
     agency: Option<String>,
     /// Vote with the account in this key file, for a seat that a person holds: PEM, DER or a keystore
-    #[arg(long, value_name = "FILE", conflicts_with = "agency")]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["agency", "no_apply"])]
     key: Option<std::path::PathBuf>,
-    /// Withdraw the vote instead of casting it
+    /// The 35-digit phrase that a new agency, or one with a new key, has read out to you
+    #[arg(long, value_name = "DIGITS")]
+    phrase: Option<Phrase>,
+    /// Let a new agency have more nodes than you have, or a voting weight above 1
+    #[arg(long)]
+    allow_more: bool,
+    /// Vote without writing the proposal into your manifests
+    #[arg(long, conflicts_with_all = ["phrase", "no_apply"])]
+    no_adopt: bool,
+    /// For an offered group that tolerates no fault: restart your nodes in it only in a maintenance window
+    #[arg(long)]
+    no_pause: bool,
+    /// Withdraw the vote instead of casting it, and remove the proposal from your manifests
     #[arg(long)]
     withdraw: bool,
     /// Withdraw all open votes of the agency in every group, and void the votes that it has signed but not yet sent
-    #[arg(long, requires = "agency", conflicts_with_all = ["change", "withdraw", "key"])]
+    #[arg(long, requires = "agency", conflicts_with_all = ["ids", "withdraw", "key", "phrase", "no_apply"])]
     withdraw_all: bool,
 }
 
-/// Prints the changes that are open to a vote. Returns false if no group's governance state could be read.
+/// Parses a proposal's id. A prefix is refused, because a rival could search for two proposals that share it, show one
+/// and have the vote count for the other.
+fn parse_id(text: &str) -> Result<ProposalId, String> {
+    let refusal = "give the whole id of the proposal, 0x and 64 hex digits, as the command approvals shows it";
+    text.parse().map_err(|_| refusal.to_owned())
+}
+
+/// Prints the proposals that are open to a vote, and the offers of private groups. Returns false if there is no offer and no
+/// group's governance state could be read.
 pub async fn show(client: &StatusClient, format: Format) -> anyhow::Result<bool> {
     let status = client.fetch().await?;
     let read = warn_of_gaps(&status);
     match format {
-        Format::Json => output::json(&status.approvals)?,
-        Format::Table if read > 0 && status.approvals.is_empty() => {
-            output::line_to_stderr("No change is waiting for votes.");
+        Format::Json => {
+            let proposals = status.approvals.iter().map(Card::Proposal);
+            let offers = status.offers.iter().map(Card::Offer);
+            output::json(&Vec::from_iter(proposals.chain(offers)))?;
+        }
+        Format::Table if read > 0 && status.approvals.is_empty() && status.offers.is_empty() => {
+            output::line_to_stderr("No proposal is waiting for votes.");
         }
         Format::Table => output::text(&render::text(&status, Painter::for_stdout()))?,
     }
-    Ok(read > 0)
+    Ok(read > 0 || !status.offers.is_empty())
+}
+
+/// One entry of `approvals -o json`. An offer has the field `kind`, with the value `groupOffer`.
+#[derive(serde::Serialize)]
+#[serde(untagged)]
+enum Card<'a> {
+    Proposal(&'a Approval),
+    Offer(&'a GroupOffer),
 }
 
 /// Prints a warning for each part of `status` that could not be read. Returns the number of groups whose governance
@@ -81,61 +115,99 @@ fn warn_of_gaps(status: &NamespaceStatus) -> usize {
     read
 }
 
-/// Submits a vote, waits until it is committed, and prints the result. Returns false if no group's governance state
-/// could be read.
+/// Votes for each proposal in turn, and prints the results. `workspace` has the manifests, and its error matters only if a
+/// proposal must be written into them. Returns false if no group's governance state could be read.
 ///
 /// # Errors
 ///
-/// Fails if the arguments do not identify exactly one change and one agency, or if the vote is not committed.
-pub async fn run(client: &StatusClient, args: &VoteArgs, format: Format) -> anyhow::Result<bool> {
-    let change = match (&args.change, &args.agency) {
-        (None, Some(agency)) if args.withdraw_all => return withdraw_all(client, agency, format).await,
-        (change, _) => change.as_deref().unwrap_or_default(),
-    };
-    let mut status = client.fetch().await?;
-    if warn_of_gaps(&status) == 0 {
+/// Fails like [`support`].
+pub async fn run(
+    client: &StatusClient,
+    workspace: &anyhow::Result<Workspace>,
+    args: &VoteArgs,
+    format: Format,
+) -> anyhow::Result<bool> {
+    if let Some(agency) = args.agency.as_ref().filter(|_| args.withdraw_all) {
+        return withdraw_all(client, agency, format).await;
+    }
+    let status = client.fetch().await?;
+    if warn_of_gaps(&status) == 0 && status.offers.is_empty() {
         return Ok(false);
     }
-    let id = find(&status, change)?.group_id;
-    let lacks_quorum = |status: &NamespaceStatus| status.group(id).is_some_and(GroupState::lacks_quorum);
-    let started = Instant::now();
-    if lacks_quorum(&status) {
-        output::line_to_stderr(&format!(
-            "too few sealers of group {id} are live to record a vote; waiting up to {} s for more",
-            QUORUM_WAIT.as_secs()
-        ));
-    }
-    while lacks_quorum(&status) && started.elapsed() < QUORUM_WAIT {
-        tokio::time::sleep(cast::POLL_INTERVAL).await;
-        status = client.fetch().await?;
-    }
-    let approval = find(&status, change)?;
-    let voter = match &args.key {
-        Some(file) => key_file::read(KeyPurpose::Account, file)
-            .and_then(Voter::with_key)
-            .with_context(|| format!("read the account's key in {}", file.display()))?,
-        None => Voter::agency(&status, &select_voter(&status, approval, args)?)?,
+    let choice = Choice {
+        agency: args.agency.clone(),
+        key: args.key.clone(),
+        phrase: args.phrase.clone(),
+        allow_more: args.allow_more,
+        withdraw: args.withdraw,
+        no_adopt: args.no_adopt,
     };
-    let effect = match &approval.effect_text {
-        Some(effect) if !args.withdraw => format!("; {effect}"),
-        _ => String::new(),
+    let announce = |approval: &Approval, voter: Option<&Voter>| {
+        if let Some(voter) = voter {
+            let verb = if args.withdraw {
+                "withdraws its vote for"
+            } else {
+                "votes for"
+            };
+            output::line_to_stderr(&format!("{} {verb}:", voter.name));
+            card(approval, Painter::OFF).lines().for_each(output::line_to_stderr);
+        }
     };
-    let transaction = build_transaction(&status, approval, &voter, args.withdraw)?;
-    output::line_to_stderr(&format!("{transaction}{effect}"));
-    if let Some(owner) = &approval.owner {
-        output::line_to_stderr(&format!("{} belongs to {owner}", approval.subject));
-    }
-    if !args.withdraw
-        && let Some(tolerance) = approval.tolerance.as_ref()
-    {
-        output::line_to_stderr(&format!("if it passes: {tolerance}"));
-    }
-    let outcome = cast(client, &status, approval, &voter, args.withdraw).await?;
-    match format {
-        Format::Json => output::json(&outcome)?,
-        Format::Table => output::text(&format!("{}\n", outcome.describe(approval, status.index.names())))?,
+    for id in &args.ids {
+        if let Some(found) = status.offer(*id) {
+            Box::pin(answer_offer(workspace, &found, args, format)).await?;
+            continue;
+        }
+        let supported = Box::pin(support(client, workspace, *id, &choice, &announce)).await?;
+        match format {
+            Format::Json => output::json(&supported)?,
+            Format::Table => output::text(&summary(&supported, &status))?,
+        }
     }
     Ok(true)
+}
+
+/// Accepts `offer` or withdraws that acceptance, and prints the report.
+async fn answer_offer(
+    workspace: &anyhow::Result<Workspace>,
+    offer: &GroupOffer,
+    args: &VoteArgs,
+    format: Format,
+) -> anyhow::Result<()> {
+    ensure!(
+        args.key.is_none() && args.phrase.is_none() && !args.no_adopt,
+        "an offer is accepted by writing its Group into your manifests; leave out --key, --phrase and --no-adopt"
+    );
+    let workspace = workspace.as_ref().map_err(|error| anyhow!("{error:#}"));
+    let workspace = workspace.context("the Group must be written into your manifests; name their folder with -f")?;
+    let report = if args.withdraw {
+        ensure!(
+            offer.is_accepted,
+            "you have not accepted this offer; to decline it, let it expire"
+        );
+        withdraw_offer(workspace, &offer.group).await?
+    } else {
+        output::line_to_stderr(&format!("accepting the offer of {}", offer.group));
+        let how = Acceptance {
+            no_pause: args.no_pause,
+            waits: true,
+        };
+        accept_offer(workspace, offer, how).await?
+    };
+    report.print(format, "")
+}
+
+/// Describes the files that a vote has written, and its result or the next step.
+fn summary(supported: &Supported, status: &NamespaceStatus) -> String {
+    let approval = &supported.approval;
+    let files: Vec<_> = supported.written.iter().map(|it| it.display().to_string()).collect();
+    let written = (!files.is_empty()).then(|| format!("Written, for Git: {}\n", files.join(", ")));
+    let result = match (supported.outcome, &supported.command_after_sync) {
+        (Some(outcome), _) => outcome.describe(approval, status.index.names()),
+        (None, Some(command)) => format!("Next, you: have the folder applied\nNext, you, after that: {command}"),
+        (None, None) => "Next, you: have the folder applied".to_owned(),
+    };
+    format!("{}{result}\n", written.unwrap_or_default())
 }
 
 /// Voids the earlier votes of `agency`, and prints the result for each group. Returns false if that failed in any group.
@@ -149,59 +221,4 @@ async fn withdraw_all(client: &StatusClient, agency: &str, format: Format) -> an
             .try_for_each(|group| output::text(&format!("{group}\n")))?,
     }
     Ok(groups.iter().all(|group| group.error.is_none()))
-}
-
-/// Finds the pending governance change whose id begins with `text`. Fails if the prefix is too short or does not match
-/// exactly one change.
-fn find<'a>(status: &'a NamespaceStatus, text: &str) -> anyhow::Result<&'a Approval> {
-    let wanted = text.strip_prefix("0x").unwrap_or(text).to_lowercase();
-    ensure!(
-        wanted.len() >= ID_LETTERS_MIN,
-        "{text:?} is too short for the id of a change; give at least its first {ID_LETTERS_MIN} digits, as the command approvals shows them"
-    );
-    let all = status.approvals.iter();
-    let mut found = all.filter(|it| it.id.to_string().trim_start_matches("0x").starts_with(&wanted));
-    let first = found.next().with_context(|| {
-        format!(
-            "no change whose id begins with {wanted} is waiting for votes; {} approvals lists those that are",
-            status.platform.program()
-        )
-    })?;
-    ensure!(
-        found.next().is_none(),
-        "the ids of several changes begin with {wanted}; give more digits of the id"
-    );
-    Ok(first)
-}
-
-/// Returns the agency to vote as: the one given with `--as`, or else the only local agency that can cast or withdraw
-/// this vote.
-fn select_voter(status: &NamespaceStatus, approval: &Approval, args: &VoteArgs) -> anyhow::Result<AgencyName> {
-    let listed =
-        |names: &mut dyn Iterator<Item = &AgencyName>| names.map(AgencyName::as_str).collect::<Vec<_>>().join(", ");
-    if let Some(name) = &args.agency {
-        let agency = status.index.own.get(name.as_str()).with_context(|| {
-            format!(
-                "--as {name}: you do not have the voting key of that agency; you can vote as {}",
-                listed(&mut status.index.own.iter())
-            )
-        })?;
-        return Ok(agency.clone());
-    }
-    let eligible = if args.withdraw {
-        &approval.may_withdraw
-    } else {
-        &approval.may_vote
-    };
-    match eligible.as_slice() {
-        [agency] => Ok(agency.clone()),
-        [] => bail!(
-            "none of your agencies can cast or withdraw this vote; that needs a seat on the committee of group {}",
-            approval.group
-        ),
-        several => bail!(
-            "several of your agencies could cast this vote; choose one with --as: {}",
-            listed(&mut several.iter())
-        ),
-    }
 }

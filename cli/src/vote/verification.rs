@@ -17,8 +17,6 @@ use crate::status::Platform;
 /// A way to verify a key. Which one applies depends on who owns the key, which only the voter can find out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Verification {
-    /// Run `approve` with the phrase of an agency that asks to join.
-    Approve,
     /// Run `bundle import` with the phrase of an agency.
     Import,
     /// Declare a Node of a known agency, whose signed nodeID then arrives by gossip.
@@ -35,8 +33,8 @@ impl Verification {
     /// Returns the ways to verify `keys`, without duplicates.
     pub fn of(keys: &[UnverifiedKey]) -> BTreeSet<Self> {
         let ways = |key: &UnverifiedKey| match key {
-            UnverifiedKey::Seat(_) => vec![Self::Approve, Self::PersonalSeat],
-            UnverifiedKey::Node(_) => vec![Self::Approve, Self::DeclareNode],
+            UnverifiedKey::Seat(_) => vec![Self::Import, Self::PersonalSeat],
+            UnverifiedKey::Node(_) => vec![Self::Import, Self::DeclareNode],
             UnverifiedKey::Grantee(Permission::Read, _) => vec![Self::Import],
             UnverifiedKey::Grantee(permission, Grantee::Administrator(_)) => {
                 vec![Self::Import, Self::DeclarePermission(*permission)]
@@ -56,7 +54,6 @@ impl Verification {
     /// Returns the sentence that introduces [`Self::template`].
     pub const fn instruction(self) -> &'static str {
         match self {
-            Self::Approve => "For a new agency, have it read out its phrase by telephone, and run:",
             Self::Import => "For an agency, get its bundle, have it read out its phrase by telephone, and run:",
             Self::DeclareNode => "For a new node of an agency that you know, apply a Node with its name and:",
             Self::DeclarePermission(_) => {
@@ -74,7 +71,6 @@ impl Verification {
         let program = platform.program();
         let folder = if platform == Platform::Machine { " -f DIR" } else { "" };
         match self {
-            Self::Approve => format!("{program} approve AGENCY --phrase DIGITS -f DIR"),
             Self::Import => format!("{program} bundle import FILE --phrase DIGITS{folder}"),
             Self::DeclareNode => "spec: {agency: AGENCY, external: {}}".to_owned(),
             Self::DeclarePermission(permission) => {

@@ -4,7 +4,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use althing_governance::ChangeRequest;
+use althing_governance::Proposal;
 use althing_planner::governance::{Call, ChainView, GovernanceTransaction, rpc};
 use althing_planner::name::{AgencyName, GroupName};
 use althing_planner::transaction::ChainTarget;
@@ -179,10 +179,14 @@ impl Seat<'_> {
 
     /// Describes the changes for which the agency has an open vote.
     fn open_votes(&self, view: &ChainView) -> Vec<String> {
-        let votes = view.governance.votes().iter();
-        let requests = votes.filter_map(|(subject, votes)| ChangeRequest::of(subject, &votes.get(&self.account)?.to));
-        requests
-            .map(|request| self.status.index.names().request(&request))
-            .collect()
+        let voted = view
+            .governance
+            .proposals()
+            .filter(|it| it.votes.contains_key(&self.account));
+        // The changes are named instead of the title, because an intruder may have chosen that.
+        let names = self.status.index.names();
+        let describe =
+            |proposal: &Proposal| Vec::from_iter(proposal.requests().map(|it| names.request(it))).join(" and ");
+        voted.map(|it| describe(&it.proposal)).collect()
     }
 }

@@ -1,6 +1,7 @@
 //! The input from which every page is rendered.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use althing_cli::status::{GroupState, NamespaceStatus};
@@ -26,6 +27,8 @@ pub struct Context {
     /// The command-line options, with their values, that selected the state directory or the cluster. Commands shown on
     /// pages repeat them.
     pub selectors: Vec<String>,
+    /// The folder of manifests into which a vote adopts its proposal. A shared console has none.
+    pub folder: Option<PathBuf>,
     /// The person who has signed in to a shared console. `status` and `recent` hold only what this person may see.
     pub viewer: Option<Viewer>,
 }
@@ -52,6 +55,7 @@ impl Context {
             now: Timestamp::constant(1_798_761_600, 0),
             zone: TimeZone::UTC,
             selectors: vec![],
+            folder: None,
             viewer: None,
         }
     }

@@ -20,14 +20,12 @@
 //! # Pages
 //!
 //! - `overview`, `network` and `certificates` show the health of the groups, nodes and certificates.
-//! - `approvals` lists pending governance changes and casts votes, and `history` lists past ones.
+//! - `approvals` lists the open proposals, adopts them and votes, and `history` lists past ones.
 //! - `explorer` is the block explorer, and handles search.
 //! - `bridges` shows a token bridge, and prepares transfers for a browser wallet (ADR 0088).
-//! - `forms` generates manifests for the user to apply (ADR 0084).
 //!
 //! # Shared components
 //!
-//! - `ledger` reads blocks, transactions and events from the nodes.
 //! - `layout` renders the frame around every page, and `ui` the components within it.
 //! - `states`, `findings` and `change` describe health, diagnosed problems and governance changes.
 //! - `wallet` describes a group to a browser wallet.
@@ -44,10 +42,8 @@ mod change;
 pub mod context;
 mod explorer;
 mod findings;
-mod forms;
 mod history;
 mod layout;
-mod ledger;
 mod network;
 mod overview;
 pub mod page;
@@ -60,6 +56,7 @@ pub mod ui;
 mod wallet;
 pub mod words;
 
+use althing_cli::ledger;
 pub use backend::Backend;
 pub use context::Context;
 pub use server::{WebArgs, serve, serve_shared};

@@ -14,8 +14,6 @@ pub enum Section {
     Bridges,
     Certificates,
     History,
-    /// The navigation entry for the forms that generate manifests.
-    Make,
     /// The page belongs to no section, so no navigation entry is highlighted.
     Other,
 }
@@ -95,11 +93,6 @@ pub enum Answer {
     Page(Box<Page>),
     /// Redirects the browser to the given path on this server.
     Redirect(String),
-    /// Sends a text file for the browser to save.
-    Download {
-        name: String,
-        text: String,
-    },
     /// Sends a file that is produced while the browser receives it.
     Stream {
         name: String,

@@ -186,6 +186,24 @@ async fn founder_that_stops_after_the_call_is_dropped_with_a_new_phrase() {
 }
 
 #[tokio::test]
+async fn closed_group_admits_exactly_the_founders_that_remain() {
+    let it = Founders::new(3, "--closed").await;
+    let [a, b, _] = it.all.as_slice() else { panic!() };
+    let (first, accept_first) = it.admit().await;
+    a.runs(&accept_first, &[&first]).await;
+    assert_eq!(a.read("git/group-1.yaml").matches("agency/agency-c").count(), 3);
+
+    let (second, accept_second) = it.admit_with("admit --without agency-c", &[]).await;
+    for company in [a, b] {
+        company.runs(&accept_second, &[&second]).await;
+        let group: serde_json::Value = serde_yaml::from_str(&company.read("git/group-2.yaml")).unwrap();
+        let founders = json!(["agency/agency-a", "agency/agency-b"]);
+        let expected = json!({"read": founders, "send": founders, "deploy": founders});
+        assert_eq!(group["spec"]["genesis"]["permissions"], expected);
+    }
+}
+
+#[tokio::test]
 async fn drop_without_apply_goes_on_only_when_the_old_genesis_is_gone() {
     let it = Founders::new(3, "").await;
     let [a, b, _] = it.all.as_slice() else { panic!() };
@@ -410,6 +428,7 @@ async fn repeated_command_refuses_options_that_it_would_drop() {
         }
     }
     a.refuses(&format!("{init} --sm"), &[], "spec.cryptography").await;
+    a.refuses(&format!("{init} --closed"), &[], "open to everybody").await;
     a.refuses(&format!("{init} --alone"), &[], "group-1.draft").await;
 }
 

@@ -4,5 +4,6 @@
 mod founders;
 #[path = "../../../../operator/planner/tests/it/mutations.rs"]
 mod mutations;
+mod new_keys;
 mod newcomers;
 mod testing;

@@ -2,8 +2,13 @@
 
 use std::fs;
 
+use althing_cli::status::NamespaceStatus;
+use althing_cli::vote::Choice;
 use althing_cli::yaml_text::to_yaml;
+use althing_governance::ProposalId;
 use althing_planner::exchange::bundle_gossip::{Record, manifests_of};
+use althing_planner::governance::{AgencyRole, Decision};
+use althing_planner::name::AgencyName;
 use althing_planner::pki::{PrivateKey, inspect};
 use althing_planner::plan::KeyPurpose;
 use althing_types::CheckpointFile;
@@ -41,6 +46,42 @@ async fn third(it: &Founders, options: &str) -> Company {
     c.runs(&accept(&it.all[1]).await, &[&welcome]).await;
     gossip(&[&it.all[0], &it.all[1], &c]).await;
     c
+}
+
+/// Shows `member` a chain on which the registrar has opened the admission of `newcomer`, and returns the proposal's id.
+fn show_admission(registrar: &Company, member: &Company, newcomer: &Company) -> ProposalId {
+    let name = AgencyName::new(newcomer.name()).unwrap();
+    let mut seen = registrar.observation();
+    let status = NamespaceStatus::of(&seen);
+    let (group, mut chain) = seen.chains.pop_first().unwrap();
+    let nodes = status.owners.nodes_of(name.as_str()).collect();
+    let decision = Decision::Admit(name, AgencyRole::Member);
+    let proposal = decision
+        .proposal(&chain.governance, status.directory(), &nodes)
+        .unwrap();
+    let account = status.index.accounts[registrar.name().as_str()];
+    let height = chain.now.height;
+    chain.governance.vote(chain.now, account, &proposal, height).unwrap();
+    let id = chain.governance.id_of(&proposal);
+    let mut shown = member.observation();
+    shown.chains.insert(group, chain);
+    *member.backend.observation.lock().unwrap() = Some(shown);
+    id
+}
+
+/// Returns the choice of a voter to whom `company` has read out its phrase.
+fn heard_from(company: &Company) -> Choice {
+    Choice {
+        phrase: Some(company.read("git/phrase.txt").parse().unwrap()),
+        ..Choice::default()
+    }
+}
+
+/// Makes it seem, until the next apply, that the company's nodes have reported the state of `group-1`.
+fn know_chain(company: &Company) {
+    let mut applied = company.backend.applied.lock().unwrap();
+    let status = applied.groups.get_mut("group-1").unwrap().status.as_mut();
+    status.unwrap().protocol_version = Some(1);
 }
 
 fn trusted_height(company: &Company) -> u64 {
@@ -187,48 +228,54 @@ async fn members_authenticate_a_newcomer_despite_the_registrar() {
     let b = &it.all[1];
     let (true_c, application) = applicant(&it.all[0].runs("invite agency-c", &[]).await, "").await;
     // The registrar certifies a key of its own under C's name.
-    third(&it, "").await;
-    b.refuses("approve agency-c", &[], "new to you").await;
-    b.refuses(
-        &format!("approve agency-c {}", true_c.phrase()),
-        &[],
-        "the phrase is not",
-    )
-    .await;
+    let false_c = third(&it, "").await;
+    let id = show_admission(&it.all[0], b, &false_c);
+    b.refuses_vote(id, &Choice::default(), "new to you").await;
+    b.refuses_vote(id, &heard_from(&true_c), "the phrase is not").await;
     let agency: Value = contents(&application)["objects"][0].clone();
     fs::write(b.path("git/c.yaml"), to_yaml(&agency).unwrap()).unwrap();
-    b.refuses("approve agency-c --no-apply", &[], "new to you").await;
+    b.refuses_vote(id, &Choice::default(), "new to you").await;
 }
 
 #[tokio::test]
 async fn no_agency_votes_for_what_it_has_not_declared() {
     let it = running().await;
-    let a = &it.all[0];
+    let [a, b] = it.all.as_slice() else { panic!() };
     let removal = "  agreed:\n    members:\n      - {node: agency-b-0, role: Free, change: 1} # mine\n  groupId:";
-    a.edit("git/group-1.yaml", "  groupId:", removal);
+    for member in [a, b] {
+        member.edit("git/group-1.yaml", "  groupId:", removal);
+    }
     let c = third(&it, "--nodes 3").await;
     assert!(c.read("git/group-1.yaml").contains("agency-c-2") && !c.read("git/group-1.yaml").contains("Free"));
-    assert!(
-        !a.read("git/group-1.yaml").contains("agency-c"),
-        "admit declares nothing"
-    );
-    a.refuses("approve agency-c", &[], "--allow-more").await;
-    a.runs("approve agency-c --allow-more --no-apply", &[]).await;
-    let group = a.read("git/group-1.yaml");
-    assert!(
-        group.contains("agency-c-2") && group.contains("agency: agency-c") && group.contains("# mine"),
-        "{group}"
-    );
+    let id = show_admission(a, b, &c);
+    b.refuses_vote(id, &heard_from(&c), "--allow-more").await;
+    let choice = Choice {
+        allow_more: true,
+        ..heard_from(&c)
+    };
+    b.adopts(id, &choice).await.unwrap();
+    let group = b.read("git/group-1.yaml");
+    for expected in [
+        "title: admit agency-c as a member",
+        "agency-c-2",
+        "agency: agency-c",
+        "# mine",
+    ] {
+        assert!(group.contains(expected), "{group}");
+    }
+    assert!(b.read("git/from-agency-c.yaml").contains("agency-c-2"));
 }
 
 #[tokio::test]
-async fn request_is_not_approved_again_after_a_removal() {
+async fn observer_requests_neither_a_sealer_nor_a_seat() {
     let it = running().await;
-    let c = third(&it, "").await;
-    let removal = "  agreed:\n    members: [{node: agency-c-0, role: Free, change: 2}]\n  groupId:";
-    it.all[1].edit("git/group-1.yaml", "  groupId:", removal);
-    let approve = format!("approve agency-c {}", c.phrase());
-    it.all[1].refuses(&approve, &[], "older than your entry").await;
+    let [a, b] = it.all.as_slice() else { panic!() };
+    let (c, application) = applicant(&a.runs("invite agency-c --role observer", &[]).await, "").await;
+    let welcome = a.runs(&format!("admit FILE {}", c.phrase()), &[&application]).await;
+    c.runs(&accept(b).await, &[&welcome]).await;
+    let agreed = c.backend.applied.lock().unwrap().groups["group-1"].spec.agreed.clone();
+    let observer = json!({"node": "agency-c-0", "role": "Observer", "change": 1});
+    assert_eq!(json!(agreed), json!({"members": [observer]}));
 }
 
 #[tokio::test]
@@ -290,4 +337,86 @@ async fn newcomer_joins_a_group_that_has_no_block_yet() {
     }
     gossip(&Vec::from_iter(&it.all)).await;
     assert!(third(&it, "").await.has_started());
+}
+
+#[tokio::test]
+async fn any_member_admits_a_known_agency_to_a_further_group() {
+    let it = Founders::new(3, "").await;
+    it.finish().await;
+    let [a, b, c] = it.all.as_slice() else { panic!() };
+    let genesis =
+        "{timestamp: '2026-01-01T00:00:00Z', sealers: [agency-b-0], committee: {seats: [{agency: agency-b}]}}";
+    let deal = format!(
+        "apiVersion: althing.dev/v1alpha1\nkind: Group\nmetadata: {{name: deal}}\nspec: {{consortium: trade, groupId: 9, genesis: {genesis}}}\n"
+    );
+    fs::write(b.path("git/deal.yaml"), deal).unwrap();
+    b.reconcile().await;
+    a.refuses("invite agency-c", &[], "admit --agency agency-c --group group-1")
+        .await;
+    b.refuses(
+        "admit --agency agency-x --group deal --role member",
+        &[],
+        "no manifest here",
+    )
+    .await;
+    b.refuses(
+        "admit --agency agency-c --group group-1 --role observer",
+        &[],
+        "is a member",
+    )
+    .await;
+    b.refuses("admit --agency agency-c --group deal", &[], "--role").await;
+    for (company, role) in [(a, "member"), (c, "observer")] {
+        let admit = format!("admit --agency {} --group deal --role {role}", company.name());
+        let welcome = b.runs(&admit, &[]).await;
+        b.runs("phrase --group deal", &[]).await;
+        let consortium = company.read("git/consortium.yaml");
+        company.refuses("accept FILE", &[&welcome], "call the members").await;
+        company
+            .runs(&format!("accept FILE {}", b.shown_phrase()), &[&welcome])
+            .await;
+        assert_eq!(company.read("git/consortium.yaml"), consortium);
+        assert_eq!(company.read("git/group-deal.yaml").contains("Sealer"), role == "member");
+        let record = "state/default/genesis/deal.json";
+        assert_eq!(company.read(record), b.read(record));
+    }
+}
+
+#[tokio::test]
+async fn returning_agency_gets_the_new_members_and_requests_its_role_again() {
+    let it = running().await;
+    let [a, b] = it.all.as_slice() else { panic!() };
+    let c = third(&it, "").await;
+    // C has left, and has never heard of agency-b.
+    fs::remove_file(c.path("git/from-agency-b.yaml")).unwrap();
+    let left = "  agreed:\n    proposals:\n      - {title: agency-c leaves, members: [{node: agency-c-0, role: Free, change: 2}]}\n";
+    c.edit("git/group-1.yaml", "  agreed:\n", left);
+    c.reconcile().await;
+    know_chain(&c);
+    let welcome = a.runs("admit --agency agency-c --role member", &[]).await;
+    let welcome = forged(&welcome, |it| {
+        it["changes"] = json!({"nodes": {"agency-c-0": 3}, "seat": 3})
+    });
+    c.refuses("accept FILE", &[&welcome], "call the members").await;
+    c.runs(&accept(b).await, &[&welcome]).await;
+    assert!(c.path("git/from-agency-b.yaml").exists() && !c.read("report").contains("lacks"));
+    let agreed = c.backend.applied.lock().unwrap().groups["group-1"].spec.agreed.clone();
+    let request = json!({
+        "members": [{"node": "agency-c-0", "role": "Sealer", "change": 3}],
+        "committee": [{"agency": "agency-c", "weight": 1, "change": 3}],
+    });
+    assert_eq!(json!(agreed), request);
+    know_chain(&c);
+    c.runs("accept FILE", &[&welcome]).await;
+    assert_eq!(c.reported("written"), json!([]));
+}
+
+#[tokio::test]
+async fn founder_accepts_a_welcome_although_its_manifest_has_no_hash() {
+    let it = running().await;
+    let [a, b] = it.all.as_slice() else { panic!() };
+    let welcome = a.runs("admit --agency agency-b --role member", &[]).await;
+    know_chain(b);
+    b.runs("accept FILE", &[&welcome]).await;
+    assert!(b.read("report").contains("you have been admitted"));
 }

@@ -4,16 +4,22 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use althing_cli::backend::Backend;
 use althing_cli::describe_error;
 use althing_cli::founding::letter::Letter;
-use althing_cli::founding::{Command, carry_out};
+use althing_cli::founding::{Command, Workspace, carry_out};
+use althing_cli::status::{Observation, StatusClient};
+use althing_cli::vote::{Choice, support};
+use althing_governance::{BlockTime, Governance, ProposalId};
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
 use althing_planner::edge::Apply;
 use althing_planner::edge::WriteStatus;
 use althing_planner::edge::plan_once;
 use althing_planner::exchange::bundle_gossip::manifests_of;
+use althing_planner::genesis::GenesisDocument;
+use althing_planner::governance::ChainView;
 use althing_planner::manifest::{NamespaceManifests, status};
 use althing_planner::plan::Step;
 use althing_types::{B256, Checkpoint, CheckpointFile, SealerSet};
@@ -24,6 +30,7 @@ use tempfile::TempDir;
 
 use crate::program::StartOptions;
 use crate::testing::backend::FakeBackend;
+use crate::testing::status::{first_group, observation};
 use crate::up;
 
 const BUNDLES: &str = "state/default/bundles.json";
@@ -172,6 +179,45 @@ impl Company {
 
     pub(super) async fn runs(&self, line: &str, given: &[&str]) -> String {
         self.tries(line, given).await.unwrap()
+    }
+
+    /// Returns what the company would observe if its nodes reported the genesis of `group-1` as the group's state.
+    pub(super) fn observation(&self) -> Observation {
+        let applied = self.backend.applied.lock().unwrap().clone();
+        let document = GenesisDocument::recorded(&self.read("state/default/genesis/group-1.json")).unwrap();
+        let chain = ChainView {
+            now: BlockTime { height: 5, unix_ms: 1 },
+            hash: B256::ZERO,
+            governance: Governance::new(&document.genesis, document.hash),
+        };
+        let mut seen = observation(vec![]);
+        seen.index = crate::namespace::read_index(&LocalView::new(&self.path("state")), &applied.namespace).unwrap();
+        seen.chains.insert(first_group(), chain);
+        seen.manifests = Some(Arc::new(applied));
+        seen
+    }
+
+    /// Runs `vote ID --no-apply`.
+    pub(super) async fn adopts(&self, id: ProposalId, choice: &Choice) -> anyhow::Result<()> {
+        let workspace = Workspace {
+            backend: self.backend.clone(),
+            dir: self.path("git"),
+            is_named: true,
+            applies: false,
+            timeout: Duration::ZERO,
+        };
+        let client = StatusClient::new(self.backend.clone());
+        Box::pin(support(&client, &Ok(workspace), id, choice, &|_, _| {}))
+            .await
+            .map(drop)
+    }
+
+    /// Adopting the proposal must fail with these words, and change nothing.
+    pub(super) async fn refuses_vote(&self, id: ProposalId, choice: &Choice, words: &str) {
+        let before = self.files();
+        let said = describe_error(&self.adopts(id, choice).await.unwrap_err());
+        assert!(said.contains(words), "{said}");
+        assert_eq!(self.files(), before);
     }
 
     /// The command must fail with these words, and change nothing.

@@ -184,7 +184,7 @@ fn processes(plan: &NamespacePlan) -> impl Iterator<Item = Action> {
 fn votes(plan: &NamespacePlan) -> impl Iterator<Item = Action> {
     let cast = plan.transactions.iter().filter_map(|transaction| {
         let action = match transaction.call {
-            Call::Vote { .. } => "vote",
+            Call::Vote(_) => "vote",
             Call::Withdraw { .. } => "withdraw",
             _ => return None,
         };

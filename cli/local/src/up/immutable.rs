@@ -23,7 +23,7 @@ pub(super) fn find_edit(
         let identity = match &status.object {
             ObjectRef::Node(name) if status.details.node_id.is_some() => Identity::Node(name.clone()),
             ObjectRef::Agency(name) if status.details.governance_account.is_some() => {
-                Identity::Governance(name.clone())
+                Identity::voting_key(name, status.details.governance_key)
             }
             _ => continue,
         };

@@ -4,6 +4,7 @@
 use std::time::{Duration, Instant};
 
 use althing_cli::lifecycle::{self, LifecycleArgs, Request};
+use althing_cli::members::restart_advice;
 use althing_cli::status::{NodeHealth, StatusClient};
 use althing_cli::terminal::progress::Progress;
 use althing_local_edge::{LocalEdge, LocalSettings, LocalView};
@@ -164,8 +165,12 @@ async fn check_allowed(
             } else {
                 "was left running"
             };
+            // The refusal matters more than a failure to find further advice.
+            let clients = namespace::clients(view).unwrap_or_default();
+            let statuses = StatusClient::fetch_all(&clients).await.unwrap_or_default();
+            let way_out: String = statuses.iter().map(|it| restart_advice(it, node)).collect();
             bail!(
-                "{node} {outcome}: {refusal}{}\nThe request is not kept, so repeat the command afterwards",
+                "{node} {outcome}: {refusal}{}{way_out}\nThe request is not kept, so repeat the command afterwards",
                 advice.unwrap_or_default()
             );
         }

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use althing_planner::name::AgencyName;
-use althing_planner::plan::Identity;
 use althing_types::Address;
 use anyhow::{Context, anyhow, ensure};
 use serde_json::json;
@@ -66,7 +65,7 @@ impl Session {
             return Ok(Arc::clone(loaded));
         }
         let agency = self.current_agency()?;
-        let account = Account::new(self.backend.key(Identity::Governance(agency.clone())).await?);
+        let account = Account::new(self.backend.key(self.backend.voting_key(&agency)?).await?);
         Ok(Arc::new(
             account.with_context(|| format!("the governance key of {agency}"))?,
         ))

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use alloy_primitives::{B256, Bytes, TxKind};
-use althing_governance::{AccessRule, ChangeRequest};
+use althing_governance::{AccessRule, ChangeRequest, Proposal};
 use althing_planner::governance::tolerance::{Owners, ToleranceChange};
 use althing_planner::governance::{ChainView, Effect, rpc};
 use althing_planner::transaction::ChainTarget;
@@ -27,8 +27,6 @@ use crate::vote::check_verified;
 const TIMEOUT: Duration = Duration::from_secs(30);
 /// The interval at which the console polls for a transaction's receipt.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// The number of leading characters of a governance change's identifier that are displayed, including `0x`.
-const ID_LETTERS: usize = 14;
 
 impl Session {
     pub(super) async fn send(
@@ -94,11 +92,8 @@ impl Session {
         let request = request?;
         let view = view?;
         let subject = request.subject();
-        let vote = view
-            .governance
-            .vote_of(&subject, &account)
-            .filter(|vote| vote.to != request.to())?;
-        let earlier = ChangeRequest::of(&subject, &vote.to)?;
+        let to = view.governance.single_votes(&subject).remove(&account);
+        let earlier = ChangeRequest::of(&subject, &to.filter(|to| *to != request.to())?)?;
         Some(format!(
             "this replaces your earlier vote that {}",
             self.names().request(&earlier)
@@ -232,7 +227,9 @@ impl Session {
         let owners = Owners::new(&self.index.nodes, &self.index.accounts, |node| {
             manifests.as_ref()?.agency_name_of(node.as_str())
         });
-        let effect = Effect::of(&view.governance, request).describe(self.names());
+        let effects = Effect::of(&view.governance, &[request]);
+        let effects: Vec<_> = effects.iter().map(|it| it.describe(self.names())).collect();
+        let effect = effects.join("; ");
         let bridges = manifests.as_ref().and_then(|manifests| {
             let mut groups = manifests.groups.iter();
             let (name, _) = groups.find(|(_, it)| it.spec.group_id.to_string() == self.group.to_string())?;
@@ -262,22 +259,10 @@ impl Session {
         let governance = &view.governance;
         let names = self.names();
         let program = self.backend.platform().program();
-        let change = governance.change(request, false);
-        let subject = request.subject();
-        let to = request.to();
-        let (votes, _) = governance.tally(&subject, &to, false);
-        let has_voted = |account: &&Address| {
-            let vote = governance.vote_of(&subject, account);
-            vote.is_some_and(|vote| vote.to == to && !vote.force)
-        };
+        let id = governance.id_of(&Proposal::single(governance.next_change(request.clone())));
+        let has_voted = |account: &&Address| governance.vote_of(&id, account).is_some();
         let (voted, missing): (Vec<&Address>, Vec<&Address>) = governance.seats().keys().partition(has_voted);
         let named = |accounts: Vec<&Address>| accounts.into_iter().map(|account| names.agency(account)).collect();
-        let id = governance
-            .id_of(&change)
-            .to_string()
-            .chars()
-            .take(ID_LETTERS)
-            .collect::<String>();
         let query_hint = match request {
             ChangeRequest::Weight(..) => "queryVotesOfMember and ",
             ChangeRequest::Threshold(_) => "queryVotesOfThreshold and ",
@@ -299,14 +284,14 @@ impl Session {
         Tally {
             what: names.request(request),
             effect,
-            votes,
+            votes: governance.weight_for(&id),
             needed: governance.required_weight(),
             voted: named(voted),
             missing: named(missing),
             next: format!(
                 "others vote by {command} too, {how}; for the open votes, see {query_hint}{program} approvals"
             ),
-            change: id,
+            change: id.to_string(),
         }
     }
 

@@ -1,41 +1,53 @@
-//! The Approvals pages, which list the pending governance changes and let the user vote on them.
+//! The Approvals pages, which show one card for each proposal and let the user adopt it and vote on it.
 //!
 //! ```text
-//! list ─▶ confirmation form (?as=AGENCY&do=approve) ─▶ POST ─▶ check against a fresh status ─▶ sign ─▶ receipt
+//! list ─▶ confirmation form (?as=AGENCY&do=approve) ─▶ POST ─▶ check against a fresh status ─▶ the code of `vote`
 //! ```
 //!
-//! `offer` determines which votes the user can cast, `card` renders a change, and `vote` confirms and submits a vote.
+//! `offer` determines what the user can do, `card` renders a proposal with its `consequences`, `form` asks for the
+//! confirmation and checks it, and `vote` carries it out. `private_group` does all of this for the offers of private groups.
 
 mod card;
+mod consequences;
+mod form;
 mod offer;
+pub(crate) mod private_group;
 #[cfg(test)]
 mod tests;
 mod vote;
 
 use althing_cli::status::{Approval, GroupState};
-use althing_governance::{BlockedReason, ChangeId, ChangeRequest, PendingChange};
+use althing_governance::{BlockedReason, ChangeRequest, PendingChange, ProposalId};
+use althing_planner::governance::Majority;
 use axum::http::StatusCode;
 use maud::{Markup, html};
 
-pub(crate) use vote::post;
+pub(crate) use vote::{Voting, post};
 
-use crate::change::{self, Power};
 use crate::context::Context;
 use crate::page::{Answer, Page, Section};
 use crate::ui::{self, Tone};
-use crate::{findings, t};
+use crate::{change, findings, t};
 use offer::Open;
 
-/// The maximum number of governance changes on one page of the list. It is low because each change has a row for every
+/// The maximum number of proposals on one page of the list. It is low because each has a row for every
 /// committee member.
 const CARDS_MAX: usize = 12;
 
 pub(crate) fn route(cx: &Context) -> Answer {
     match cx.path()[..] {
         ["approvals"] => list(cx).into(),
+        ["approvals", "offers", id] => id
+            .parse()
+            .map_or(Answer::NotFound, |id| private_group::single(cx, id).into()),
         ["approvals", id] => id.parse().map_or(Answer::NotFound, |id| single(cx, id).into()),
         _ => Answer::NotFound,
     }
+}
+
+/// Returns whether a local agency has yet to vote for an acceptable proposal, or to adopt a decision that has passed.
+pub(crate) const fn waits_for_user(approval: &Approval) -> bool {
+    approval.passed || (!approval.may_vote.is_empty() && approval.refusal.is_none())
 }
 
 fn list(cx: &Context) -> Page {
@@ -56,20 +68,19 @@ fn list(cx: &Context) -> Page {
                 @if let Some(hidden) = findings::hidden_votes(cx) { (hidden) }
                 @for open in shown.filter_map(|it: &Approval| Open::of(cx, it)) { (card::card(cx, &open, true)) }
                 (ui::pager(cx, previous, next))
+                @for offer in cx.status.offers.iter().take(ui::ROWS_MAX) { (private_group::card(cx, offer, true)) }
                 (under_way(cx))
-                @if all.is_empty() { (nothing(cx)) }
+                @if all.is_empty() && cx.status.offers.is_empty() { (nothing(cx)) }
             }
             (committees(cx))
         }
     };
     let lead = t!(
         cx,
-        "Changes that wait for a committee. There is no vote against: not voting is a no.",
-        "等待委员会表决的变更。没有反对票：不投票即为不同意。"
+        "Proposals that wait for a committee. There is no vote against: not voting is a no.",
+        "等待委员会表决的提案。没有反对票：不投票即为不同意。"
     );
-    Page::new(Section::Approvals, t!(cx, "Approvals", "审批"), body)
-        .lead(lead)
-        .actions(html! { a.button href="/make/role" { (t!(cx, "Propose a change", "提出变更")) } })
+    Page::new(Section::Approvals, t!(cx, "Approvals", "审批"), body).lead(lead)
 }
 
 fn nothing(cx: &Context) -> Markup {
@@ -85,23 +96,22 @@ fn nothing(cx: &Context) -> Markup {
         p {
             (t!(
                 cx,
-                "A change appears here when a manifest declares it, or when an agency votes for it.",
-                "当清单声明了变更，或有机构为其投票时，它会显示在这里。"
+                "A proposal appears here when a manifest declares it, or when an agency votes for it. These commands lead to one:",
+                "当清单声明了提案，或有机构为其投票时，它会显示在这里。以下命令可用于发起提案："
             ))
+        }
+        @for words in ["invite AGENCY", "expel AGENCY", "leave", "open-group NAME --with AGENCY"] {
+            (ui::command(cx, &format!("{} {words}", cx.status.platform.program())))
         }
         @if !unknown.is_empty() {
             p { (t!(cx, "The votes of {it} cannot be read now.", "目前无法读取 {it} 的投票。", it = cx.language.list(&unknown))) }
         }
-        div.row {
-            a.button href="/make/role" { (t!(cx, "Change a role", "变更角色")) }
-            a.button href="/make/seat" { (t!(cx, "Change a seat", "变更席位")) }
-        }
     };
     let empty = ui::empty(
-        t!(cx, "No change is known to wait for a vote", "没有已知的待表决变更"),
+        t!(cx, "No proposal is known to wait for a vote", "没有已知的待表决提案"),
         help,
     );
-    ui::card("open", t!(cx, "Open changes", "未决变更"), empty)
+    ui::card("open", t!(cx, "Open proposals", "未决提案"), empty)
 }
 
 /// Renders the card of membership changes that have passed their vote but are not fully applied yet, with what each is
@@ -114,7 +124,7 @@ fn under_way(cx: &Context) -> Markup {
     let list = html! {
         ul.list {
             @for (group, it) in &all {
-                li data-key=(it.id) {
+                li data-key={ (it.id) "-" (it.node) } {
                     div.spread {
                         strong { (change::title(cx, &ChangeRequest::Role(it.node, it.to))) }
                         (ui::badge(Tone::Neutral, ui::name(group.label())))
@@ -157,20 +167,20 @@ fn committees(cx: &Context) -> Markup {
         if state.seats().is_empty() {
             return html! { p.muted { (t!(cx, "No committee: one vote of any account decides.", "没有委员会：任何账户的一票即可决定。")) } };
         }
-        let power = Power::named(
-            cx,
-            state.seats(),
-            change::majority(state.seats().values(), state.threshold()),
-        );
-        let needed = power.majority.needed;
-        let all = power.majority.all;
+        let mut seats: Vec<_> = state
+            .seats()
+            .iter()
+            .map(|(it, weight)| (change::account(cx, it), *weight))
+            .collect();
+        seats.sort();
+        let Majority { needed, all } = consequences::majority(state);
         html! {
             div.row {
-                @for (name, weight) in &power.seats {
+                @for (name, weight) in &seats {
                     (ui::badge(Tone::Neutral, html! { (ui::name(name)) @if *weight != 1 { " × " (weight) } }))
                 }
             }
-            p.muted.small { (t!(cx, "A change needs {needed} of {all} votes.", "变更需要 {all} 票中的 {needed} 票。")) }
+            p.muted.small { (t!(cx, "A proposal needs {needed} of {all} votes.", "提案需要 {all} 票中的 {needed} 票。")) }
         }
     };
     let list = html! {
@@ -189,33 +199,38 @@ fn committees(cx: &Context) -> Markup {
     ui::card("committees", t!(cx, "Committees", "委员会"), list)
 }
 
-/// Renders the page of one pending governance change. If the URL requests a vote that the user can cast, the page
+/// Renders the page of one proposal. If the URL requests an action that the user can take, the page
 /// includes the confirmation form.
-fn single(cx: &Context, id: ChangeId) -> Page {
+fn single(cx: &Context, id: ProposalId) -> Page {
     let Some(open) = Open::find(cx, id) else {
         let help = html! {
-            p { (t!(cx, "It has passed, expired or was taken back, or the committee has changed.", "它已通过、已过期、已被撤回，或委员会已变更。")) }
+            p { (t!(cx, "It has passed, expired or was taken back, or another proposal has made it void.", "它已通过、已过期、已被撤回，或因其他提案而作废。")) }
             (onwards(cx, None))
         };
-        let empty = ui::empty(t!(cx, "This change is not open", "该变更不在表决中"), help);
+        let empty = ui::empty(t!(cx, "This proposal is not open", "该提案不在表决中"), help);
         let card = ui::card("closed", html! { code { (ui::short(&id.to_string())) } }, empty);
-        return page(cx, t!(cx, "Change", "变更"), card).status(StatusCode::NOT_FOUND);
+        return page(cx, t!(cx, "Proposal", "提案"), card).status(StatusCode::NOT_FOUND);
     };
     let offer = open.offer_asked_for(cx);
     let body = html! {
         div.split.level {
             (card::card(cx, &open, offer.is_none()))
-            @if let Some(offer) = &offer { (vote::confirmation(cx, &open, offer)) }
+            @if let Some(offer) = offer { (form::confirmation(cx, &open, offer)) }
             (card::identity(cx, &open))
         }
     };
-    let page = page(
-        cx,
-        t!(cx, "A change of {group}", "{group} 的变更", group = open.approval.group),
-        body,
-    );
+    let page = page(cx, page_title(cx, &open), body);
     // Disable live updates, so that the confirmation form cannot change after the user has read it.
     if offer.is_some() { page.still() } else { page }
+}
+
+fn page_title(cx: &Context, open: &Open<'_>) -> String {
+    t!(
+        cx,
+        "A proposal in {group}",
+        "{group} 的提案",
+        group = open.approval.group
+    )
 }
 
 fn page(cx: &Context, title: String, body: Markup) -> Page {
@@ -226,7 +241,7 @@ fn onwards(cx: &Context, group: Option<&GroupState>) -> Markup {
     let history = group.map_or_else(|| "/history".to_owned(), |it| format!("/history?group={}", it.id));
     html! {
         div.row {
-            a.button href="/approvals" { (t!(cx, "All open changes", "全部未决变更")) }
+            a.button href="/approvals" { (t!(cx, "All open proposals", "全部未决提案")) }
             a.button href=(history) { (t!(cx, "History", "历史")) }
             @if let Some(group) = group {
                 a.button href={ "/network/groups/" (group.id) } { (t!(cx, "The group", "查看群组")) }

@@ -37,6 +37,7 @@ pub(crate) use known::Memory;
 use crate::backend::Backend;
 use crate::context::Context;
 use crate::ledger::chain::Chain;
+use crate::overview;
 use crate::page::{Answer, Page, Section};
 use crate::{t, ui};
 use known::Known;
@@ -92,7 +93,7 @@ pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> a
 }
 
 fn without_groups(cx: &Context) -> Answer {
-    let help = html! { p { a href="/make" { (t!(cx, "Write the manifest of a group", "编写群组的清单")) } } };
+    let help = overview::how_to_open_group(cx);
     let body = ui::card(
         "groups",
         t!(cx, "Groups", "群组"),

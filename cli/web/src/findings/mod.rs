@@ -163,7 +163,7 @@ pub(crate) fn hidden_votes(cx: &Context) -> Option<Markup> {
 
 /// Renders the advice to run `althing up` to see why the manifests cannot be read. It replaces the parser's error,
 /// which may quote a Secret.
-pub(crate) fn unread_manifests(cx: &Context) -> Markup {
+fn unread_manifests(cx: &Context) -> Markup {
     let advice = t!(
         cx,
         "This command shows the error, and applies the manifests once it is fixed:",

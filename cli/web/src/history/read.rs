@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use alloy_sol_types::SolEvent;
-use althing_governance::{ChangeId, ChangeRequest, abi, logs};
+use althing_governance::{Proposal, ProposalId, abi, logs};
 use althing_types::B256;
 use serde_json::{Value, json};
 
-use super::events::{GovernanceEvent, Record, hashes, records, request_of};
+use super::events::{GovernanceEvent, Record, hashes, records};
 use crate::ledger::chain::{Chain, Position};
 use crate::ledger::logs::{Found, LogFilter, Scan};
 use crate::ui::ROWS_MAX;
@@ -16,9 +16,8 @@ use crate::ui::ROWS_MAX;
 #[derive(Debug, Default)]
 pub(super) struct Excerpt {
     pub(super) records: Vec<Record>,
-    /// The decoded content of the governance changes that the page's events refer to, by id. A change is absent if no
-    /// vote for it could be decoded.
-    pub(super) requests: BTreeMap<ChangeId, ChangeRequest>,
+    /// The proposals that the page's events refer to. One is absent if the event that opened it cannot be read.
+    pub(super) proposals: BTreeMap<ProposalId, Proposal>,
     /// The position before which the next, older page starts, or `None` if there is none.
     pub(super) next: Option<Position>,
     /// The height of a block at the end of this page whose events no reachable node can provide.
@@ -48,7 +47,7 @@ pub(super) async fn excerpt(
     let has_more = entries.len() > ROWS_MAX;
     let records: Vec<_> = entries.iter().take(ROWS_MAX).filter_map(Record::of).collect();
     Ok(Excerpt {
-        requests: requests(chain, &records, head).await,
+        proposals: proposals(chain, &records).await,
         records,
         next: if has_more {
             Some(entries[ROWS_MAX - 1].position())
@@ -59,30 +58,21 @@ pub(super) async fn excerpt(
     })
 }
 
-/// Looks up the content of each governance change in `shown` by decoding one transaction that voted for it. Changes
-/// that cannot be decoded are omitted, and pages show their id instead.
-async fn requests(chain: Chain<'_>, shown: &[Record], head: u64) -> BTreeMap<ChangeId, ChangeRequest> {
-    let vote = |record: &Record| match record.event {
-        GovernanceEvent::Voted(_, id) | GovernanceEvent::Passed(id) => Some((id, record.transaction)),
+/// Looks up the proposals that the `shown` events refer to, also in blocks before this page.
+async fn proposals(chain: Chain<'_>, shown: &[Record]) -> BTreeMap<ProposalId, Proposal> {
+    let proposal = |record: &Record| match &record.event {
+        GovernanceEvent::Proposed(id, proposal) => Some((*id, proposal.clone())),
         _ => None,
     };
-    let mut votes: BTreeMap<ChangeId, B256> = shown.iter().filter_map(vote).collect();
-    let lapsed = shown.iter().filter_map(|record| match record.event {
-        GovernanceEvent::Lapsed(id, _) if !votes.contains_key(&id) => Some(id),
-        _ => None,
-    });
-    let lapsed: BTreeSet<_> = lapsed.collect();
-    if !lapsed.is_empty() {
-        let topics = json!([hashes(logs::Passed::SIGNATURE), lapsed]);
-        let filter =
-            json!([{"address": abi::ADDRESS, "fromBlock": "0x0", "toBlock": format!("{head:#x}"), "topics": topics}]);
-        let passed: Value = chain.ask(("eth_getLogs", filter)).await.unwrap_or_default();
-        votes.extend(records(&passed).iter().take(ROWS_MAX).filter_map(vote));
+    let mut found: BTreeMap<_, _> = shown.iter().filter_map(proposal).collect();
+    let ids = shown.iter().filter_map(|record| record.event.id());
+    let missing: BTreeSet<_> = ids.filter(|id| !found.contains_key(id)).collect();
+    if let Some(newest) = shown.first().filter(|_| !missing.is_empty()) {
+        let topics = json!([hashes(logs::Proposed::SIGNATURE), missing]);
+        let last = format!("{:#x}", newest.position.height);
+        let filter = json!([{"address": abi::ADDRESS, "fromBlock": "0x0", "toBlock": last, "topics": topics}]);
+        let earlier: Value = chain.ask(("eth_getLogs", filter)).await.unwrap_or_default();
+        found.extend(records(&earlier).iter().filter_map(proposal));
     }
-    let lookups = votes.values().map(|hash| ("eth_getTransactionByHash", json!([hash])));
-    let Ok(mut answers) = chain.batch(lookups.collect()).await else {
-        return BTreeMap::new();
-    };
-    let request = |change| Some((change, request_of(&answers.take().ok()?)?));
-    votes.into_keys().filter_map(request).collect()
+    found
 }

@@ -8,6 +8,7 @@ use althing_cli::status::Platform;
 use jiff::Timestamp;
 use maud::{DOCTYPE, Markup, html};
 
+use crate::approvals;
 use crate::context::Context;
 use crate::page::{Page, Section};
 use crate::t;
@@ -110,7 +111,17 @@ fn heading(cx: &Context, page: &Page) -> Markup {
 
 fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
     let status = &cx.status;
-    let waiting = status.approvals.iter().filter(|it| !it.may_vote.is_empty()).count();
+    let waiting = status
+        .approvals
+        .iter()
+        .filter(|it| approvals::waits_for_user(it))
+        .count();
+    let waiting = waiting
+        + status
+            .offers
+            .iter()
+            .filter(|it| approvals::private_group::is_open(it))
+            .count();
     let overdue = status
         .certificates
         .iter()
@@ -139,13 +150,10 @@ fn bar(cx: &Context, frame: &Frame, current: Section) -> Markup {
             overdue.count(),
         ),
         (Section::History, "/history", t!(cx, "History", "历史"), 0),
-        (Section::Make, "/make", t!(cx, "Change", "变更"), 0),
     ];
-    let sections = sections.into_iter().filter(|(section, ..)| match section {
-        Section::Bridges => !status.bridges.is_empty(),
-        Section::Make => cx.is_unrestricted(),
-        _ => true,
-    });
+    let sections = sections
+        .into_iter()
+        .filter(|(section, ..)| *section != Section::Bridges || !status.bridges.is_empty());
     let hint = t!(
         cx,
         "Search a block, hash, address or name",

@@ -30,15 +30,6 @@ pub(crate) fn not_found(cx: &Context) -> Page {
     Page::new(Section::Other, t!(cx, "Not found", "未找到"), body).status(StatusCode::NOT_FOUND)
 }
 
-/// Builds the page that replaces the forms for a person who may see only some groups.
-pub(crate) fn needs_all_groups(cx: &Context) -> Page {
-    let help = html! {
-        p { (t!(cx, "The forms need access to all manifests of the namespace. Ask somebody who may see all groups.", "这些表单以命名空间的全部清单为基础。请联系可以查看所有群组的人员。")) }
-    };
-    let body = ui::empty(t!(cx, "You may not use the forms", "您无权使用这些表单"), help);
-    Page::new(Section::Other, t!(cx, "Change", "变更"), body).status(StatusCode::FORBIDDEN)
-}
-
 /// Builds the error page for a failed request. For a POST (`is_change`), the error goes into the notice area, because
 /// the next live update replaces the page's content.
 pub(crate) fn failed(cx: &Context, error: &str, is_change: bool) -> Page {

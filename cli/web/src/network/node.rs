@@ -91,7 +91,7 @@ fn groups(cx: &Context, node: &NodeState) -> Markup {
             [link, signers::role(cx, member), signers::height(member), view, state],
         );
     }
-    let help = html! { a.button href="/make" { (t!(cx, "Give it a role", "为其分配角色")) } };
+    let help = html! { p { (t!(cx, "To give it a role, add an entry to this list of a Group: ", "如要为其分配角色，请在群组的以下列表中添加条目：")) code { "spec.agreed.members" } } };
     html! { @if table.is_empty() { (ui::empty(t!(cx, "A free node, in no group", "游离节点，不属于任何群组"), help)) } @else { (table) } }
 }
 

@@ -6,14 +6,11 @@ use althing_cli::status::NamespaceIndex;
 use althing_cli::status::{
     Answer, Gap, KnownGroup, Listeners, NamespaceStatus, NodeHealth, Observation, OwnNode, Platform, Unreachable,
 };
-use althing_planner::governance::{Deployment, Effect};
 use althing_planner::name::{AgencyName, GroupName, Namespace, NodeName};
 use althing_types::genesis::{ConsensusKind, Cryptography};
-use althing_types::permissions::Grantee;
 use althing_types::status::{GroupRole, GroupStatus, NodeStatus};
-use althing_types::{Address, GroupId, NodeId};
+use althing_types::{GroupId, NodeId};
 
-use crate::change::Consequences;
 use crate::context::Context;
 use crate::layout::{Frame, document};
 use crate::page;
@@ -123,22 +120,6 @@ fn pages_of_300_nodes_are_small_and_show_the_faults_first() {
     assert!(network.contains("<tr data-key=\"node-281\""));
     // Without a chain, only the stopped sealer is known to be a member. It has lost its 98 running fellows.
     assert!(network.contains("Links down: 98<"));
-}
-
-#[test]
-fn opening_or_closing_a_group_needs_more_than_a_click() {
-    let cx = Context::of(consortium(3), "/");
-    let is_dangerous = |effect: Effect| Consequences::of(&cx, &cx.status.groups[0], None, &effect).is_dangerous();
-    let revoked = |deployment| Effect::Operator {
-        account: Address::ZERO,
-        is_granted: false,
-        deployment,
-    };
-    assert!(is_dangerous(revoked(Deployment::Opens)) && !is_dangerous(revoked(Deployment::Stays)));
-    let permission = |added, removed| Effect::Permission { added, removed };
-    assert!(is_dangerous(permission(vec![Grantee::Everybody], vec![])));
-    assert!(is_dangerous(permission(vec![], vec![Grantee::Everybody])));
-    assert!(!is_dangerous(permission(vec![], vec![Grantee::Account(Address::ZERO)])));
 }
 
 #[test]

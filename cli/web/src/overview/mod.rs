@@ -4,15 +4,15 @@
 mod charts;
 
 use althing_cli::status::{Approval, Gap, GroupState, Verdict, protocol_name};
-use althing_planner::governance::Effect;
 use althing_types::genesis::Cryptography;
 use maud::{Markup, html};
 
+use crate::approvals::private_group;
 use crate::context::Context;
 use crate::page::{Page, Section};
 use crate::recent::Recent;
 use crate::ui::{self, Tone};
-use crate::{bridges, certificates, change, findings, network, states, t, words};
+use crate::{approvals, bridges, certificates, change, findings, network, states, t, words};
 
 /// The maximum number of pending governance changes that the Overview page lists. The Approvals page shows all of them.
 const WAITING_MAX: usize = 4;
@@ -144,10 +144,17 @@ fn group(cx: &Context, group: &GroupState) -> Markup {
     ui::card_with(&format!("group-{}", group.id), title, html! { (verdict) }, body)
 }
 
+/// Renders the advice for a namespace without groups.
+pub(crate) fn how_to_open_group(cx: &Context) -> Markup {
+    html! {
+        p { (t!(cx, "This command says how to open one:", "以下命令说明如何新建群组：")) }
+        (ui::command(cx, &format!("{} open-group --help", cx.status.platform.program())))
+    }
+}
+
 fn no_groups(cx: &Context) -> Markup {
     let body = if cx.is_unrestricted() {
-        let help = html! { a.button href="/make" { (t!(cx, "Write its manifest", "编写清单")) } };
-        ui::empty(t!(cx, "No group is declared", "尚未声明群组"), help)
+        ui::empty(t!(cx, "No group is declared", "尚未声明群组"), how_to_open_group(cx))
     } else {
         let help = html! { p { (t!(cx, "Ask the console's administrator.", "请联系控制台管理员。")) } };
         ui::empty(
@@ -199,21 +206,30 @@ fn note(tone: Tone, title: &str, remark: &str) -> Markup {
 }
 
 fn waiting(cx: &Context) -> Markup {
-    let (mine, others): (Vec<_>, Vec<_>) = cx.status.approvals.iter().partition(|it| !it.may_vote.is_empty());
+    let (mine, others): (Vec<_>, Vec<_>) = cx.status.approvals.iter().partition(|it| approvals::waits_for_user(it));
     let remark = match others.len() {
-        0 => t!(cx, "No change is open to a vote.", "当前没有待表决的变更。"),
+        0 => t!(cx, "No proposal is open to a vote.", "当前没有待表决的提案。"),
         count => t!(
             cx,
-            "Changes that wait for others: {count}",
-            "等待其他机构表决的变更：{count} 项"
+            "Proposals that wait for others: {count}",
+            "等待其他机构表决的提案：{count} 项"
         ),
     };
     let is_partial = cx.status.groups.iter().any(|it| it.chain.is_none());
     let hidden = findings::hidden_votes(cx);
+    let offers: Vec<_> = cx
+        .status
+        .offers
+        .iter()
+        .filter(|it| private_group::is_open(it))
+        .collect();
     let body = html! {
         @if let Some(hidden) = &hidden { (hidden) }
-        @if !mine.is_empty() {
-            ul.list { @for it in mine.iter().take(WAITING_MAX) { (approval(cx, it)) } }
+        @if !mine.is_empty() || !offers.is_empty() {
+            ul.list {
+                @for it in mine.iter().take(WAITING_MAX) { (approval(cx, it)) }
+                @for it in offers.iter().take(WAITING_MAX) { li { a href=(private_group::href(it)) { (private_group::title(cx, it)) } } }
+            }
         } @else if is_partial {
             (note(Tone::Unknown, &t!(cx, "Not known", "无法确定"), &t!(cx, "For some groups, no node reports the votes.", "部分群组的投票情况没有节点提供。")))
         } @else if hidden.is_none() { (note(Tone::Good, &t!(cx, "Nothing waits for you", "没有等待您的事项"), &remark)) }
@@ -226,16 +242,20 @@ fn waiting(cx: &Context) -> Markup {
 fn approval(cx: &Context, it: &Approval) -> Markup {
     html! {
         li.approval data-key=(it.id) {
-            a.strong.wrap href={ "/approvals/" (it.id) } { (change::title_of(cx, it)) }
+            a.strong.wrap href={ "/approvals/" (it.id) } { (change::heading(cx, it)) }
             div.spread.muted {
                 (ui::name(it.group.as_str()))
-                span.row { (ui::meter(Tone::Info, it.votes, it.needed)) (t!(cx, "{votes} of {needed} votes", "{votes} / {needed} 票", votes = it.votes, needed = it.needed)) }
+                @if it.passed {
+                    span { (t!(cx, "Passed, but not in your manifests", "已通过，尚未写入您的清单")) }
+                } @else {
+                    span.row { (ui::meter(Tone::Info, it.votes, it.needed)) (t!(cx, "{votes} of {needed} votes", "{votes} / {needed} 票", votes = it.votes, needed = it.needed)) }
+                }
             }
             @if !it.unverified.is_empty() {
                 div { (ui::badge(Tone::Bad, t!(cx, "Unverified key", "密钥未经验证"))) }
             }
-            @if it.effect.as_ref().is_some_and(Effect::lowers_tolerance) {
-                div { (ui::badge(Tone::Warning, t!(cx, "Fewer sealers may fail afterwards", "此后可容忍的故障节点减少"))) }
+            @if !it.risks.is_empty() {
+                div { (ui::badge(Tone::Warning, t!(cx, "Has risks", "存在风险"))) }
             }
         }
     }

@@ -22,10 +22,11 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use althing_cli::ExitStatus;
+use althing_cli::command::Program;
 use althing_cli::status::{NamespaceStatus, StatusClient};
 use althing_cli::terminal::output;
 use althing_planner::plan::console::{Config, PORT};
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use clap::Args;
 use futures::StreamExt;
 use futures::future::Abortable;
@@ -41,6 +42,7 @@ use self::guard::Keys;
 use self::respond::{Gate, Server};
 use self::shared::SignIn;
 use self::watch::Watch;
+use crate::approvals::Voting;
 use crate::backend::Backend;
 
 /// The time after which a connection that sends no request is closed.
@@ -57,18 +59,35 @@ pub struct WebArgs {
     /// Only print the address; do not open a browser
     #[arg(long)]
     pub no_open: bool,
+    /// Your folder of manifests, into which a vote adopts its proposal [default: on one machine that of the last up, otherwise none]
+    #[arg(short = 'f', long, value_name = "DIR")]
+    manifests: Option<PathBuf>,
 }
 
 /// Runs the web console until the process ends. Its URL, including the access key, is the only line printed to standard
 /// output.
 ///
-/// `selectors` are the command-line options, with their values, that selected the state directory or the cluster.
+/// `program` opens the folder of manifests for a vote. `selectors` are the command-line options, with their values, that selected the state directory or the cluster.
 /// Commands shown on pages repeat them.
 ///
 /// # Errors
 ///
-/// Fails if the namespace cannot be read at the start, the port is in use, or the status polling task ends.
-pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>) -> anyhow::Result<ExitStatus> {
+/// Fails if the named folder is missing, the namespace cannot be read at the start, the port is in use, or the status
+/// polling task ends.
+pub async fn serve(
+    client: StatusClient,
+    program: impl Program + 'static,
+    args: &WebArgs,
+    selectors: Vec<String>,
+) -> anyhow::Result<ExitStatus> {
+    if let Some(folder) = &args.manifests {
+        ensure!(
+            folder.is_dir(),
+            "-f {}: there is no such folder; name your folder of manifests",
+            folder.display()
+        );
+    }
+    let voting = Voting::new(program, args.manifests.as_ref().map(std::path::absolute).transpose()?);
     // Default to a random port, which is a fresh origin. An earlier user of a known port could have left a service
     // worker there, which would see the key.
     let wanted = args.port.unwrap_or(0);
@@ -82,7 +101,7 @@ pub async fn serve(client: StatusClient, args: &WebArgs, selectors: Vec<String>)
     output::line_to_stderr("The web console acts with your rights, so keep its address to yourself. Ctrl-C ends it.");
     output::text(&format!("{address}\n"))?;
     let _redirect = if args.no_open { None } else { open_browser(&address) };
-    run(listener, client, status, Gate::personal(keys), selectors).await
+    run(listener, client, status, Gate::personal(keys, voting), selectors).await
 }
 
 /// Runs a shared console on all addresses of its pod, until the process ends. The OpenID Connect client secret is read

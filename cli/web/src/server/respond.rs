@@ -29,6 +29,7 @@ use super::quota::{Quota, Usage};
 use super::shared::{Session, SignIn};
 use super::watch::{LatestStatus, TICK, Watch};
 use crate::address::{Address, Fields, encode};
+use crate::approvals::{self, Voting};
 use crate::backend::Backend;
 use crate::context::Context;
 use crate::layout::{self, Frame, Theme, troubles};
@@ -64,14 +65,21 @@ const HEADERS: [(&str, &str); 6] = [
 /// Decides who may use the console.
 pub(super) enum Gate {
     /// The owner of a personal console, who has the key that was printed at its start.
-    Personal(Keys, Arc<Quota>),
+    Personal(Keys, Arc<Quota>, Voting),
     /// The people who sign in with OpenID Connect.
     Shared(Box<SignIn>),
 }
 
 impl Gate {
-    pub(super) fn personal(keys: Keys) -> Self {
-        Self::Personal(keys, Arc::new(Quota::of_owner()))
+    pub(super) fn personal(keys: Keys, voting: Voting) -> Self {
+        Self::Personal(keys, Arc::new(Quota::of_owner()), voting)
+    }
+
+    const fn voting(&self) -> Option<&Voting> {
+        match self {
+            Self::Personal(.., voting) => Some(voting),
+            Self::Shared(_) => None,
+        }
     }
 }
 
@@ -156,7 +164,7 @@ impl Server {
         let asset = head.uri.path().strip_prefix("/assets/").and_then(assets::find);
         let asset = asset.map(|(kind, text)| ([(CONTENT_TYPE, kind)], text).into_response());
         let (reader, form) = match &self.gate {
-            Gate::Personal(keys, quota) => {
+            Gate::Personal(keys, quota, _) => {
                 let admission = keys.admit(&head.method, &head.headers, address.query.get("key"))?;
                 if let Some(asset) = asset {
                     return Ok(asset);
@@ -221,7 +229,9 @@ impl Server {
         let must_wait = form.is_some() || address.query.get("format").is_some();
         let patience = if must_wait { ROUTE_TIME_MAX } else { LOADING_AFTER };
         let latest = reader.view(self.watch.latest(patience).await);
+        let voting = self.gate.voting();
         let cx = Context {
+            folder: voting.and_then(|it| it.folder(latest.status.source.as_deref())),
             status: latest.status,
             recent: latest.recent,
             address,
@@ -232,9 +242,9 @@ impl Server {
             viewer: reader.session().map(|session| session.viewer.clone()),
         };
         let route = async {
-            match &form {
+            match form.as_ref().zip(voting) {
                 _ if !latest.is_current => Ok(troubles::loading(&cx).into()),
-                Some(form) => routes::post(&cx, &self.backend, form).await,
+                Some((form, voting)) => approvals::post(&cx, &self.backend, voting, form).await,
                 None => routes::get(&cx, &self.backend, &self.explorer).await,
             }
         };
@@ -242,9 +252,6 @@ impl Server {
         let page = match timeout(ROUTE_TIME_MAX, Box::pin(route)).await.unwrap_or_else(late) {
             Ok(Answer::Page(page)) => *page,
             Ok(Answer::Redirect(path)) => return Ok((StatusCode::SEE_OTHER, [(LOCATION, path)]).into_response()),
-            Ok(Answer::Download { name, text }) => {
-                return Ok(([(CONTENT_DISPOSITION, attachment(&name))], text).into_response());
-            }
             Ok(Answer::Stream {
                 name,
                 media_type,

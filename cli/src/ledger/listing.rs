@@ -14,7 +14,7 @@ use super::chain::{Chain, Listing, Position, list_request};
 
 /// The transactions to list.
 #[derive(Clone, Debug)]
-pub(crate) struct ListFilter {
+pub struct ListFilter {
     pub blocks: Range<u64>,
     /// The account that must have sent or received them, or have been created by them.
     pub account: Option<Address>,
@@ -22,7 +22,7 @@ pub(crate) struct ListFilter {
 
 impl ListFilter {
     /// Lists up to `limit` transactions, newest first, and with `before` only those before that position.
-    pub(crate) async fn list(&self, chain: Chain<'_>, before: Option<Position>, limit: u64) -> anyhow::Result<Listing> {
+    pub async fn list(&self, chain: Chain<'_>, before: Option<Position>, limit: u64) -> anyhow::Result<Listing> {
         let members: Vec<_> = chain.group.source.iter().chain(chain.other_members()).collect();
         let send = |member: usize, body: Value| {
             let node = members[member].clone();

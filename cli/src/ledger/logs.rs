@@ -1,13 +1,13 @@
 //! Searches a group's events backwards, one range of blocks at a time.
 //!
 //! `eth_getLogs` returns the oldest events first, and rejects large results. The ranges therefore grow while they hold few
-//! events, and shrink after an error. If the events of one block exceed the size of a response that the console accepts,
+//! events, and shrink after an error. If the events of one block exceed the size of a response that this client accepts,
 //! the search reads that block's receipts instead, the last ones first.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use althing_cli::fisco_console::decoding::Log;
+use crate::fisco_console::decoding::Log;
 use althing_client::{http, jsonrpc};
 use althing_types::{Address, B256, rpc_code};
 use anyhow::ensure;
@@ -31,7 +31,7 @@ const BATCH_FULL: i32 = -32011;
 /// An event, and where it occurred.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Entry {
+pub struct Entry {
     #[serde(flatten)]
     pub log: Log,
     #[serde(deserialize_with = "quantity")]
@@ -45,7 +45,7 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    pub(crate) const fn position(&self) -> Position {
+    pub const fn position(&self) -> Position {
         Position {
             height: self.block_number,
             index: self.log_index,
@@ -55,7 +55,7 @@ impl Entry {
 
 /// The events to search for. An event must meet all conditions that are given.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct LogFilter {
+pub struct LogFilter {
     pub contract: Option<Address>,
     /// The accepted values of the first topic, which names the event. An empty set accepts all.
     pub kinds: BTreeSet<B256>,
@@ -97,7 +97,7 @@ impl LogFilter {
 }
 
 /// The result of one step of a [`Scan`].
-pub(crate) enum Step {
+pub enum Step {
     /// The next events, newest first. There may be none.
     Events(Vec<Entry>),
     /// A transaction of this block was skipped, because the node has a limit on responses that is too low for its receipt.
@@ -108,7 +108,7 @@ pub(crate) enum Step {
 
 /// The result of a search for the newest events.
 #[derive(Default)]
-pub(crate) struct Found {
+pub struct Found {
     /// The events, newest first. There may be more than were wanted.
     pub entries: Vec<Entry>,
     /// The position before which the search would continue, or `None` if it is complete.
@@ -120,7 +120,7 @@ pub(crate) struct Found {
 }
 
 /// A search for events that is under way.
-pub(crate) struct Scan {
+pub struct Scan {
     filter: LogFilter,
     /// The blocks that remain to be searched.
     blocks: Range<u64>,
@@ -137,7 +137,7 @@ pub(crate) struct Scan {
 
 impl Scan {
     /// Begins a search in `blocks`. With `before`, it leaves out the events from that position on.
-    pub(crate) fn new(filter: LogFilter, blocks: Range<u64>, before: Option<Position>) -> Self {
+    pub fn new(filter: LogFilter, blocks: Range<u64>, before: Option<Position>) -> Self {
         let before = Position::start_of(blocks.end).min(before.unwrap_or(Position::start_of(u64::MAX)));
         Self {
             filter,
@@ -150,12 +150,12 @@ impl Scan {
     }
 
     /// Returns the position before which the search would continue, or `None` if it is complete.
-    pub(crate) fn remaining(&self) -> Option<Position> {
+    pub fn remaining(&self) -> Option<Position> {
         (!self.blocks.is_empty()).then(|| self.before.min(Position::start_of(self.blocks.end)))
     }
 
     /// Searches until it has found more than `wanted` events, or has used up the steps for one page.
-    pub(crate) async fn search(mut self, chain: Chain<'_>, wanted: usize) -> anyhow::Result<Found> {
+    pub async fn search(mut self, chain: Chain<'_>, wanted: usize) -> anyhow::Result<Found> {
         let mut found = Found::default();
         let mut steps = 0;
         while steps < STEPS_MAX && self.remaining().is_some() && found.entries.len() <= wanted {
@@ -173,7 +173,7 @@ impl Scan {
     }
 
     /// Searches the next blocks or receipts. Call it only while something [remains](Self::remaining).
-    pub(crate) async fn step(&mut self, chain: Chain<'_>) -> anyhow::Result<Step> {
+    pub async fn step(&mut self, chain: Chain<'_>) -> anyhow::Result<Step> {
         #[derive(Deserialize)]
         struct Receipt {
             logs: Vec<Entry>,

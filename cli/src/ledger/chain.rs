@@ -1,11 +1,11 @@
-//! The console's JSON-RPC client for one group, and the types of the responses. Method names are always string
-//! literals, and never come from the browser's request.
+//! A JSON-RPC client for one group, and the types of the responses. Method names are always string
+//! literals, and never come from a browser's request.
 
 use std::fmt;
 use std::str::FromStr;
 
-use althing_cli::fisco_console::decoding::{HASH_PROBE, HashFn, Log, hashes, system_contract};
-use althing_cli::status::{GroupState, NamespaceStatus};
+use crate::fisco_console::decoding::{HASH_PROBE, HashFn, Log, hashes, system_contract};
+use crate::status::{GroupState, NamespaceStatus};
 use althing_planner::name::NodeName;
 use althing_types::{Address, B256, Bytes, NodeId, U256};
 use anyhow::Context;
@@ -14,12 +14,12 @@ use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
 use super::answers::{Answers, Request};
-use crate::backend::Backend;
+use super::reader::Reader;
 
 /// The position of a transaction or event in the ledger: a block height and an index within that block. URLs write it
 /// as `42-7`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-pub(crate) struct Position {
+pub struct Position {
     #[serde(rename = "blockNumber", deserialize_with = "quantity")]
     pub height: u64,
     #[serde(rename = "transactionIndex", deserialize_with = "quantity")]
@@ -28,7 +28,7 @@ pub(crate) struct Position {
 
 impl Position {
     /// Returns the first position in the block at `height`.
-    pub(crate) const fn start_of(height: u64) -> Self {
+    pub const fn start_of(height: u64) -> Self {
         Self { height, index: 0 }
     }
 }
@@ -54,7 +54,7 @@ impl FromStr for Position {
 /// One page of transactions as returned by `althing_getTransactions`, with the position at which the next page starts.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Listing {
+pub struct Listing {
     pub transactions: Vec<Summary>,
     pub next: Option<Position>,
     pub indexed_from: Option<U256>,
@@ -66,7 +66,7 @@ pub(crate) struct Listing {
 /// The summary of one transaction in a response of `althing_getTransactions`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Summary {
+pub struct Summary {
     pub hash: B256,
     #[serde(flatten)]
     pub position: Position,
@@ -86,7 +86,7 @@ pub(crate) struct Summary {
 /// A block header as returned by FISCO's `getBlockHeaderByNumber`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(crate) struct Header {
+pub struct Header {
     pub number: u64,
     pub hash: B256,
     pub parent_hash: B256,
@@ -105,7 +105,7 @@ pub(crate) struct Header {
 
 /// One signature of a block, reduced to the signer's index in the header's `sealer_list`.
 #[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Signature {
+pub struct Signature {
     #[serde(deserialize_with = "quantity")]
     pub index: u64,
 }
@@ -114,7 +114,7 @@ pub(crate) struct Signature {
 /// output.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(crate) struct Receipt {
+pub struct Receipt {
     #[serde(deserialize_with = "quantity")]
     pub block_number: u64,
     #[serde(deserialize_with = "quantity")]
@@ -128,7 +128,7 @@ pub(crate) struct Receipt {
     pub logs: Vec<Log>,
 }
 
-pub(crate) fn quantity<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
+pub fn quantity<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u64, D::Error> {
     U256::deserialize(deserializer).map(|number| number.saturating_to())
 }
 
@@ -141,20 +141,20 @@ pub(super) fn list_request(account: Option<Address>, before: Option<Position>, l
 
 /// A client for reading one group's ledger through the namespace's nodes.
 #[derive(Clone, Copy)]
-pub(crate) struct Chain<'a> {
-    pub backend: &'a Backend,
+pub struct Chain<'a> {
+    pub backend: &'a Reader,
     pub status: &'a NamespaceStatus,
     pub group: &'a GroupState,
 }
 
 impl Chain<'_> {
-    pub(crate) fn id(&self) -> u32 {
+    pub fn id(&self) -> u32 {
         self.group.id.get()
     }
 
     /// Sends a batch to the group's preferred node (`source`), and retries on the namespace's other members any request
     /// for blocks or state that it lacks. Fails only if the preferred node does not answer the batch at all.
-    pub(crate) async fn batch(&self, requests: Vec<Request>) -> anyhow::Result<Answers> {
+    pub async fn batch(&self, requests: Vec<Request>) -> anyhow::Result<Answers> {
         let id = self.group.id;
         let mut answers = Answers::new(requests);
         if let Some(body) = answers.open_requests() {
@@ -179,7 +179,7 @@ impl Chain<'_> {
         names.filter(|name| self.group.source.as_ref() != Some(name)).collect()
     }
 
-    pub(crate) async fn ask<T: DeserializeOwned>(&self, request: Request) -> anyhow::Result<T> {
+    pub async fn ask<T: DeserializeOwned>(&self, request: Request) -> anyhow::Result<T> {
         let method = request.0;
         self.batch(vec![request])
             .await?
@@ -189,7 +189,7 @@ impl Chain<'_> {
 
     /// Lists up to `limit` transactions, newest first, optionally only those of `account` and those before the position
     /// `before`.
-    pub(crate) async fn list(
+    pub async fn list(
         &self,
         account: Option<Address>,
         before: Option<Position>,
@@ -199,7 +199,7 @@ impl Chain<'_> {
     }
 
     /// Returns the hashes of the transactions in the block at `height`, in order.
-    pub(crate) async fn transaction_hashes(&self, height: u64) -> anyhow::Result<Vec<B256>> {
+    pub async fn transaction_hashes(&self, height: u64) -> anyhow::Result<Vec<B256>> {
         #[derive(Deserialize)]
         struct Block {
             transactions: Vec<B256>,
@@ -211,12 +211,12 @@ impl Chain<'_> {
     }
 
     /// Returns the height of the newest block.
-    pub(crate) async fn head(&self) -> anyhow::Result<u64> {
+    pub async fn head(&self) -> anyhow::Result<u64> {
         Ok(self.ask::<U256>(("eth_blockNumber", json!([]))).await?.saturating_to())
     }
 
     /// Returns the hash function with which the group's contracts compute selectors and topics (`evmHash`).
-    pub(crate) async fn evm_hash(&self) -> anyhow::Result<HashFn> {
+    pub async fn evm_hash(&self) -> anyhow::Result<HashFn> {
         let probe = Address::repeat_byte(0xee).to_string();
         let call = json!([{"to": probe}, "latest", {probe.as_str(): {"code": HASH_PROBE}}]);
         let found: B256 = self.ask(("eth_call", call)).await?;
@@ -225,7 +225,7 @@ impl Chain<'_> {
     }
 
     /// Builds the JSON-RPC request for a read-only contract call. Its response deserialises to a [`Receipt`].
-    pub(crate) fn call(&self, from: Address, to: Address, input: Vec<u8>) -> Request {
+    pub fn call(&self, from: Address, to: Address, input: Vec<u8>) -> Request {
         (
             "call",
             json!([self.id(), {"from": from, "to": to, "data": Bytes::from(input)}]),
@@ -234,7 +234,7 @@ impl Chain<'_> {
 
     /// Makes read-only calls of system contracts in one batch, each given as address, function name and arguments.
     /// Returns each call's decoded results, which are empty if that call failed.
-    pub(crate) async fn system<const N: usize>(
+    pub async fn system<const N: usize>(
         &self,
         calls: [(Address, &'static str, Vec<String>); N],
     ) -> anyhow::Result<[Vec<Value>; N]> {
@@ -264,6 +264,6 @@ impl Chain<'_> {
 
 /// Deserialises the JSON string that a system contract returned as its first result. Returns `None` if it is missing or
 /// malformed.
-pub(crate) fn inner_json<T: DeserializeOwned>(values: &[Value]) -> Option<T> {
+pub fn inner_json<T: DeserializeOwned>(values: &[Value]) -> Option<T> {
     serde_json::from_str(values.first()?.as_str()?).ok()
 }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::fmt;
 
-use althing_cli::fisco_console::is_missing_history;
+use crate::fisco_console::is_missing_history;
 use althing_client::jsonrpc;
 use althing_types::rpc_code::METHOD_NOT_FOUND;
 use anyhow::ensure;
@@ -11,11 +11,11 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 /// A JSON-RPC method name and its parameters.
-pub(crate) type Request = (&'static str, Value);
+pub type Request = (&'static str, Value);
 
 /// The error for a block or a state that no node could provide. It holds a node's message, which names the members that have the data.
 #[derive(Debug)]
-pub(crate) struct MissingHistory(pub String);
+pub struct MissingHistory(pub String);
 
 impl fmt::Display for MissingHistory {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -30,15 +30,15 @@ impl fmt::Display for MissingHistory {
 impl std::error::Error for MissingHistory {}
 
 /// The requests of a JSON-RPC batch in order, each with the best response that any node has given so far.
-pub(crate) struct Answers(VecDeque<(Request, Option<Value>)>);
+pub struct Answers(VecDeque<(Request, Option<Value>)>);
 
 impl Answers {
-    pub(crate) fn new(requests: Vec<Request>) -> Self {
+    pub fn new(requests: Vec<Request>) -> Self {
         Self(requests.into_iter().map(|request| (request, None)).collect())
     }
 
     /// Returns the batch to send to the next node, or `None` if every request has its final answer.
-    pub(crate) fn open_requests(&self) -> Option<Value> {
+    pub fn open_requests(&self) -> Option<Value> {
         let open = self
             .0
             .iter()
@@ -51,7 +51,7 @@ impl Answers {
     }
 
     /// Records a node's response to [`Self::open_requests`]. Fails if the node has refused the whole batch.
-    pub(crate) fn accept(&mut self, responses: Value) -> anyhow::Result<()> {
+    pub fn accept(&mut self, responses: Value) -> anyhow::Result<()> {
         ensure!(
             responses.is_array(),
             "the node refuses: {}",
@@ -68,7 +68,7 @@ impl Answers {
     }
 
     /// Removes and decodes the next answer. A node's error becomes its message, or a [`MissingHistory`].
-    pub(crate) fn take<T: DeserializeOwned>(&mut self) -> anyhow::Result<T> {
+    pub fn take<T: DeserializeOwned>(&mut self) -> anyhow::Result<T> {
         let response = self.0.pop_front().and_then(|(_, response)| response);
         jsonrpc::result(&response.ok_or(jsonrpc::Error::Missing)?).map_err(|error| match error {
             jsonrpc::Error::Refused(error) if is_missing_history(&error) => MissingHistory(error.message).into(),
