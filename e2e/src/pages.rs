@@ -101,6 +101,21 @@ impl Page {
     }
 }
 
+/// Returns the first piece of a page's `excerpt` that `printed` lacks or has in another order. Pieces end at line breaks and
+/// at `…`. Both texts are compared with single spaces between their words, and after `normalise` has been applied.
+pub fn first_missing(excerpt: &str, printed: &str, normalise: impl Fn(String) -> String) -> Option<String> {
+    let normalised = |text: &str| normalise(text.split_whitespace().collect::<Vec<_>>().join(" "));
+    let printed = normalised(printed);
+    let mut rest = printed.as_str();
+    for piece in excerpt.split(['\n', '…']).map(normalised) {
+        let Some((_, after)) = rest.split_once(piece.as_str()) else {
+            return Some(piece);
+        };
+        rest = after;
+    }
+    None
+}
+
 /// How many `#` a heading begins with.
 fn depth(heading: &str) -> usize {
     heading.bytes().take_while(|byte| *byte == b'#').count()

@@ -24,12 +24,7 @@ export const pages = [
   { name: 'connect', path: '/groups/1/connect' },
   { name: 'search', path: '/search?q=node' },
 
-  // Votes and forms
+  // Votes
   { name: 'approvals', path: '/approvals' },
   { name: 'history', path: '/history' },
-  { name: 'make-node', path: '/make/node' },
-  { name: 'make-group', path: '/make/group' },
-  { name: 'make-role', path: '/make/role' },
-  { name: 'make-seat', path: '/make/seat' },
-  { name: 'make-refused', path: '/make/node?name=node-0' },
 ];

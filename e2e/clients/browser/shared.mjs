@@ -67,7 +67,7 @@ async function run() {
   const hidden = ['/groups/1/blocks', '/groups/01/blocks', '/groups/1/events?format=csv', '/groups/1/permissions', '/network/groups/1', '/history?group=1'];
   for (const path of hidden) assert.equal((await ask(dave.page, path)).status, 404, path);
   const searches = [payments[0], grain, BOB, '1', 'group'].map((it) => `/search?q=${it}`);
-  const open = ['/', '/network', '/network/nodes/node-0', '/certificates', '/approvals', '/history', '/explorer', '/make/role', `/tx/${payments[0]}`];
+  const open = ['/', '/network', '/network/nodes/node-0', '/certificates', '/approvals', '/history', '/explorer', `/tx/${payments[0]}`];
   for (const path of [...open, ...searches]) {
     const { text } = await ask(dave.page, path);
     assert.doesNotMatch(text, /group[- =]1\b|groups\/1\b|tx_count_limit|GRN/, path);

@@ -79,7 +79,7 @@ lasting:
 
 unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, confirmedKeys, forceRevocations]
-  Agency: [approval, caKey, image, suspend, tokens.sequence]
+  Agency: [approval, caKey, governanceKey, image, suspend, tokens.sequence]
   Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil]
   # rpc.dnsNames changes only certificates, which are not compared.
   Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, rpc.listen, storage.engine, storage.maxSize, suspend]
@@ -151,6 +151,7 @@ values:
     chainId: {usual: 30304, others: 20260}
     "confirmedKeys[].agency": {wrong: nobody, others: agency-a}
     "confirmedKeys[].certificateSigningRequest": {wrong: "-----BEGIN CERTIFICATE REQUEST-----\nbm90aGluZyBvZiB0aGUga2luZCwgcmVhbGx5\n-----END CERTIFICATE REQUEST-----\n"}
+    "confirmedKeys[].governanceAccounts": {wrong: ["0x1111111111111111111111111111111111111111"]}
     "confirmedKeys[].keyHashes": {wrong: [*fingerprint]}
     cryptography: {usual: SM}
     forceRevocations: {usual: 1, large: 9007199254740991}
@@ -201,6 +202,7 @@ values:
     approval: {usual: Manual}
     # A higher number cannot be taken back, so it has a case of its own.
     caKey: {usual: 1}
+    governanceKey: {usual: 1}
     clientKeys.administrators: {usual: [dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd]}
     clientKeys.applications: {usual: [eeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeeee]}
     revokedKeys: {usual: [*fingerprint]}

@@ -351,7 +351,7 @@ async fn agencies_change_who_takes_part_by_votes_from_the_console() {
     assert!(allowed.out.contains("vote recorded"), "{}", allowed.err);
     assert!(!allowed.out.contains("althing vote"), "{}", allowed.out);
     let as_text = scene.run(&["--as", "agency-b", &grant], "").await;
-    assert!(as_text.err.contains("\n  althing approve"), "{}", as_text.err);
+    assert!(as_text.err.contains("\n  althing bundle import"), "{}", as_text.err);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::{Page, Shell, until_some};
+use althing_e2e::{Page, Shell, filled_in, first_missing, until_some};
 use serde_json::Value;
 
 use crate::room;
@@ -41,6 +41,18 @@ impl Reader {
         self.run_commands(&self.block(section, "sh", number)).await
     }
 
+    /// Types all commands of a section, and checks that they print the excerpts that follow them.
+    async fn follows_all(&self, section: &str) {
+        let mut printed = String::new();
+        for (language, block) in self.page.section(section).unwrap().all_blocks() {
+            match language {
+                "sh" => printed = self.run_commands(&format!("exec 2>&1\n{}", filled_in(&block))).await,
+                "text" => assert_eq!(first_missing(&block, &printed, |it| it), None, "{section}:\n{printed}"),
+                _ => {}
+            }
+        }
+    }
+
     /// Writes lines below `spec` of a group into a manifest.
     fn declares(&self, file: &str, group: &str, lines: &str) {
         let path = self.desk.folder().join(file);
@@ -52,9 +64,14 @@ impl Reader {
 
     /// Waits until `althing status` shows these nodes of a group in these roles.
     async fn sees(&self, group: u32, roles: &[(&str, &str)]) {
+        self.sees_as("althing", group, roles).await;
+    }
+
+    /// Does the same with the `program` of one company.
+    async fn sees_as(&self, program: &str, group: u32, roles: &[(&str, &str)]) {
         let what = format!("{roles:?} in group {group}");
         let shown = until_some(&what, CARRIED_OUT, || async {
-            let status = self.run_commands("althing status -o json || true\n").await;
+            let status = self.run_commands(&format!("{program} status -o json || true\n")).await;
             let status: Value = serde_json::from_str(&status).ok()?;
             let is_so = |(node, wanted): &(&str, &str)| role(&status, group, node) == Some(wanted);
             roles.iter().all(is_so).then_some(())
@@ -75,43 +92,47 @@ fn role<'a>(status: &'a Value, group: u32, node: &str) -> Option<&'a str> {
 }
 
 #[tokio::test]
+async fn agencies_are_admitted_and_removed_as_the_page_says() {
+    let _room = room::enter().await;
+    let mut reader = Reader::of("guides/members.md");
+    // These replace the page's functions, whose ports might be in use.
+    for company in ["as_a", "as_b", "as_c", "as_regulator"] {
+        reader.desk.add_machine(company).unwrap();
+    }
+
+    reader.follows("## Before you begin", 2).await;
+    reader.follows_all("## Add an agency").await;
+    reader.sees_as("as_c", 1, &[("agency-c-0", "sealer")]).await;
+    reader.follows_all("## Add an observer").await;
+    reader.sees_as("as_regulator", 1, &[("regulator-0", "observer")]).await;
+    reader.follows_all("## Remove an agency").await;
+    reader.sees_as("as_c", 1, &[("agency-c-0", "free")]).await;
+    reader.follows_all("## Leave a group").await;
+    reader.sees_as("as_regulator", 1, &[("regulator-0", "free")]).await;
+    reader.run_commands("as_regulator up\nas_regulator doctor\n").await;
+    let listed = reader.run_commands("as_a console listPermissions\n").await;
+    assert_eq!(listed.matches("agency/").count(), 3 * 2, "{listed}");
+}
+
+#[tokio::test]
 async fn roles_and_seats_change_as_the_page_says() {
     let _room = room::enter().await;
     let reader = Reader::of("guides/members.md");
-    let role = "## Change a role";
-    let seats = "## Change seats or settings";
-    let decide = "## Vote by hand";
+    let seats = "### Change seats or settings";
     let groups = "consortium/groups.yaml";
 
     reader.follows("## Declare a change", 0).await;
-    reader.declares(groups, "group-1", &reader.block(role, "yaml", 0));
-    reader.follows(role, 0).await;
+    let node_and_seat = reader.block("### Add a node", "yaml", 1) + &reader.block(seats, "yaml", 0);
+    reader.declares(groups, "group-2", &node_and_seat);
+    reader.follows_all(seats).await;
+    reader.sees(2, &[("node-5", "sealer")]).await;
+
+    let together = reader.block("### Change several things together", "yaml", 0);
+    reader.declares(groups, "group-1", &together);
+    reader.run_commands("althing up -f consortium\n").await;
     reader
         .sees(1, &[("node-2", "free"), ("node-1", "observer"), ("node-0", "sealer")])
         .await;
-
-    let node_and_seat = reader.block("## Add a node", "yaml", 1) + &reader.block(seats, "yaml", 0);
-    reader.declares(groups, "group-2", &node_and_seat);
-    // The reason for waiting goes to standard error.
-    let said = reader
-        .run_commands(&format!("exec 2>&1\n{}", reader.block(seats, "sh", 0)))
-        .await;
-    let waits = reader.block(seats, "text", 0);
-    let (waits, _) = waits.split_once("0x").unwrap();
-    assert!(said.contains(waits), "{said}");
-    reader.sees(2, &[("node-5", "sealer")]).await;
-
-    let open = reader.run_commands("althing approvals -f consortium -o json\n").await;
-    let id = open.split("\"0x").nth(1).unwrap_or_else(|| panic!("{open}"));
-    let commands = reader.block(decide, "sh", 1);
-    let example = commands.split_whitespace().find(|word| word.starts_with("0x")).unwrap();
-    reader.follows(decide, 0).await;
-    let said = reader
-        .run_commands(&commands.replace(example, &format!("0x{}", &id[..12])))
-        .await;
-    for line in reader.block(decide, "text", 1).lines() {
-        assert!(said.contains(line), "{line:?} in {said}");
-    }
 }
 
 /// The consortium of the examples in docs/guides/quorum-recovery.md: two agencies with two sealers and one seat each.

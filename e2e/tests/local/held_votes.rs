@@ -49,5 +49,5 @@ async fn withdraw_all_ends_open_votes_and_voids_those_that_were_held_back() {
 
     let call = json!([{"to": abi::ADDRESS, "data": abi::state()}, "latest"]);
     let state = abi::decode_state(&rpc.call::<Bytes>("eth_call", call).await.unwrap()).unwrap();
-    assert!(Governance::decode(&state).unwrap().votes().is_empty());
+    assert_eq!(Governance::decode(&state).unwrap().proposals().count(), 0);
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use althing_e2e::Shell;
+use althing_e2e::{MACHINE_FUNCTIONS, Shell};
 
 use crate::room;
 
@@ -28,7 +28,7 @@ pub(crate) async fn founded(options_of_init: &str) -> Shell {
 }
 
 /// Waits until the nodes of a company list so many sealers.
-async fn has_sealers(desk: &Shell, company: &str, count: usize) {
+pub(crate) async fn has_sealers(desk: &Shell, company: &str, count: usize) {
     let listed = format!("[ $({company} console getSealerList | grep -cE '[0-9a-f]{{128}}') = {count} ]");
     let commands = format!("until {listed}; do sleep 0.5; done\n");
     desk.run_commands(&commands, Duration::from_secs(90)).await.unwrap();
@@ -84,27 +84,28 @@ async fn third_company_joins_a_group_of_the_sm_edition() {
     let desk = founded("--sm").await;
     let commands = r#"a invite agency-c -f agency-a
         c join agency-c-invitation.yaml -f agency-c
-        a admit agency-c-application.yaml --phrase "$(cat agency-c/phrase.txt)" -f agency-a
+        a admit agency-c-application.yaml --phrase "$(cat agency-c/phrase.txt)" -f agency-a | tee admitted
         c accept agency-c-welcome.yaml --phrase "$(b phrase)" -f agency-c
-        a approve agency-c -f agency-a | tee approved
-        grep 'Next, agency-b' approved
+        grep 'Next, agency-b: .* vote 0x' admitted
         "#;
     let said = desk.run_commands(commands, PATIENCE).await.unwrap();
-    let change = "Once agency-c has joined group-1: agency-a or agency-b alone will no longer";
-    assert!(said.contains(change), "{said}");
+    assert!(said.contains("agency-a or agency-b alone will no longer"), "{said}");
 
     // Until B has heard the phrase, C could be the registrar's invention.
-    let commands = r#"until b approvals >shown && [ $(grep -c 'unverified key' shown) = 2 ]; do sleep 0.5; done
-        if grep 'althing vote' shown; then exit 1; fi
-        for id in $(grep -o '^0x[0-9a-f]*' shown); do if b vote $id --as agency-b 2>>refused; then exit 1; fi; done
-        [ $(grep -c 'althing approve AGENCY --phrase' refused) = 2 ]
-        b approve agency-c --phrase "$(cat agency-c/phrase.txt)" -f agency-b | grep passed
+    let commands = r#"until b approvals >shown && grep 'admit agency-c as a member (unverified)' shown; do sleep 0.5; done
+        id=$(grep -o '^0x[0-9a-f]*' shown)
+        refused 'is new to you' b vote $id
+        refused 'is new to you' b vote $id --no-adopt
+        refused 'the whole id' b vote ${id:0:14} --phrase "$(cat agency-c/phrase.txt)"
+        b vote $id --phrase "$(cat agency-c/phrase.txt)" -f agency-b | grep passed
         "#;
-    desk.run_commands(commands, PATIENCE).await.unwrap();
+    desk.run_commands(&format!("{MACHINE_FUNCTIONS}{commands}"), PATIENCE)
+        .await
+        .unwrap();
     has_sealers(&desk, "c", 5).await;
-    let repeated = "a approve agency-c -f agency-a\nb approve agency-c -f agency-b\n";
+    let repeated = "for x in a b; do $x vote $(grep -o '^0x[0-9a-f]*' shown) -f agency-$x; done\n";
     let said = desk.run_commands(repeated, PATIENCE).await.unwrap();
-    assert_eq!(said.matches("have passed").count(), 2, "{said}");
+    assert_eq!(said.matches("passed earlier").count(), 2, "{said}");
 
     // The partners' doctor names a sealer that is down, and the joiner's folder brings it back.
     let commands = r#"c down

@@ -6,7 +6,7 @@ use std::time::Duration;
 use alloy_primitives::{Address, Bytes, TxKind, address};
 use alloy_sol_types::{SolCall, sol};
 use althing_e2e::{Account, Consortium, Manifests, Member, Rpc, SeededRng, until};
-use althing_governance::{Ballot, ChangeRequest, Role, SeenBlock, abi};
+use althing_governance::{Change, ChangeRequest, Proposal, Role, SeenBlock, abi};
 use serde_json::json;
 use tokio::process::Child;
 
@@ -51,12 +51,12 @@ pub(crate) async fn send(rpc: &Rpc, account: &Account, random_id: u64, input: Ve
 
 /// Encodes a vote at 0x1100 for the first change of its subject.
 pub(crate) fn first_vote(request: ChangeRequest, seen: SeenBlock) -> Bytes {
-    let ballot = Ballot {
+    let change = Change {
         request,
         number: 1,
         force: false,
     };
-    abi::vote(&ballot, seen)
+    abi::vote(&Proposal::single(change), seen)
 }
 
 pub(crate) fn id(member: &Member) -> String {

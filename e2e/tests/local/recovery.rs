@@ -330,8 +330,8 @@ a invite c -f a
 c join c-invitation.yaml --nodes 1 -f c
 a admit c-application.yaml --phrase "$(cat c/phrase.txt)" -f a
 c accept c-welcome.yaml --phrase "$(b phrase)" -f c
-a approve c -f a
-b approve c --phrase "$(cat c/phrase.txt)" -f b
+eventually 'b approvals | grep -o "^0x[0-9a-f]*"'
+b vote $(grep ^0x last.txt) --phrase "$(cat c/phrase.txt)" -f b
 eventually 'b status | grep -E "^c-0 .*connected .*sealer"'
 c down --yes
 

@@ -182,10 +182,13 @@ async fn from_two_groups_to_three(sample: &str) {
     // Without -f, the manifests of the last `up` count.
     let asked: Value = serde_json::from_str(&scene.althing(&["-o", "json", "approvals"]).await).unwrap();
     assert_eq!(asked.as_array().unwrap().len(), 1, "{asked}");
-    assert_eq!(asked[0]["subject"], "agency-d");
+    assert_eq!(asked[0]["changes"][0]["subject"], "agency-d");
     let id = asked[0]["id"].as_str().unwrap();
     let first = scene.althing(&["vote", id, "--as", "agency-b", "-f", &folder]).await;
-    assert_eq!(first.trim(), "recorded: the change has 1 of the 2 votes that it needs");
+    assert_eq!(
+        first.trim(),
+        "recorded: the proposal has 1 of the 2 votes that it needs"
+    );
     let second = scene.althing(&["vote", id, "--as", "agency-c"]).await;
     assert_eq!(second.trim(), "passed: agency-d is to have a seat of weight 1");
 

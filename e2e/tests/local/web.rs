@@ -58,13 +58,13 @@ async fn other_origins_and_strangers_read_and_change_nothing() {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(1, 1)).await.unwrap();
     let mut browser = Browser::start(&consortium).await.unwrap();
-    // Another program has the port by the time a form asks for its preview.
-    browser.open("/make/node").await.unwrap();
+    // Another program has the port by the time the page asks for its update.
+    browser.open("/approvals").await.unwrap();
     browser.sees("#link", "Live").await.unwrap();
-    let usurp = "await page.route((url) => url.pathname === '/make/node',
-        (route) => route.fulfill({ contentType: 'text/html', body: '<main id=main><p id=planted>x</p></main>' }))";
+    let usurp = "await page.route((url) => url.pathname === '/approvals',
+        (route) => route.fulfill({ contentType: 'text/html', body: '<main id=main><p id=planted>x</p></main>' }));
+        await page.evaluate('refresh()')";
     browser.run(usurp, json!([])).await.unwrap();
-    browser.fill("#form [name=name]", "other").await.unwrap();
     browser.sees("#notice", "no longer updates").await.unwrap();
     assert_eq!(browser.count("#planted").await.unwrap(), 0);
 

@@ -1,13 +1,29 @@
-//! The web console's forms, votes and history, in a browser.
+//! The web console's proposals, votes and history, in a browser.
 
-use std::path::Path;
-
-use althing_e2e::{Browser, Consortium, PATIENCE, repository, until};
+use althing_e2e::{Browser, Consortium, PATIENCE, Shell, binary, repository, until};
 use serde_json::json;
+use tokio::process::Command;
 
-use crate::room;
+use crate::{invitations, room};
 
-/// A running copy of a sample, and a browser in its console.
+/// Goes from the list of proposals to the question of the button with this text.
+async fn ask(browser: &mut Browser, button: &str) {
+    browser.open("/approvals").await.unwrap();
+    browser.click(&format!("a.button:text-is('{button}')")).await.unwrap();
+    browser.sees("#confirm", button).await.unwrap();
+    browser.run("await page.waitForLoadState()", json!([])).await.unwrap();
+}
+
+/// Answers the question with these fields, and waits for this result.
+async fn confirm(browser: &mut Browser, fields: &[(&str, &str)], result: &str) {
+    for (name, value) in fields {
+        browser.fill(&format!("#confirm [name={name}]"), value).await.unwrap();
+    }
+    browser.click("#confirm form button").await.unwrap();
+    browser.sees("#notice", result).await.unwrap();
+}
+
+/// A running copy of the sample, and a browser in its console.
 struct Desk {
     browser: Browser,
     consortium: Consortium,
@@ -15,13 +31,13 @@ struct Desk {
 }
 
 impl Desk {
-    /// `approval` is that of every Agency.
-    async fn start(sample: &str, approval: &str) -> Self {
+    /// Starts the sample of four agencies, none of which votes by itself.
+    async fn start() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        for file in std::fs::read_dir(repository().join("deploy/samples").join(sample)).unwrap() {
+        for file in std::fs::read_dir(repository().join("deploy/samples/four-agencies")).unwrap() {
             let file = file.unwrap();
             let text = std::fs::read_to_string(file.path()).unwrap();
-            let text = text.replace("approval: Manifest", &format!("approval: {approval}"));
+            let text = text.replace("approval: Manifest", "approval: Manual");
             std::fs::write(folder.path().join(file.file_name()), text).unwrap();
         }
         let consortium = Consortium::start_folder(folder.path()).await.unwrap();
@@ -41,64 +57,24 @@ impl Desk {
         self.browser.open(path).await.unwrap();
     }
 
-    /// Fills a form in with the mouse and the keyboard, and waits until its link for the download has every value.
-    async fn fill(&mut self, form: &str, fields: &[(&str, &str)]) {
-        self.open(&format!("/make/{form}")).await;
-        let code = r#"
-            for (const name of new Set(args.map(([name]) => name))) {
-              const values = args.filter((it) => it[0] === name).map((it) => it[1]);
-              const controls = await page.locator(`#form [name="${name}"]`).all();
-              for (const control of controls) {
-                const { tag, type, value } = await control.evaluate((it) => ({ tag: it.tagName, type: it.type, value: it.value }));
-                if (tag === 'SELECT') await control.selectOption(values[0]);
-                else if (type === 'checkbox') await control.setChecked(values.includes(value));
-                else if (type === 'radio') value === values[0] && await control.check();
-                else await control.fill(values[0]);
-              }
-            }
-            await page.waitForFunction(() => {
-              const typed = new URLSearchParams(new FormData(document.querySelector('#form form')));
-              return document.querySelector('#download')?.search === `?${typed}&download=1`;
-            });"#;
-        self.browser.run(code, json!(fields)).await.unwrap();
+    /// Sets `spec.agreed` of group-1 to this role of node-2, without applying it.
+    fn declare(&self, role: &str, change: u32) {
+        let groups = std::fs::read_to_string(repository().join("deploy/samples/four-agencies/groups.yaml")).unwrap();
+        let agreed = format!("groupId: 1\n  agreed: {{members: [{{node: node-2, role: {role}, change: {change}}}]}}\n");
+        std::fs::write(
+            self.consortium.manifests().join("groups.yaml"),
+            groups.replace("groupId: 1\n", &agreed),
+        )
+        .unwrap();
     }
 
-    /// Saves the download where the page says, as it is.
-    async fn save(&mut self) {
-        let file = self.browser.text("#file").await.unwrap();
-        let folder = Path::new(&file).parent().unwrap().canonicalize().unwrap();
-        assert_eq!(folder, self.consortium.manifests().canonicalize().unwrap());
-        let code = "const [it] = await Promise.all([page.waitForEvent('download'), page.click('#download')]); await it.saveAs(args)";
-        self.browser.run(code, json!(file)).await.unwrap();
-    }
-
-    async fn apply(&mut self, form: &str, fields: &[(&str, &str)]) {
-        self.fill(form, fields).await;
-        self.save().await;
-        self.consortium.up().await.unwrap();
-    }
-
-    /// Goes from the list of changes to the question of the button with this text.
     async fn ask(&mut self, button: &str) {
-        self.open("/approvals").await;
-        self.browser
-            .click(&format!("a.button:text-is('{button}')"))
-            .await
-            .unwrap();
-        self.sees("#confirm", button).await;
-        self.browser
-            .run("await page.waitForLoadState()", json!([]))
-            .await
-            .unwrap();
+        ask(&mut self.browser, button).await;
     }
 
-    /// Answers the question, with a name if the change is dangerous, and waits for this result.
+    /// Answers the question, with a name if the proposal is dangerous, and waits for this result.
     async fn confirm(&mut self, name: Option<&str>, result: &str) {
-        if let Some(name) = name {
-            self.browser.fill("#confirm [name=name]", name).await.unwrap();
-        }
-        self.browser.click("#confirm form button").await.unwrap();
-        self.sees("#notice", result).await;
+        confirm(&mut self.browser, name.map(|it| ("name", it)).as_slice(), result).await;
     }
 
     /// Waits until a list of the group, such as that of `getSealerList`, holds exactly these nodes.
@@ -106,11 +82,7 @@ impl Desk {
         let id = |node: &usize| {
             let folder = self.consortium.member(*node).unwrap().folder.join("conf");
             let read = |file| std::fs::read_to_string(folder.join(file));
-            read("node.nodeid")
-                .or_else(|_| read("gmnode.nodeid"))
-                .unwrap()
-                .trim()
-                .to_owned()
+            read("node.nodeid").unwrap().trim().to_owned()
         };
         let mut expected: Vec<_> = nodes.iter().map(id).collect();
         expected.sort();
@@ -128,9 +100,9 @@ impl Desk {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn role_is_written_by_a_form_and_passed_by_clicks() {
+async fn role_is_passed_by_clicks() {
     let _room = room::enter().await;
-    let mut desk = Desk::start("four-agencies", "Manual").await;
+    let mut desk = Desk::start().await;
     desk.sees("#findings", "agency-a alone can make blocks").await;
     desk.open("/network/groups/1").await;
     desk.sees(
@@ -138,11 +110,8 @@ async fn role_is_written_by_a_form_and_passed_by_clicks() {
         "agency-a can stop the group, fork the ledger, make blocks",
     )
     .await;
-    desk.apply(
-        "role",
-        &[("group", "group-1"), ("node", "node-2"), ("role", "Observer")],
-    )
-    .await;
+    desk.declare("Observer", 1);
+    desk.consortium.up().await.unwrap();
 
     desk.open("/approvals").await;
     desk.sees("h2", "node-2 becomes an observer").await;
@@ -158,15 +127,11 @@ async fn role_is_written_by_a_form_and_passed_by_clicks() {
     desk.browser.run(second_tab, json!([])).await.unwrap();
     desk.confirm(Some("node-1"), "To approve it, type node-2").await;
     desk.confirm(Some("node-2"), "The vote of agency-a is recorded").await;
-    desk.sees("#notice a", "Block").await;
     let answer_late = "await stale.fill('#confirm [name=name]', 'node-2'); await stale.click('#confirm form button');
         await stale.locator('#notice', { hasText: 'Your page was out of date' }).waitFor(); await stale.close()";
     desk.browser.run(answer_late, json!([])).await.unwrap();
-    // A form is drawn once, so the console must have seen the vote before it opens.
     desk.open("/approvals").await;
     desk.sees(".tally", "1 of 2 votes").await;
-    desk.open("/make/role?group=group-1&node=node-2&role=Observer").await;
-    desk.sees("#steps", "has 1 of the 2 votes").await;
 
     desk.ask("Take back as agency-a").await;
     desk.confirm(None, "The vote of agency-a is taken back").await;
@@ -185,16 +150,13 @@ async fn role_is_written_by_a_form_and_passed_by_clicks() {
 
     desk.open("/history?group=1").await;
     desk.sees("tbody tr", "node-2 went from sealer to observer").await;
-    desk.sees("tr:has-text('Taken back'):has-text('agency-a')", "The role of node-2")
-        .await;
-    let votes = "tr:has(.badge:text-is('Vote')):has-text('node-2 becomes an observer')";
+    desk.sees("tbody tr", "node-2 becomes an observer").await;
+    desk.sees("li:has-text('Taken back')", "agency-a").await;
+    let votes = "tr:has-text('node-2 becomes an observer') .badge:text-is('Vote')";
     assert_eq!(desk.browser.count(votes).await.unwrap(), 3);
 
-    // The way back has the next number, and no button once the group has lost its quorum.
-    desk.fill("role", &[("group", "group-1"), ("node", "node-2"), ("role", "Sealer")])
-        .await;
-    desk.sees("ins", "change: 2").await;
-    desk.save().await;
+    // The way back has no button once the group has lost its quorum.
+    desk.declare("Sealer", 2);
     desk.open("/approvals").await;
     desk.sees("a.button", "Approve as agency-a").await;
     desk.consortium.member(0).unwrap().kill().await.unwrap();
@@ -204,81 +166,84 @@ async fn role_is_written_by_a_form_and_passed_by_clicks() {
     desk.browser.finish().await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn seed_000_is_carried_out_from_the_pages() {
-    seed_000("four-agencies").await;
+/// Runs `commands` at the desk of the three companies, and returns their output.
+async fn run(shell: &Shell, commands: &str) -> String {
+    shell
+        .run_commands(&format!("{commands}\n"), PATIENCE * 2)
+        .await
+        .unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn seed_000_sm_is_carried_out_from_the_pages() {
-    seed_000("four-agencies-sm").await;
-}
-
-async fn seed_000(sample: &str) {
+async fn clicks_adopt_and_pass_an_admission_and_an_expulsion() {
     let _room = room::enter().await;
-    let mut desk = Desk::start(sample, "Manifest").await;
+    let shell = invitations::founded("--sm").await;
+    let admission = r#"a invite agency-c -f agency-a
+        c join agency-c-invitation.yaml --nodes node-4 -f agency-c
+        a admit agency-c-application.yaml --phrase "$(cat agency-c/phrase.txt)" -f agency-a
+        c accept agency-c-welcome.yaml --phrase "$(b phrase)" -f agency-c"#;
+    run(&shell, admission).await;
+    let mut web = Command::new(binary("althing").unwrap());
+    web.arg("--state").arg(shell.namespace_of("b").parent().unwrap());
+    let mut browser = Browser::start_with(web.arg("web")).await.unwrap();
+    let read = |file: &str| std::fs::read_to_string(shell.folder().join(file)).unwrap();
 
-    // Agency A takes node 2 out of group 1, and makes node 1 an observer.
-    for (node, role) in [("node-2", "Free"), ("node-1", "Observer")] {
-        desk.apply("role", &[("group", "group-1"), ("node", node), ("role", role)])
-            .await;
-    }
-    desk.lists("getSealerList", 1, &[0, 3]).await;
-    desk.lists("getObserverList", 1, &[1]).await;
-
-    // Agency D joins group 2: its node by the manifests, its seat by people.
-    desk.apply("role", &[("group", "group-2"), ("node", "node-5"), ("role", "Sealer")])
-        .await;
-    desk.lists("getSealerList", 2, &[3, 4, 5]).await;
-    desk.apply("seat", &[("group", "group-2"), ("agency", "agency-d"), ("weight", "1")])
-        .await;
-    desk.ask("Approve as agency-b").await;
-    desk.sees("main", "agency-b and agency-c can be outvoted").await;
-    desk.confirm(None, "The vote of agency-b is recorded").await;
-    desk.ask("Approve as agency-c").await;
-    // The sweep of all pages has no open change and no history.
-    desk.browser.examine().await.unwrap();
-    desk.ask("Approve as agency-c").await;
-    desk.confirm(None, "Passed: agency-d gets a seat of weight 1").await;
-    desk.open("/history?group=2").await;
-    desk.sees("tr:has-text('Passed')", "agency-d gets a seat of weight 1")
-        .await;
-    desk.browser.examine().await.unwrap();
-
-    // B and D form group 3.
-    let members = [
-        ("sealer", "node-3"),
-        ("sealer", "node-5"),
-        ("seat", "agency-b"),
-        ("seat", "agency-d"),
-    ];
-    desk.apply("group", &members).await;
-    desk.lists("getSealerList", 3, &[3, 5]).await;
-
-    // A further node of D follows that group.
-    desk.apply("node", &[("agency", "agency-d"), ("size", "20Gi")]).await;
-    desk.apply(
-        "role",
-        &[("group", "group-3"), ("node", "node-6"), ("role", "Observer")],
+    // The page does not know the phrase, and takes no other than that of C.
+    let phrase = read("agency-c/phrase.txt");
+    ask(&mut browser, "Approve as agency-b").await;
+    browser
+        .sees("h2", "Unverified: Admit agency-c as a member")
+        .await
+        .unwrap();
+    let html = browser.run("return page.content()", json!([])).await.unwrap();
+    assert!(!html.to_string().contains(phrase.trim()));
+    browser.examine().await.unwrap();
+    ask(&mut browser, "Approve as agency-b").await;
+    let other = read("agency-b/phrase.txt");
+    // Until then C could belong to A, which would decide alone, so the form also asks for the name.
+    let name = ("name", "agency-c");
+    let wrong = [("phrase", other.trim()), name];
+    confirm(&mut browser, &wrong, "the phrase is not that of the agency-c").await;
+    run(&shell, "if grep -r agency-c agency-b; then exit 1; fi").await;
+    confirm(
+        &mut browser,
+        &[("phrase", phrase.trim()), name],
+        "Passed: Admit agency-c as a member",
     )
     .await;
-    desk.lists("getObserverList", 3, &[6]).await;
-    let groups = std::fs::read_to_string(desk.consortium.manifests().join("groups.yaml")).unwrap();
-    assert!(groups.starts_with('#'), "the comments are gone: {groups}");
+    invitations::has_sealers(&shell, "b", 5).await;
 
-    for (path, refusal) in [
-        ("node?name=a%0A---%0Akind:+Node", "A name has 1 to 40"),
-        ("node?name=node-6", "There is a node node-6 already"),
-        ("node?size=1%0Aimage:+evil", "spec.storage.size"),
-        ("group?name=more&id=2&sealer=node-0", "group-2 has the number 2 already"),
-        ("group?name=more&sealer=node-0&seat=agency-a&threshold=20", "threshold"),
-        (
-            "role?group=group-1&node=node-0&role=Sealer",
-            "The chain has this value already",
-        ),
+    run(&shell, "cp -r agency-b before\na expel agency-c -f agency-a").await;
+    browser.open("/approvals").await.unwrap();
+    browser.sees("h2", "Expel agency-c").await.unwrap();
+    for change in [
+        "node-4 leaves the group",
+        "agency-c loses its seat",
+        "Account agency-c is frozen",
     ] {
-        desk.open(&format!("/make/{path}&download=1")).await;
-        desk.sees("#refusal", refusal).await;
+        browser.sees(".changes", change).await.unwrap();
     }
-    desk.browser.finish().await.unwrap();
+    assert_eq!(browser.count(".tally").await.unwrap(), 1);
+    browser.examine().await.unwrap();
+    ask(&mut browser, "Approve as agency-b").await;
+    confirm(&mut browser, &[name], "Passed: Expel agency-c").await;
+    browser.sees("#notice", "group-1.yaml").await.unwrap();
+    assert!(read("agency-b/group-1.yaml").contains("expel agency-c"));
+    invitations::has_sealers(&shell, "b", 4).await;
+
+    browser.open("/history").await.unwrap();
+    let expulsion = "tr:has-text('not checked: expel agency-c')";
+    browser.sees(expulsion, "node-4 went from").await.unwrap();
+    browser.sees(expulsion, "agency-c loses its seat").await.unwrap();
+    assert_eq!(browser.count(expulsion).await.unwrap(), 1);
+    browser.examine().await.unwrap();
+
+    // A revert in Git undoes nothing, and a click catches up again.
+    run(&shell, "cp before/*.yaml agency-b\nb up").await;
+    ask(&mut browser, "Update the manifests").await;
+    confirm(&mut browser, &[], "The manifests are up to date").await;
+    assert_ne!(read("agency-b/group-1.yaml"), read("before/group-1.yaml"));
+    browser.open("/approvals").await.unwrap();
+    browser.sees("#open", "No proposal is known to wait").await.unwrap();
+    browser.finish().await.unwrap();
 }

@@ -76,6 +76,7 @@ impl Authority {
         let object = statement.object();
         let order = AttestationOrder {
             signer: Identity::AgencyCa(CONSORTIUM.to_owned().try_into()?),
+            governance: None,
             before: Attestations::default(),
             unsigned: vec![statement.unsigned(1)],
         };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use althing_e2e::cluster::Case;
 use althing_e2e::operator::definitions;
-use althing_e2e::{Page, Shell};
+use althing_e2e::{Page, Shell, filled_in};
 use anyhow::Context;
 use tokio::sync::Mutex;
 
@@ -18,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(600);
 /// Returns the commands of a section about invitations, of which `count` must be Althing's.
 ///
 /// The verification phrases are read from the other agency's folder instead of being heard by telephone. Nodes in the
-/// cluster advertise their Services, because it has no load balancers, and the machine beside it advertises `$LAPTOP`.
+/// cluster advertise their Services, because it has no load balancers.
 fn invitation_commands(page: &str, section: &str, count: usize) -> anyhow::Result<String> {
     let commands = Page::read(page)?.section(section)?.commands()?;
     let found = commands.lines().filter(|line| line.contains("althing ")).count();
@@ -31,15 +31,19 @@ fn invitation_commands(page: &str, section: &str, count: usize) -> anyhow::Resul
             &format!("{confirmed} --no-wait -n agency-a"),
         )
         .replace(&format!("{accept} -n agency-b"), &format!("{confirmed} -n agency-b"))
-        .replace("PHRASE OF agency-c", "$(cat agency-c/phrase.txt)")
-        .replace("PHRASE OF group-1", "$(kubectl althing phrase -n agency-b)")
         .replace(" --advertise '{node}.a.example'", "")
-        .replace(" --advertise '{node}.b.example'", "")
-        .replace("ledger.c.example", "\"$LAPTOP\""))
+        .replace(" --advertise '{node}.b.example'", ""))
 }
 
-fn add_agency() -> anyhow::Result<String> {
-    invitation_commands("guides/members.md", "## Add an agency", 7)
+/// Returns `commands` of guides/members.md as a script in which all agencies are on the cluster.
+fn as_agencies(commands: &str) -> anyhow::Result<String> {
+    let [_, functions, _] = steps("guides/members.md", "## Before you begin")?;
+    Ok(functions + &filled_in(commands))
+}
+
+/// Returns all commands of a section of guides/members.md as such a script.
+fn section_on_members(section: &str) -> anyhow::Result<String> {
+    as_agencies(&Page::read("guides/members.md")?.section(section)?.commands()?)
 }
 
 /// Returns the shell blocks of a section, which must have exactly `N` of them.
@@ -50,11 +54,10 @@ fn steps<const N: usize>(page: &str, section: &str) -> anyhow::Result<[String; N
 
 /// Returns the commands that add a second group and change a node's address.
 fn add_group_and_move_node() -> anyhow::Result<String> {
-    let section = Page::read("guides/members.md")?.section("## Add a group")?;
-    let manifest = section.blocks("yaml")?.concat();
-    let apply = section.commands()?;
+    let open = section_on_members("## Add a group")?;
+    let ready = "kubectl wait -n agency-a lgroup/deal --for=condition=Ready --timeout=180s\n";
     let [move_node] = steps("guides/members.md", "## Change a node's address")?;
-    Ok(format!("cat >group-2.yaml <<'END'\n{manifest}END\n{apply}{move_node}"))
+    Ok(format!("{open}{ready}{move_node}"))
 }
 
 /// Returns the commands that replace the chain key. Agency C does what the page shows for agency B.
@@ -72,18 +75,16 @@ fn rotate_chain_key() -> anyhow::Result<String> {
     ))
 }
 
-/// Returns the commands that revoke agency C. The revocation must wait until A and B have voted its sealer out.
+/// Returns the commands that revoke agency C. The revocation must wait until A and B have expelled it.
 fn revoke_agency() -> anyhow::Result<String> {
     let [sign, copy, show] = steps("guides/keys.md", "### Send the revocation list to other agencies")?;
     let waits = r#"kubectl wait -n agency-b consortium/trade --timeout=60s \
         --for=jsonpath='{.status.conditions[?(@.type=="InSync")].reason}'=RevocationWaits"#;
-    let vote_out = r#"for agency in agency-a agency-b; do
-          kubectl patch -n $agency lgroup group-1 --type=merge \
-            --patch='{"spec": {"agreed": {"members": [{"node": "agency-c-0", "role": "Free", "change": 2}]}}}'
-        done
-        kubectl wait -n agency-a consortium/trade --for=condition=InSync --timeout=180s
-        kubectl wait -n agency-b consortium/trade --for=condition=InSync --timeout=180s"#;
-    Ok(format!("{sign}{copy}{waits}\n{show}{vote_out}\n"))
+    let [propose, vote, _] = steps("guides/members.md", "## Remove an agency")?;
+    let expel = as_agencies(&(propose + &vote))?;
+    let enforced = r"kubectl wait -n agency-a consortium/trade --for=condition=InSync --timeout=180s
+        kubectl wait -n agency-b consortium/trade --for=condition=InSync --timeout=180s";
+    Ok(format!("{sign}{copy}{waits}\n{show}{expel}{enforced}\n"))
 }
 
 async fn follow(case: &Case, desk: &Shell, commands: &str) -> anyhow::Result<()> {
@@ -103,7 +104,10 @@ pub(crate) async fn five_commands_found_a_group_and_seven_add_a_laptop(case: Cas
     let mut desk = founded(&case, "agency-a agency-b").await?;
     let cluster = case.target().cluster().context("a cluster of this machine")?;
     desk.set("LAPTOP", cluster.network().gateway().to_string());
-    follow(&case, &desk, &add_agency()?).await?;
+    let on_laptop = section_on_members("## Add an agency")?
+        .replace("kubectl althing -n agency-c", "althing")
+        .replace("-invitation.yaml -f", "-invitation.yaml --advertise $LAPTOP -f");
+    follow(&case, &desk, &on_laptop).await?;
     let sealing = "for second in $(seq 120); do althing console getSealerList >sealers || true; \
         [ $(grep -cE '[0-9a-f]{128}' sealers) = 5 ] && break; sleep 1; done; [ $second != 120 ]\n\
         for at in agency-a agency-b; do kubectl wait -n $at lgroup/group-1 --for=condition=InSync --timeout=120s; done\n";
@@ -130,13 +134,8 @@ async fn founded(case: &Case, agencies: &str) -> anyhow::Result<Shell> {
 pub(crate) async fn documented_start_join_rotation_and_revocation_work(case: Case) -> anyhow::Result<()> {
     let _turn = TURN.lock().await;
     let desk = founded(&case, "agency-a agency-b agency-c").await?;
-    // The later pages have C on a cluster.
-    let on_laptop = add_agency()?;
-    let on_cluster = on_laptop
-        .replace("\nalthing ", "\nkubectl althing -n agency-c ")
-        .replace(" --advertise \"$LAPTOP\"", "");
     let joined = "for at in agency-a agency-c; do kubectl wait -n $at lgroup/group-1 --for=condition=InSync --timeout=180s; done\n";
-    follow(&case, &desk, &(on_cluster + joined)).await?;
+    follow(&case, &desk, &(section_on_members("## Add an agency")? + joined)).await?;
     for (task, commands) in [
         ("add a group and move a node", add_group_and_move_node()?),
         ("rotate the chain key", rotate_chain_key()?),

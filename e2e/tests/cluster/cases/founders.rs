@@ -79,7 +79,10 @@ a admit f-application.yaml --phrase "$(cat f/phrase.txt)" -f a
 [ "$(b phrase)" = "$(d phrase)" ]
 f accept f-welcome.yaml --phrase "$(d phrase)" -f f
 if grep -E 'name: (e|.-0)$' f/from-*.yaml; then exit 1; fi
-for x in c d a b; do $x approve f --phrase "$(cat f/phrase.txt)" -f $x; done
+for x in c d b; do
+  until id=$($x approvals | grep -B1 'title.*admit f' | grep -o '^0x[0-9a-f]*'); do sleep 1; done
+  $x vote $id --phrase "$(cat f/phrase.txt)" -f $x
+done
 has_sealers f 5
 until f status | grep -E '^1 .* 5 of 5'; do sleep 1; done
 "#;

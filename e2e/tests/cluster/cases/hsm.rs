@@ -272,7 +272,7 @@ async fn succeed(case: &Case, reader: &Reader) -> anyhow::Result<()> {
         let id = case.eventually(&what, CONVERGED, || async {
             let listed = reader.types("kubectl althing approvals -n trade -o json").await?;
             let approvals: Vec<Value> = serde_json::from_str(&listed).context(listed.clone())?;
-            let found = approvals.iter().find(|it| it["subject"] == seat);
+            let found = approvals.iter().find(|it| it["changes"][0]["subject"] == seat);
             Ok(found.and_then(|it| it["id"].as_str()).context(listed)?.to_owned())
         });
         let id = id.await?;

@@ -13,6 +13,7 @@ mod clock;
 mod companies;
 mod consortium;
 mod copies;
+mod decisions;
 mod deletion;
 mod disaster;
 mod documents;
@@ -65,7 +66,6 @@ mod volumes;
 mod votes;
 mod waiting;
 mod web;
-mod web_forms;
 mod workload_identity;
 mod year;
 
@@ -137,6 +137,7 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(keys::node_abstains_until_safe_when_ledger_is_lost),
         case!(keys::two_operators_at_once_never_make_a_second_key),
         case!(keys::a_replica_that_takes_over_in_the_middle_makes_no_second_key),
+        case!(decisions::consortium_admits_opens_a_group_expels_and_lets_leave_through_git),
         case!(founders::founder_that_accepts_too_late_is_dropped),
         case!(founders::founder_replaces_a_genesis_that_the_registrar_never_signed),
         case!(founders::sixth_company_joins_after_all_founding_nodes_are_gone),
@@ -215,7 +216,6 @@ pub(crate) fn all() -> Vec<NamedCase> {
         case!(programs::both_programs_report_the_same_faults),
         case!(web::a_viewer_sees_the_consortium_and_votes_nothing),
         case!(shared_console::people_sign_in_and_see_the_groups_of_their_claims),
-        case!(web_forms::files_of_the_forms_are_taken_by_kubectl_apply),
         case!(groups::group_is_served_when_another_has_no_quorum),
         case!(groups::a_new_group_over_running_nodes_restarts_nobody),
         case!(groups::the_hash_of_a_genesis_is_told_and_may_be_pinned_once),

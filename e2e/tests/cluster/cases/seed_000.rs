@@ -126,7 +126,7 @@ async fn d_joins(b: &Home, c: &Home, d: &Home) -> anyhow::Result<()> {
     }
     let seat = seat_asked_for(b).await?;
     for (home, says) in [
-        (b, "recorded: the change has 1 of the 2"),
+        (b, "recorded: the proposal has 1 of the 2"),
         (c, "passed: agency-d is to have a seat of weight 1"),
     ] {
         let voted = home.voter().await?.run(&["vote", &seat]).await?;
@@ -151,7 +151,10 @@ async fn seat_asked_for(home: &Home) -> anyhow::Result<String> {
             let shown = home.plugin.run(&["approvals", "-o", "json"]).await?;
             let rows: Vec<Value> = serde_json::from_str(&shown.out).with_context(|| format!("{shown:?}"))?;
             let group_2: Vec<_> = rows.iter().filter(|row| row["group"] == "group-2").collect();
-            ensure!(group_2.len() == 1 && group_2[0]["subject"] == "agency-d", "{rows:?}");
+            ensure!(
+                group_2.len() == 1 && group_2[0]["changes"][0]["subject"] == "agency-d",
+                "{rows:?}"
+            );
             ensure!(group_2[0]["missing"].as_array().map(Vec::len) == Some(2), "{rows:?}");
             Ok(group_2[0]["id"].as_str().context("an id")?.to_owned())
         })

@@ -59,7 +59,10 @@ pub(crate) async fn a_viewer_sees_the_consortium_and_votes_nothing(case: Case) -
     running.ledger.advance(CONVERGENCE).await?;
     let listed = plugin.run(&["approvals", "-o", "json"]).await?;
     let open: serde_json::Value = serde_json::from_str(&listed.out).with_context(|| format!("{listed:?}"))?;
-    ensure!(open[0]["subject"] == "node-3" && open[0]["votes"] == 0, "{open}");
+    ensure!(
+        open[0]["changes"][0]["subject"] == "node-3" && open[0]["votes"] == 0,
+        "{open}"
+    );
     let voted = plugin.run(&["vote", &id]).await?;
     ensure!(voted.code == Some(0), "{voted:?}");
     agreed(&case).await?;

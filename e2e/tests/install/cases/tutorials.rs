@@ -7,7 +7,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use althing_e2e::{Page, Shell, repository};
+use althing_e2e::{Page, Shell, first_missing, repository};
 use anyhow::{Context, ensure};
 use regex::Regex;
 
@@ -175,6 +175,16 @@ pub(super) fn check(steps: &[Step], output: &str) -> anyhow::Result<()> {
     let outputs: Vec<_> = output.split(SEPARATOR).map(str::trim).collect();
     ensure!(outputs.len() == steps.len(), "the shell ended early:\n{output}");
     let at_start = outputs[0];
+    let mut varying = vec![];
+    for (pattern, placeholder) in VARYING {
+        varying.push((Regex::new(pattern)?, placeholder));
+    }
+    let with_placeholders = |mut text: String| {
+        for (pattern, placeholder) in &varying {
+            text = pattern.replace_all(&text, *placeholder).into_owned();
+        }
+        text
+    };
     let mut differences = vec![];
     for (step, printed) in steps.iter().zip(outputs) {
         let page = &step.page;
@@ -182,7 +192,7 @@ pub(super) fn check(steps: &[Step], output: &str) -> anyhow::Result<()> {
             differences.push(format!("{page} leaves:\n{printed}\ninstead of:\n{at_start}"));
         }
         for excerpt in &step.excerpts {
-            if let Some(missing) = first_missing(excerpt, printed)? {
+            if let Some(missing) = first_missing(excerpt, printed, with_placeholders) {
                 let commands = &step.commands;
                 differences.push(format!("{page} shows {missing:?}, but\n{commands}printed:\n{printed}"));
             }
@@ -190,29 +200,6 @@ pub(super) fn check(steps: &[Step], output: &str) -> anyhow::Result<()> {
     }
     ensure!(differences.is_empty(), "{}", differences.join("\n\n"));
     Ok(())
-}
-
-/// Returns the first piece of `excerpt` that `printed` lacks or has in another order. Pieces end at line breaks and at `…`.
-fn first_missing(excerpt: &str, printed: &str) -> anyhow::Result<Option<String>> {
-    let printed = normalised(printed)?;
-    let mut rest = printed.as_str();
-    for piece in excerpt.split(['\n', '…']) {
-        let piece = normalised(piece)?;
-        let Some((_, after)) = rest.split_once(piece.as_str()) else {
-            return Ok(Some(piece));
-        };
-        rest = after;
-    }
-    Ok(None)
-}
-
-/// Returns `text` with single spaces between its words, and with placeholders for the parts that differ between runs.
-fn normalised(text: &str) -> anyhow::Result<String> {
-    let mut text = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    for (pattern, placeholder) in VARYING {
-        text = Regex::new(pattern)?.replace_all(&text, placeholder).into_owned();
-    }
-    Ok(text)
 }
 
 async fn has_namespace(site: &Site) -> anyhow::Result<bool> {

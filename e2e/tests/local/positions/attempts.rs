@@ -9,7 +9,7 @@ use althing_e2e::{PATIENCE, poll, until};
 use althing_governance::fisco_abi::LifeCycle::{freezeCall, getStatusCall, grantManagerCall, listManagerCall};
 use althing_governance::fisco_abi::Permission::{grantWriteCall, queryPermissionCall};
 use althing_governance::fisco_abi::{LIFE_CYCLE, PERMISSION};
-use althing_governance::{Ballot, ChangeRequest, Role, abi};
+use althing_governance::{ChangeRequest, Proposal, Role, abi};
 use althing_types::permissions::{Grantees, Permission};
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ use super::scene::{Position, Scene, call_params};
 use crate::membership::id;
 
 /// The creation code of a contract that increments its storage slot 0 at every call.
-const COUNTER: Bytes = bytes!("69" "60005460010160005500" "600052600a6016f3");
+pub(super) const COUNTER: Bytes = bytes!("69" "60005460010160005500" "600052600a6016f3");
 
 /// The account to which an attacker tries to give rights over a contract.
 const BENEFICIARY: Address = Address::repeat_byte(0xbe);
@@ -221,14 +221,11 @@ impl<'a> Actor<'a> {
     }
 
     async fn vote(&self, request: ChangeRequest) {
-        let ballot = Ballot {
-            number: self.scene.governance().await.next_number(&request.subject()),
-            // A forced change of role is applied in the block in which it passes.
-            force: matches!(request, ChangeRequest::Role(..)),
-            request,
-        };
-        self.send(abi::ADDRESS, abi::vote(&ballot, self.scene.newest_block().await))
-            .await;
+        let mut change = self.scene.governance().await.next_change(request);
+        // A forced change of role is applied in the block in which it passes.
+        change.force = matches!(change.request, ChangeRequest::Role(..));
+        let input = abi::vote(&Proposal::single(change), self.scene.newest_block().await);
+        self.send(abi::ADDRESS, input).await;
     }
 
     /// Calls `stopGroup` on agency-a's node, and returns whether the group stopped there. If so, it is started again.

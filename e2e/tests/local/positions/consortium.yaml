@@ -1,4 +1,4 @@
-# The test adds the Agency and the Node of each founder. The Group comes last, because `spec.agreed` is appended to it.
+# The test adds the Agency and the Node of each founder.
 apiVersion: althing.dev/v1alpha1
 kind: Consortium
 metadata: {name: trade}

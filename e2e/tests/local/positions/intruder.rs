@@ -178,7 +178,7 @@ impl Scene {
     async fn open_votes(&self) -> usize {
         let call = json!([{"to": abi::ADDRESS, "data": abi::state()}, "latest"]);
         let state = abi::decode_state(&self.rpc().call::<Bytes>("eth_call", call).await.unwrap()).unwrap();
-        Governance::decode(&state).unwrap().votes().len()
+        Governance::decode(&state).unwrap().proposals().count()
     }
 
     /// Submits a signed transaction for the intruder, as a partner might, and waits for its block.

@@ -7,6 +7,7 @@
 mod attempts;
 mod certificates;
 mod client;
+mod expulsion;
 mod intruder;
 mod scene;
 mod setup;

@@ -3,9 +3,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use althing_e2e::{Consortium, Member, PATIENCE, Page, run, until};
+use althing_e2e::{Consortium, Member, PATIENCE, run, until};
+use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::process::Child;
+
+use crate::membership::listed;
 
 pub(super) const FOUNDERS: [&str; 5] = ["agency-a", "agency-b", "agency-c", "agency-d", "agency-e"];
 
@@ -40,7 +43,7 @@ pub(super) async fn found(folder: &Path) -> Consortium {
     Consortium::start_folder(folder).await.unwrap()
 }
 
-/// Removes agency-e as the documentation says, and stops all nodes. The operator takes the group's files from its node
+/// Expels agency-e, and stops all nodes. The operator takes the group's files from its node
 /// `leaving`. They are put back, because a hostile agency would keep them.
 pub(super) async fn vote_out(consortium: &Consortium, leaving: &Member) {
     let kept: [(String, PathBuf); 2] = ["conf/group.1.genesis", "conf/group.1.ini"].map(|name| {
@@ -48,18 +51,18 @@ pub(super) async fn vote_out(consortium: &Consortium, leaving: &Member) {
         (fs::read_to_string(&file).unwrap(), file)
     });
 
-    let page = Page::read("guides/members.md").unwrap();
-    let agreed = page.section("## Remove an agency").unwrap().blocks("yaml").unwrap();
-    let manifests = format!("{MANIFESTS}{}", agreed[0]);
-    fs::write(consortium.manifests().join("consortium.yaml"), manifests).unwrap();
-    consortium.up().await.unwrap();
-
-    let approvals = althing(consortium, &["approvals"]).await;
-    let (_, command) = approvals.split_once("althing vote ").expect(&approvals);
-    let id = command.split_whitespace().next().unwrap();
-    for agency in &FOUNDERS[..3] {
+    let report = althing(consortium, &["expel", FOUNDERS[4], "--as", FOUNDERS[0], "-o", "json"]).await;
+    let report: Value = serde_json::from_str(&report).unwrap();
+    let id = report["proposals"][0]["id"].as_str().unwrap();
+    for agency in &FOUNDERS[1..3] {
         althing(consortium, &["vote", id, "--as", agency]).await;
     }
+    let rpc = consortium.members().unwrap()[0].admin(1).unwrap();
+    let has_left =
+        || async { listed(&rpc, "getSealerList").await.len() == 4 && listed(&rpc, "getObserverList").await.is_empty() };
+    until("the removal of agency-e's node", PATIENCE, has_left)
+        .await
+        .unwrap();
 
     consortium.down().await.unwrap();
     for (text, file) in kept {
