@@ -10,11 +10,12 @@
 //! ```
 //!
 //! This module builds, validates and compares bundles. Each program supplies the namespace's objects and stores the
-//! imported ones: `althing` in a folder of manifests, and `kubectl althing` on a cluster.
+//! imported ones: `althing` in a folder of manifests, and `kubectl althing` there or on a cluster.
 
 mod args;
 mod diff;
 pub mod export;
+mod files;
 pub mod import;
 pub mod inspect;
 pub(crate) mod new_key;
@@ -24,4 +25,5 @@ pub mod revocations;
 
 pub use args::{ExportArgs, ImportArgs, InspectArgs, NewKey};
 pub use diff::FieldChange;
+pub use files::import_into;
 pub use new_key::Confirmation;

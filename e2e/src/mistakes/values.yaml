@@ -56,6 +56,9 @@ around:
     "agreed.members[]": {node: node-4, role: Observer, change: 1}
     "agreed.committee[]": {agency: agency-a, weight: 1, change: 1}
     "agreed.permissions[]": {permission: Deploy, allow: [everybody], change: 1}
+    "agreed.proposals[]": {members: [{node: node-4, role: Observer, change: 1}]}
+    "agreed.proposals[].committee[]": {agency: agency-a, weight: 1, change: 1}
+    "agreed.proposals[].permissions[]": {permission: Deploy, allow: [everybody], change: 1}
     "agreed.systemConfig[]": {key: tx_count_limit, value: "900", change: 1}
     "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
     genesis.committee: {seats: [{agency: agency-a}]}
@@ -80,7 +83,7 @@ lasting:
 unseen:
   Consortium: [registrar.admit, registrar.managed.validity, revocations.sequence, trust.waivers, image, suspend, confirmedKeys, forceRevocations]
   Agency: [approval, caKey, governanceKey, image, suspend, tokens.sequence]
-  Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.pauseUntil]
+  Group: [local.acceptedPowers, local.allowDelete, local.allowNoArchive, local.offer, local.partialMembers, local.pauseForRestarts, local.pauseUntil]
   # rpc.dnsNames changes only certificates, which are not compared.
   Node: [allowDelete, allowEviction, backup.disabled, deletionPolicy, p2p.listen, rpc.dnsNames, rpc.listen, storage.engine, storage.maxSize, suspend]
 
@@ -270,6 +273,18 @@ values:
     "agreed.permissions[].allow": {usual: [everybody], wrong: [somebody]}
     "agreed.permissions[].change": {usual: 1, large: 99}
     "agreed.permissions[].permission": {usual: Deploy, wrong: moons}
+    "agreed.proposals[].committee[].agency": {wrong: nobody, others: agency-b}
+    "agreed.proposals[].committee[].change": {usual: 1, large: 99}
+    "agreed.proposals[].committee[].weight": {usual: 2, small: 0, large: 1000000}
+    "agreed.proposals[].members[].change": {usual: 1, large: 99}
+    "agreed.proposals[].members[].force": {usual: true}
+    "agreed.proposals[].members[].node": {wrong: nobody, others: node-b}
+    "agreed.proposals[].members[].role": {usual: Sealer}
+    "agreed.proposals[].otherChanges": {usual: ["1 threshold 60"], wrong: [everything]}
+    "agreed.proposals[].permissions[].allow": {usual: [everybody], wrong: [somebody]}
+    "agreed.proposals[].permissions[].change": {usual: 1, large: 99}
+    "agreed.proposals[].permissions[].permission": {usual: Deploy, wrong: moons}
+    "agreed.proposals[].title": {wrong: routine maintenance, others: expel agency-b}
     "agreed.systemConfig[].change": {usual: 1, large: 99}
     "agreed.systemConfig[].key": {usual: tx_gas_limit, wrong: moons}
     "agreed.systemConfig[].value": {usual: "800", small: "0", large: "99999999999999999999", wrong: many}
@@ -315,6 +330,9 @@ values:
     local.allowDelete: {usual: true}
     local.allowNoArchive: {usual: true}
     local.checkpoint: {wrong: block 5120}
+    local.offer: {usual: true}
+    local.partialMembers: {usual: [agency-b], wrong: [nobody]}
+    local.pauseForRestarts: {usual: true}
     local.pauseUntil: {usual: "2030-01-01T00:00:00Z", small: "1970-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}
     local.service.annotations: {usual: {bank.example/contact: "desk 7"}, wrong: {"no key": x}}
     local.service.clientNamespaces: {usual: [shop]}

@@ -1,9 +1,11 @@
 //! Exports bundles (files of agencies' certificates and addresses) from a namespace of a cluster, and imports them into
 //! one.
 
+use std::path::Path;
+
 use althing_cli::bundle::export::{self, GenesisDocuments, signed_groups};
 use althing_cli::bundle::import::{Document, plan_import};
-use althing_cli::bundle::{Confirmation, ExportArgs, ImportArgs};
+use althing_cli::bundle::{Confirmation, ExportArgs, ImportArgs, import_into};
 use althing_cli::terminal::output::Format;
 use althing_crds::v1alpha1::Consortium;
 use althing_operator::names;
@@ -83,12 +85,19 @@ pub(super) async fn compare(target: &Target, args: &ImportArgs, output: Format) 
     plan_import(&current, args)?.print_diff(output)
 }
 
-/// Imports a bundle (a file of agencies' certificates and addresses) into the namespace. If any of its objects is
-/// refused, applies nothing and returns false.
-pub(super) async fn import(target: &Target, args: &ImportArgs, output: Format) -> anyhow::Result<bool> {
+/// Imports a bundle (a file of agencies' certificates and addresses) into the namespace, or into `folder` if there is
+/// one. If any of its objects is refused, applies nothing and returns false.
+pub(super) async fn import(
+    target: &Target,
+    args: &ImportArgs,
+    folder: Option<&Path>,
+    output: Format,
+) -> anyhow::Result<bool> {
     let (client, current) = read_manifests(target).await?;
     let plan = plan_import(&current, args)?;
-    if plan.is_accepted() {
+    if let Some(folder) = folder {
+        import_into(folder, &current.namespace, &plan)?;
+    } else if plan.is_accepted() {
         let written = plan.documents_to_write(&current.namespace);
         for document in &written {
             dry_run(&client, current.namespace.as_str(), document).await?;

@@ -3,6 +3,8 @@
 mod balancers;
 pub(crate) mod cluster;
 
+use std::path::PathBuf;
+
 use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect, revocations};
 use althing_cli::terminal::output::Format;
 use clap::Subcommand;
@@ -38,7 +40,13 @@ pub(crate) enum Command {
     /// Apply a bundle to the namespace; nothing is applied unless every check of diff passes
     ///
     /// Objects are applied as by `kubectl apply --server-side`. An existing Group is compared and left unchanged.
-    Import(ImportArgs),
+    Import {
+        #[command(flatten)]
+        args: ImportArgs,
+        /// Write the objects into this folder of manifests instead, for Git; have the folder applied afterwards
+        #[arg(short = 'f', long, value_name = "DIR")]
+        manifests: Option<PathBuf>,
+    },
 }
 
 /// Runs a `bundle` subcommand. Returns false if the bundle (a file of agencies' certificates and addresses) is
@@ -49,6 +57,6 @@ pub(crate) async fn run(target: &Target, command: &Command, output: Format) -> a
         Command::Revocations => revocations::print(&cluster::read_manifests(target).await?.1, output),
         Command::Inspect(args) => inspect::run(args, output),
         Command::Diff(args) => cluster::compare(target, args, output).await,
-        Command::Import(args) => cluster::import(target, args, output).await,
+        Command::Import { args, manifests } => cluster::import(target, args, manifests.as_deref(), output).await,
     }
 }

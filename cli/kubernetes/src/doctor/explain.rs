@@ -432,7 +432,11 @@ mod tests {
         let found = explain(&snapshot, &reports, &related, &node(1)).unwrap();
         assert_eq!(found.evidence, ["Secret/node-1-key is not there"]);
         assert_eq!(found.what, message);
-        assert_eq!(found.remedy, "restore the Secret with the original key from a backup");
+        assert!(
+            found
+                .remedy
+                .ends_with("restore the Secret with the original key from a backup")
+        );
     }
 
     #[test]

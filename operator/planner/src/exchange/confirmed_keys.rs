@@ -114,7 +114,8 @@ impl<'a> ConfirmedKeys<'a> {
         let text = format!(
             "Agency/{}: spec.external.certificate: found a certificate for another key; accepted: a certificate for the key that is already \
              known for this agency, {}…. If the agency has replaced its key, have it read out the new key's hash, and give that to `bundle \
-             import --new-key`. Otherwise this bundle is old or not the agency's, or two agencies claim one name",
+             import --new-key`. If your manifests were reverted, restore spec.confirmedKeys of the Consortium. Otherwise this bundle is old or \
+             not the agency's, or two agencies claim one name",
             self.agency,
             known.short()
         );

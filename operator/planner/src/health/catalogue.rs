@@ -114,10 +114,10 @@ catalogue! {
     }
     KeyMismatch: Problem, Plan {
         headline: "the key is not the expected one", "密钥与记录不符";
-        remedy: "restore the Secret with the original key from a backup",
-            "请从备份中恢复原密钥。新密钥意味着新节点，须重新加入群组。";
-        on_a_machine: "restore the original key from a backup; with a new key it is a new node, which must be voted into its \
-            groups";
+        remedy: "for a partner's key, do what the message says; for your own, restore the Secret with the original key from a backup",
+            "若是合作方的密钥，请按消息中的说明处理；若是本方的密钥，请从备份中恢复原密钥。新密钥意味着新节点，须重新加入群组。";
+        on_a_machine: "for a partner's key, do what the message says; for your own, restore the original key from a backup. With a \
+            new key it is a new node, which must be voted into its groups";
     }
     SignerUnavailable: Problem, Reports {
         headline: "a key in the HSM cannot sign", "硬件安全模块中的密钥无法签名";

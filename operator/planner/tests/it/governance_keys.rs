@@ -301,6 +301,8 @@ fn reverting_the_manifests_does_not_bring_the_old_account_back() {
     b.edge.observed.records.statuses.clear();
     assert_eq!([a.account_of("b"), b.account_of("b")], [keys.account; 2]);
     assert_eq!(b.status("Agency/b").details.former_accounts, [old]);
+    let status = format!("{:?}", a.status("Agency/b").conditions);
+    assert!(status.contains("restore spec.confirmedKeys"), "{status}");
 
     b.edge.observed.records.statuses.clear();
     b.lose(&Identity::governance(&name("b"), 2));

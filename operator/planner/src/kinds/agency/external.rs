@@ -55,7 +55,12 @@ pub(super) fn external(
             match sign_request(ctx, agency, chain, request, pem, orders) {
                 // A reverted manifest may have the request of a key that has been replaced since.
                 Err(PlanError::Stalled(cause)) if cause.reason == Reason::KeyMismatch => {
-                    return in_force(ctx, agency, chain, PlanError::Stalled(cause));
+                    let text = format!(
+                        "spec.external has a signing request for another key than the one that {} has been certified for. If it has \
+                         replaced its key and your manifests were reverted, restore spec.confirmedKeys of the Consortium",
+                        agency.name
+                    );
+                    return in_force(ctx, agency, chain, PlanError::stalled(Reason::KeyMismatch, text));
                 }
                 issued => issued?,
             }

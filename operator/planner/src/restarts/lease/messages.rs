@@ -22,7 +22,8 @@ pub(super) fn no_seat(group: &GroupName, node: &NodeName, agency: Option<&Agency
     let agency = agency.map_or("its agency", AgencyName::as_str);
     format!(
         "other agencies seal in group {group} as well, and neither {agency} nor another agency whose key is here has a seat there, which \
-         the lease for {node} needs; have the committee give {agency} a seat (spec.agreed.committee), or make {node} an observer temporarily"
+         the lease for {node} needs; if {agency} is replacing its governance key, have the other members vote for that. Otherwise have the \
+         committee give {agency} a seat (spec.agreed.committee), or make {node} an observer temporarily"
     )
 }
 
