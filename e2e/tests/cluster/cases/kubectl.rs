@@ -148,6 +148,17 @@ async fn a_bundle_is_accepted_elsewhere(case: &Case, plugin: &Plugin) -> anyhow:
     let phrase = althing_e2e::phrase_options(&report.out)?.pop().context("a phrase")?;
     a_reader_without_the_chain_or_a_part_refuses(case, &theirs, &reader, &file, &phrase).await?;
 
+    // The import below adds all four objects, so this one has left the cluster alone.
+    let folder = reader.folder.path().join("git");
+    std::fs::create_dir(&folder)?;
+    let path = folder.to_string_lossy();
+    let written = reader
+        .run(&["bundle", "import", &file, &phrase, "--join", "group-1", "-f", &path])
+        .await?;
+    ensure!(
+        written.code == Some(0) && std::fs::read_dir(&folder)?.count() == 2,
+        "expected one file for the agency and one for the group: {written:?}"
+    );
     let imported = reader
         .run(&["bundle", "import", &file, &phrase, "--join", "group-1"])
         .await?;
