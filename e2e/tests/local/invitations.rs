@@ -73,7 +73,8 @@ async fn four_companies_found_a_group_without_a_fifth_that_stops_after_the_call(
         until [ -e ../state-d/default/nodes/d-0/conf/group.1.genesis ]; do sleep 0.5; done
         for x in a b c; do $x accept group-2-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" --no-wait -f $x; done
         d accept group-2-welcome.yaml --phrase "$(cat a/founding-phrase.txt)" -f d
-        for x in a d; do until $x status | grep -E '^2 .* 4 of 4' && $x doctor >found && ! grep revocation found; do sleep 0.5; done; done
+        # E goes on dialling, which is the only thing about its revocation that may be reported.
+        for x in a d; do until $x status | grep -E '^2 .* 4 of 4' && $x doctor >found && ! grep -v 'needs no action' found | grep revocation; do sleep 0.5; done; done
         "#;
     desk.run_commands(commands, PATIENCE).await.unwrap();
 }
