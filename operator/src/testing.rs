@@ -181,7 +181,8 @@ impl Fixture {
                 hsm: None,
             })),
             Step::CreateRequest(order) => {
-                let pem = request::make(order, &self.keys[&order.identity]).unwrap();
+                let governance = order.governance_signer().map(|it| &self.keys[it]);
+                let pem = request::make(order, &self.keys[&order.identity], governance).unwrap();
                 self.observed
                     .keys
                     .identities

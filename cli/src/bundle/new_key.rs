@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use althing_crds::v1alpha1::{Agency, KeyConfirmation};
+use althing_crds::v1alpha1::{Agency, ExternalAgency, KeyConfirmation};
 use althing_planner::exchange::check::{AgencyData, known_account, refusal};
 use althing_planner::exchange::claims::{Claims, effective_account};
 use althing_planner::exchange::confirmed_keys::{ClaimedKeys, ConfirmedKeys};
@@ -92,8 +92,7 @@ pub(super) fn confirm_by_phrases(
         let (Some(present), Some(external)) = (partner.and_then(account_of), agency.spec.external) else {
             continue;
         };
-        let claims = [external.certificate_signing_request, external.certificate];
-        let mut claims = claims.iter().flatten().filter_map(|pem| ClaimedKeys::read(pem));
+        let mut claims = claims_in(&external);
         let claim = claims.find(|it| it.account != present && heard.contains(&Phrase::of_claim(name.as_str(), it)));
         if let Some(claim) = claim {
             consortiums.push(confirm_keys(known, &name, &claim)?.consortium);
@@ -101,6 +100,17 @@ pub(super) fn confirm_by_phrases(
         }
     }
     Ok(consortiums)
+}
+
+/// Returns the keys in the signing request and in the certificate of `external`, where the account has signed the CA key.
+pub(crate) fn claims_in(external: &ExternalAgency) -> impl Iterator<Item = ClaimedKeys> + use<> {
+    let request = external.certificate_signing_request.as_deref();
+    let requested = request
+        .filter(|pem| request::verify(pem).is_ok())
+        .and_then(ClaimedKeys::read);
+    let certificate = external.certificate.as_deref();
+    let certified = certificate.and_then(|pem| ClaimedKeys::of_certificate(pem, external.governance_proof.as_deref()));
+    requested.into_iter().chain(certified)
 }
 
 /// Adds the CA key and the governance account in `keys` to the confirmed keys of the partner `name` in `known`. The caller

@@ -392,13 +392,6 @@ impl<'a> Review<'a> {
                     let claimed = Decision::claimed_by(other);
                     matches!(&claimed, Some(it @ Decision::Admit(name, _)) if name == agency && it != decision)
                 };
-                let mut nodes = self.status.owners.nodes_of(agency.as_str());
-                let is_outside = nodes.all(|it| state.role(&it) == Role::Free);
-                if is_outside && account.is_some_and(|it| state.seats().contains_key(&it)) {
-                    return Some(format!(
-                        "the account that {agency} claims has a seat already; check that it is its own"
-                    ));
-                }
                 let has_rival = state.proposals().any(|open| is_rival(&open.proposal));
                 has_rival.then(|| {
                     format!("another proposal admits {agency} in the other role; ask it which one it was invited for")

@@ -11,7 +11,7 @@ use althing_planner::health::status::StatusDetails;
 use althing_planner::name::AgencyName;
 use anyhow::{Context, ensure};
 
-use crate::bundle::new_key::confirm_keys;
+use crate::bundle::new_key::{claims_in, confirm_keys};
 use crate::founding::folder::Folder;
 use crate::founding::view::View;
 use crate::phrase::Phrase;
@@ -53,7 +53,7 @@ pub(super) fn with_confirmation(
     let chain = status.group(approval.group_id).and_then(|group| group.chain.as_ref());
     let chain = chain.with_context(|| format!("none of your nodes reports the state of group {}", approval.group))?;
     ensure!(
-        !is_replaced(&chain.governance, status, approval, agency, &keys),
+        !is_old_key(&chain.governance, status, approval, agency, &keys),
         "nothing was changed: this is the phrase of the key of {agency} that is being replaced. Ask {agency} for its new phrase, which \
          `replace-key {agency} --resume` shows. If it has not replaced that key, the proposal comes from a thief"
     );
@@ -73,7 +73,7 @@ pub(super) fn with_confirmation(
 fn keys_with_phrase(view: &View, agency: &AgencyName, heard: &Phrase) -> anyhow::Result<ClaimedKeys> {
     let object = view.known.agencies.get(agency);
     let status = object.and_then(|it| it.status.as_ref());
-    let declared = object.and_then(|it| it.spec.external.as_ref()?.certificate.as_ref());
+    let declared = object.and_then(|it| it.spec.external.as_ref());
     let confirmed = ConfirmedKeys::of(&view.known, agency.as_str())
         .request()
         .map(|(_, pem)| pem);
@@ -84,8 +84,8 @@ fn keys_with_phrase(view: &View, agency: &AgencyName, heard: &Phrase) -> anyhow:
     let mut claims = confirmed
         .iter()
         .chain(known)
-        .chain(declared)
-        .filter_map(|pem| ClaimedKeys::read(pem));
+        .filter_map(|pem| ClaimedKeys::read(pem))
+        .chain(declared.into_iter().flat_map(claims_in));
     claims.find(|it| Phrase::of_claim(agency.as_str(), it) == *heard).with_context(|| {
         format!(
             "nothing was changed: the phrase is not that of any key that is announced for {agency}. If {agency} read it out from the \
@@ -96,7 +96,7 @@ fn keys_with_phrase(view: &View, agency: &AgencyName, heard: &Phrase) -> anyhow:
 }
 
 /// Returns whether `keys` have been replaced already, or are those that `approval` replaces.
-fn is_replaced(
+fn is_old_key(
     state: &Governance,
     status: &NamespaceStatus,
     approval: &Approval,

@@ -43,8 +43,13 @@ pub(super) fn key(layout: &Layout, namespace: &Namespace, identity: &Identity) -
 /// Creates a certificate signing request with the identity's stored key, and returns it in PEM.
 pub(super) fn request(layout: &Layout, namespace: &Namespace, order: &RequestOrder) -> Result<String, LocalError> {
     let what = format!("make the certificate request of {}", order.identity);
+    let governance = order
+        .governance_signer()
+        .map(|it| key(layout, namespace, it))
+        .transpose()?;
     let key = key(layout, namespace, &order.identity)?;
-    pki_request::make(order, &key).map_err(|error| not_signed(&what, [&key], error))
+    let request = pki_request::make(order, &key, governance.as_ref());
+    request.map_err(|error| not_signed(&what, std::iter::once(&key).chain(&governance), error))
 }
 
 /// Signs the public data in `order` for other agencies with the signer's stored key. Returns the record of all such

@@ -228,8 +228,16 @@ impl<'a> Signer<'a> {
     pub(super) async fn request(&self, order: &RequestOrder) -> Result<String, WriteError> {
         let what = format!("make the certificate request of {}", order.identity);
         let key = self.key(&what, &order.identity).await?;
-        let (order, used) = (order.clone(), Arc::clone(&key));
-        sign_with(what, &[&key], move || Ok(request::make(&order, &used)?)).await
+        let governance = match order.governance_signer() {
+            Some(identity) => Some(self.key(&what, identity).await?),
+            None => None,
+        };
+        let keys: Vec<_> = std::iter::once(&key).chain(&governance).collect();
+        let (order, used, of_account) = (order.clone(), Arc::clone(&key), governance.clone());
+        sign_with(what, &keys, move || {
+            Ok(request::make(&order, &used, of_account.as_deref())?)
+        })
+        .await
     }
 }
 

@@ -96,11 +96,6 @@ pub enum TitleError {
          for the proposal of a member that has"
     )]
     UnconfirmedKey(AgencyName),
-    #[error(
-        "{agency} claims the account {account}, which has rights of its own here and so may be somebody else's. The committee must first \
-         take those rights from it"
-    )]
-    AccountInUse { agency: AgencyName, account: Address },
     #[error("the title {0:?} misdescribes the list, which skips the liveness attestations; propose it without force")]
     Forced(String),
     #[error("the title {title:?} misdescribes the list, because {agency} is a member already")]
@@ -337,10 +332,7 @@ fn check_agency(
             if confirmed.as_ref() != Ok(proposal) && (confirmed.is_err() || is_announced()) {
                 return Err(TitleError::Unverified(agency));
             }
-            match replacement::second_holder(state, directory, &agency) {
-                Some(account) => Err(TitleError::AccountInUse { agency, account }),
-                None => Ok(()),
-            }
+            Ok(())
         }
         Decision::Admit(_, AgencyRole::Observer) if is_member(state, directory, &agency) => {
             Err(TitleError::AlreadyMember { title, agency })

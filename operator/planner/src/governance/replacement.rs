@@ -145,16 +145,6 @@ fn keeps_node(state: &Governance, directory: Directory<'_>, agency: &AgencyName)
     nodes.any(|it| !state.is_in_force(&ChangeRequest::Role(it, Role::Free)))
 }
 
-/// Returns an account of `agency` that has rights although an earlier one still has some. A replacement moves all rights at
-/// once, so the agency may have claimed somebody else's account.
-pub(super) fn second_holder(state: &Governance, directory: Directory<'_>, agency: &AgencyName) -> Option<Address> {
-    let former = directory.owners.former_accounts(agency).iter();
-    let all = former.chain(directory.names.accounts.get(agency));
-    let mut holders = all.copied().filter(|it| has_rights(state, it));
-    let first = holders.next()?;
-    holders.find(|it| *it != first)
-}
-
 /// Returns whether `proposal` would give an agency a seat beside that of its replaced key. An old entry of `spec.agreed`
 /// comes to mean that, because the agency's name now stands for another account.
 pub(super) fn duplicates_seat(state: &Governance, directory: Directory<'_>, proposal: &Proposal) -> bool {

@@ -2,7 +2,7 @@
 
 use althing_types::{Address, NodeId};
 
-use super::{inspect, request};
+use super::{governance_proof, inspect, request};
 
 /// A CA key and a governance account that are claimed for an agency. Only the agency's phrase verifies them.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -15,6 +15,9 @@ pub struct ClaimedKeys {
 
 impl ClaimedKeys {
     /// Reads the keys from a signing request or a certificate in PEM. Returns `None` if it is invalid or names no account.
+    ///
+    /// A request proves that the account belongs to the CA key's holder. A certificate does not, because the registrar can
+    /// write any account into it, so one from outside needs [`Self::of_certificate`].
     pub fn read(pem: &str) -> Option<Self> {
         if let Ok(request) = request::verify(pem) {
             return Some(Self {
@@ -29,5 +32,11 @@ impl ClaimedKeys {
             account: certificate.governance_account?,
             request: None,
         })
+    }
+
+    /// Reads the keys from a certificate in PEM, if `proof` is the signature of its governance account over its key.
+    pub fn of_certificate(pem: &str, proof: Option<&str>) -> Option<Self> {
+        let signer = governance_proof::signer(proof?, &inspect::first(pem).ok()?.key()?)?;
+        Self::read(pem).filter(|keys| keys.account == signer)
     }
 }

@@ -71,10 +71,17 @@ pub(super) struct Contents<'a> {
 impl Contents<'_> {
     /// Returns the subject alternative name extension with the host names and the governance account, or `None` if
     /// there are none.
-    pub(super) fn names(&self) -> der::Result<Option<Extension>> {
+    fn names(&self) -> der::Result<Option<Extension>> {
         let names = self.alternative_names()?;
         let is_given = !names.is_empty();
         is_given.then(|| extension(false, &SubjectAltName(names))).transpose()
+    }
+
+    /// Returns the subject alternative name extension with `uri` as a further name.
+    pub(super) fn names_with_uri(&self, uri: &str) -> der::Result<Extension> {
+        let mut names = self.alternative_names()?;
+        names.push(GeneralName::UniformResourceIdentifier(Ia5String::new(uri)?));
+        extension(false, &SubjectAltName(names))
     }
 
     /// Returns the key usage extension, marked critical.

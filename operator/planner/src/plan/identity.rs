@@ -430,12 +430,27 @@ pub struct RequestOrder {
     pub common_name: String,
     /// The subject's organisation: the consortium's name.
     pub organization: String,
-    /// The agency's voting account. It is included in the request, so that the root CA's signature covers it.
-    pub governance_account: Address,
-    /// The request that the Agency's status already shows for this key and account, which is used again. The registrar
-    /// has admitted its fingerprint, and an HSM would sign a new one differently.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub published: Option<String>,
+    pub content: RequestContent,
+}
+
+/// Where the content of a signing request comes from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub enum RequestContent {
+    /// A new request, which names the account of this governance key and has its signature.
+    SignedBy(Identity),
+    /// The request in PEM that the Agency's status already shows for this key and account. The registrar has admitted its
+    /// fingerprint, and an HSM would sign a new one differently.
+    Published(String),
+}
+
+impl RequestOrder {
+    /// Returns the governance key that must sign the request too, unless a published request is used again.
+    pub const fn governance_signer(&self) -> Option<&Identity> {
+        match &self.content {
+            RequestContent::SignedBy(key) => Some(key),
+            RequestContent::Published(_) => None,
+        }
+    }
 }
 
 /// An instruction to issue a certificate for an existing key. A renewal keeps the key, and changes only the dates and

@@ -34,7 +34,7 @@ use serde::{Serialize, Serializer};
 pub use file::{File, FileContent, FileDigest, FileRef, ObservedFile};
 pub use identity::{
     CertificateOrder, HsmKeyOrder, Identity, IdentityKind, IssueReason, KeyKind, KeyOrder, KeyPurpose, KeyReplacement,
-    PublicKey, RequestOrder,
+    PublicKey, RequestContent, RequestOrder,
 };
 pub use observed::{
     ClusterIssuer, KeyState, NodeAnswers, Observed, ObservedCredentials, ObservedFolders, ObservedGroups,

@@ -4,8 +4,8 @@ use althing_crds::v1alpha1::Revocations;
 use althing_planner::health::status::{ConditionType, ObjectRef, Reason, StatusDetails};
 use althing_planner::manifest::{Manifests, SourceFile};
 use althing_planner::name::AgencyName;
-use althing_planner::pki::{IssuerMaterial, Profile, Role, issue, request};
-use althing_planner::plan::{CertificateOrder, Identity, IssueReason, NamespacePlan, RequestOrder};
+use althing_planner::pki::{IssuerMaterial, PrivateKey, Profile, Role, issue, request};
+use althing_planner::plan::{CertificateOrder, Identity, IssueReason, NamespacePlan, RequestContent, RequestOrder};
 
 use crate::support::{MemoryEdge, changed, edition, manifests, now};
 
@@ -355,17 +355,19 @@ fn bundle_is_refused_when_its_request_was_swapped() {
         .converge(&registrar(&bundle_of_d(&reported), &admit), "hub", now())
         .1;
     assert_eq!(reason(&plan, &agency_d()), Reason::Done);
-    // Somebody who writes to Git puts in a request for another key.
+    // Somebody who writes to Git puts in a request for other keys.
+    let governance = Identity::Governance(AgencyName::new("agency-d").unwrap());
+    let kind = governance.kind().key(edition());
+    let governance_key = PrivateKey::generate(kind, &mut |bytes: &mut [u8]| bytes.fill(7)).unwrap();
     let order = RequestOrder {
         identity: Identity::AgencyCa(AgencyName::new("agency-d").unwrap()),
         common_name: "agency-d".to_owned(),
         organization: "trade".to_owned(),
-        governance_account: reported.governance_account.unwrap(),
-        published: None,
+        content: RequestContent::SignedBy(governance),
     };
     let other = &hub.keys[&Identity::first_chain_ca("trade".to_owned().try_into().unwrap())];
     let swapped = StatusDetails {
-        certificate_signing_request: request::make(&order, other).ok(),
+        certificate_signing_request: request::make(&order, other, Some(&governance_key)).ok(),
         ..reported
     };
     let (steps, plan) = hub.converge(&registrar(&bundle_of_d(&swapped), &admit), "hub", now());

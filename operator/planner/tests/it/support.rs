@@ -331,7 +331,8 @@ impl Apply for MemoryEdge {
             }
             Step::CreateRequest(order) => {
                 let key = self.keys.get(&order.identity).ok_or_else(|| failed("no key"))?;
-                let pem = request::make(order, key).map_err(failed)?;
+                let governance = order.governance_signer().and_then(|it| self.keys.get(it));
+                let pem = request::make(order, key, governance).map_err(failed)?;
                 self.identity(&order.identity).request = Some(pem);
             }
             Step::IssueCertificate(order) => self.issue(order)?,

@@ -7,7 +7,7 @@ use althing_planner::name::{AgencyName, ConsortiumName, NodeName};
 use althing_planner::pki::{
     IssuerMaterial, PrivateKey, Profile, RevocationOrder, Revoked, Role, inspect, issue, request, revoke,
 };
-use althing_planner::plan::{CertificateOrder, Identity, IssueReason, RequestOrder};
+use althing_planner::plan::{CertificateOrder, Identity, IssueReason, RequestContent, RequestOrder};
 use althing_types::genesis::Cryptography;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -112,12 +112,13 @@ impl PkiFiles {
         let clients = issued((&clients_id, &clients_key), by_itself, Role::ClientAuthority);
         let by_clients = (&clients_id, &clients_key, Some(clients.as_str()));
         let listener = issued((&listener_id, &listener_key), by_clients, Role::Node);
+        let governance_id = Identity::Governance(AgencyName::new("agency-a").unwrap());
+        let governance_key = PrivateKey::generate(governance_id.kind().key(edition), &mut draws.next()).unwrap();
         let asked = RequestOrder {
-            published: None,
             identity: agency_id.clone(),
             common_name: "agency-a".to_owned(),
             organization: "trade".to_owned(),
-            governance_account: [7; 20].into(),
+            content: RequestContent::SignedBy(governance_id),
         };
         let serial = inspect::first(&node).unwrap().serial;
         let revoked = RevocationOrder {
@@ -140,7 +141,10 @@ impl PkiFiles {
             agency: folder.write("agency.crt", &agency),
             node: folder.write("node.crt", &node),
             serial,
-            request: folder.write("agency.csr", &request::make(&asked, &agency_key).unwrap()),
+            request: folder.write(
+                "agency.csr",
+                &request::make(&asked, &agency_key, Some(&governance_key)).unwrap(),
+            ),
             list: folder.write("agency.crl", &revoke(&revoked, &agency_material).unwrap()),
             clients: folder.write("clients.crt", &clients),
             listener: folder.write("listener.crt", &listener),

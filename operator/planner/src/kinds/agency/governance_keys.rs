@@ -71,6 +71,12 @@ impl Context<'_> {
         self.status_details(&ObjectRef::Agency(agency.clone()))
     }
 
+    /// Returns the stored governance key of a local agency that has `account`.
+    pub(super) fn governance_key_of(&self, agency: &AgencyName, account: Address) -> Option<Identity> {
+        let mut keys = (1..=self.governance_number(agency)).map(|number| Identity::governance(agency, number));
+        keys.rfind(|key| self.stored_account(key) == Some(account))
+    }
+
     pub(crate) fn stored_account(&self, key: &Identity) -> Option<Address> {
         self.identity(key)?.key.public()?.account()
     }

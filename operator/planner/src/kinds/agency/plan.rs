@@ -19,7 +19,7 @@ use crate::kinds::key::{self, KeyEvidence};
 use crate::kinds::{Context, Outcome, PlanError, edition};
 use crate::name::{AgencyName, ConsortiumName};
 use crate::pki::{Profile, Request, Role, inspect, request};
-use crate::plan::{CertificateOrder, Identity, KeyOrder, KeyReplacement, RequestOrder, Step};
+use crate::plan::{CertificateOrder, Identity, KeyOrder, KeyReplacement, RequestContent, RequestOrder, Step};
 
 /// The keys, signing requests, certificates and attestations that the plan asks the operator's I/O layer to create.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -380,15 +380,21 @@ fn certificate_from_elsewhere(
     if made.is_none_or(|pem| request::canonical(pem).is_some_and(|it| it.trim() != pem.trim())) {
         let status = ctx.status_details(&ObjectRef::Agency(agency.name.clone()));
         let published = status.and_then(|it| it.certificate_signing_request.as_deref());
-        orders.requests.push(RequestOrder {
-            identity: identity.clone(),
-            common_name: agency.name.to_string(),
-            organization: agency.consortium.to_string(),
-            governance_account: ca.account,
-            published: made
-                .or_else(|| published.filter(is_fitting))
-                .and_then(request::canonical),
-        });
+        let published = made.or_else(|| published.filter(is_fitting));
+        // The governance key of a CA key that is being replaced may be lost. That CA key has its certificate already.
+        let signer = || {
+            ctx.governance_key_of(&agency.name, ca.account)
+                .map(RequestContent::SignedBy)
+        };
+        let content = published.and_then(request::canonical).map(RequestContent::Published);
+        orders
+            .requests
+            .extend(content.or_else(signer).map(|content| RequestOrder {
+                identity: identity.clone(),
+                common_name: agency.name.to_string(),
+                organization: agency.consortium.to_string(),
+                content,
+            }));
     }
     let Some(answer) = answer else {
         if identity != ctx.agency_ca(&agency.name) {

@@ -80,16 +80,7 @@ fn an_account_neither_signs_nor_is_certified() {
         let error = issue(&node_order(), &subject, &by_account, &mut entropy(322)).unwrap_err();
         assert_eq!(error, IssueError::Account("agency-ca/agency-a".into()));
         assert!(matches!(
-            request::make(
-                &RequestOrder {
-                    published: None,
-                    identity: Identity::AgencyCa(AgencyName::new("agency-d").unwrap()),
-                    common_name: "agency-d".into(),
-                    organization: "trade".into(),
-                    governance_account: althing_types::Address::ZERO,
-                },
-                &account
-            ),
+            request::make(&request_order(), &account, Some(&account)),
             Err(RequestError::Make(_))
         ));
     }

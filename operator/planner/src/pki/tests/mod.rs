@@ -8,10 +8,13 @@ mod unchanged;
 use althing_types::genesis::Cryptography;
 use jiff::{SignedDuration, Timestamp};
 
+use super::claimed_keys::ClaimedKeys;
 use super::testing::entropy;
-use super::{CertificateInfo, IssuerMaterial, PrivateKey, Profile, Role, inspect, issue, renewal, request};
+use super::{
+    CertificateInfo, IssuerMaterial, PrivateKey, Profile, Role, governance_proof, inspect, issue, renewal, request,
+};
 use crate::name::{AgencyName, ConsortiumName, NodeName};
-use crate::plan::{CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose, RequestOrder};
+use crate::plan::{CertificateOrder, Identity, IssueReason, KeyKind, KeyPurpose, RequestContent, RequestOrder};
 
 /// Every promise below holds in each of them.
 const EDITIONS: [Cryptography; 2] = [Cryptography::Standard, Cryptography::Sm];
@@ -269,19 +272,72 @@ fn leaves_renew_at_two_thirds_of_life_and_authorities_earlier() {
     }
 }
 
+fn request_order() -> RequestOrder {
+    let agency = AgencyName::new("agency-d").unwrap();
+    RequestOrder {
+        identity: Identity::AgencyCa(agency.clone()),
+        common_name: "agency-d".into(),
+        organization: "trade".into(),
+        content: RequestContent::SignedBy(Identity::Governance(agency)),
+    }
+}
+
+fn governance_key(edition: Cryptography, seed: u64) -> PrivateKey {
+    let identity = Identity::Governance(AgencyName::new("agency-d").unwrap());
+    PrivateKey::generate(identity.kind().key(edition), &mut entropy(seed)).unwrap()
+}
+
+#[test]
+fn request_cannot_claim_the_account_of_somebody_else() {
+    for edition in EDITIONS {
+        let (thief, victim) = (key(edition, 120), key(edition, 121));
+        let (own, foreign) = (governance_key(edition, 122), governance_key(edition, 123));
+        let account = foreign.public().account().unwrap();
+        let of_own_account = governance_proof::sign(&own, &thief.public()).unwrap();
+        let copied = governance_proof::sign(&foreign, &victim.public()).unwrap();
+        for proof in [of_own_account.as_str(), copied.as_str(), ""] {
+            let pem = request::encode(&request_order(), &thief, account, proof).unwrap();
+            assert_eq!(
+                request::verify(&pem),
+                Err(super::RequestError::UnprovenAccount(account))
+            );
+            assert_eq!(ClaimedKeys::read(&pem), None);
+        }
+    }
+    let without_proof = request::verify(include_str!("../testdata/rcgen/agency.csr"));
+    assert!(matches!(without_proof, Err(super::RequestError::UnprovenAccount(_))));
+}
+
+#[test]
+fn certificate_claims_an_account_only_with_its_signature() {
+    for edition in EDITIONS {
+        let chain = chain_of(edition, 130);
+        let (subject, other) = (key(edition, 140).public(), key(edition, 141).public());
+        let (owner, registrar) = (governance_key(edition, 142), governance_key(edition, 143));
+        let issuer_name = Identity::first_chain_ca(ConsortiumName::new("trade").unwrap());
+        let mut order = order(request_order().identity, issuer_name, Role::Agency);
+        order.profile.governance_account = owner.public().account();
+        let issuer = IssuerMaterial {
+            key: &chain.chain_key,
+            certificate: Some(&chain.chain),
+        };
+        let pem = issue(&order, &subject, &issuer, &mut entropy(144)).unwrap();
+        let claim =
+            |signer, key| ClaimedKeys::of_certificate(&pem, governance_proof::sign(signer, key).ok().as_deref());
+        assert_eq!(claim(&owner, &subject).map(|it| it.account), owner.public().account());
+        assert_eq!(claim(&registrar, &subject), None);
+        assert_eq!(claim(&owner, &other), None);
+        assert_eq!(ClaimedKeys::of_certificate(&pem, None), None);
+    }
+}
+
 #[test]
 fn request_carries_governance_account_and_self_signature() {
     for edition in EDITIONS {
         let key = key(edition, 110);
-        let account = "0x9d8A62f656a8d1615C1294fd71e9CFb3E4855A4F".parse().unwrap();
-        let order = RequestOrder {
-            published: None,
-            identity: Identity::AgencyCa(AgencyName::new("agency-d").unwrap()),
-            common_name: "agency-d".into(),
-            organization: "trade".into(),
-            governance_account: account,
-        };
-        let pem = request::make(&order, &key).unwrap();
+        let governance = governance_key(edition, 112);
+        let account = governance.public().account().unwrap();
+        let pem = request::make(&request_order(), &key, Some(&governance)).unwrap();
         let verified = request::verify(&pem).unwrap();
         assert_eq!(
             (verified.common_name.as_str(), verified.governance_account),

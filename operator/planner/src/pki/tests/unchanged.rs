@@ -46,19 +46,6 @@ fn certificates_are_what_they_were() {
 }
 
 #[test]
-fn a_request_says_what_it_said() {
-    let order = RequestOrder {
-        published: None,
-        identity: Identity::AgencyCa(AgencyName::new("agency-d").unwrap()),
-        common_name: "agency-d".into(),
-        organization: "trade".into(),
-        governance_account: ACCOUNT.parse().unwrap(),
-    };
-    let made = request::make(&order, &key(Cryptography::Standard, 220)).unwrap();
-    assert_eq!(made, include_str!("../testdata/rcgen/agency.csr"));
-}
-
-#[test]
 fn rcgen_certificate_is_renewed_under_rcgen_issuer() {
     let agency_key = PrivateKey::from_pem(KeyPurpose::Identity, AGENCY_KEY).unwrap();
     let old = inspect::first(include_str!("../testdata/rcgen/node.crt")).unwrap();

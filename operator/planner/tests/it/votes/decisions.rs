@@ -340,22 +340,6 @@ fn agency_with_an_unconfirmed_new_key_is_whole_and_can_be_expelled() {
 }
 
 #[test]
-fn replacement_cannot_take_the_rights_of_another_account() {
-    let mut consortium = Consortium::new();
-    let [person, own] = [1, 2].map(Address::repeat_byte);
-    consortium.pass(&consortium.list("", [ChangeRequest::Weight(person, 2)]));
-    for claimed in [&[person][..], &[person, own]] {
-        let voter = with_successors(&consortium, claimed);
-        let proposal = voter.proposal("replace the governance key of d");
-        let checked = check_title(&proposal, &voter.chain, voter.directory());
-        assert!(
-            matches!(checked, Err(TitleError::AccountInUse { account, .. }) if account == person),
-            "{checked:?}"
-        );
-    }
-}
-
-#[test]
 fn withdrawn_single_change_leaves_the_manifest() {
     let consortium = Consortium::new();
     let withdrawn =

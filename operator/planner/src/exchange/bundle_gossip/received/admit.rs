@@ -11,7 +11,7 @@ use crate::exchange::bundle_gossip::bundle::retain_newest;
 use crate::exchange::bundle_gossip::record::is_declared;
 use crate::exchange::bundle_gossip::{BundleError, GroupContents, Record, SignedBundle};
 use crate::exchange::check::{Checker, pinned_key};
-use crate::exchange::confirmed_keys::ConfirmedKeys;
+use crate::exchange::confirmed_keys::{ClaimedKeys, ConfirmedKeys};
 use crate::kinds::Context;
 use crate::kinds::agency::ca_keys;
 use crate::kinds::certificate::Certificate;
@@ -34,6 +34,7 @@ pub(crate) struct Arrivals {
     /// For each local agency whose renewed certificate was refused, the reason.
     pub(crate) refused_renewals: BTreeMap<AgencyName, renewals::Refusal>,
     /// For each declared agency, the certificates of unconfirmed keys that have signed bundles in its name, the newest first.
+    /// The governance account of each has signed its key.
     pub(crate) other_keys: BTreeMap<AgencyName, Vec<String>>,
     /// Local agencies' bundles that came back from peers and are not stored here.
     pub(crate) echoes: Vec<Echo>,
@@ -137,7 +138,7 @@ pub(crate) fn admit(ctx: &Context<'_>, outcomes: &Outcomes) -> Arrivals {
             Some(agency) if declared.is_none() && is_older_than_known(certificate, agency) => continue,
             Some(_) if declared.is_none() => {
                 let others = arrivals.other_keys.entry(name.clone()).or_default();
-                others.extend(bundle.group.is_none().then(|| certificate.pem.clone()));
+                others.extend(arrival.has_proven_account().then(|| certificate.pem.clone()));
                 Err(Rejection::OtherKey)
             }
             Some(agency) if agency.spec.external.is_none() => {
@@ -224,6 +225,13 @@ struct Arrival<'a> {
 }
 
 impl Arrival<'_> {
+    /// Returns whether this is a public bundle in which the account that its certificate names has signed its key.
+    fn has_proven_account(&self) -> bool {
+        let public = self.bundle.group.is_none().then(|| self.bundle.open(&self.key).ok());
+        let proof = public.flatten().and_then(|it| it.public_data.governance_proof);
+        ClaimedKeys::of_certificate(&self.certificate.pem, proof.as_deref()).is_some()
+    }
+
     fn store_public(&self, outcomes: &Outcomes, records: &mut BTreeMap<AgencyName, Record>) -> Result<(), Rejection> {
         let manifests = self.ctx.manifests;
         let record = records.get(self.name);
