@@ -1001,7 +1001,7 @@ spec:
               rule: "!has(self.registrar) || !has(self.registrar.managed) || !has(oldSelf.registrar) || !has(oldSelf.registrar.managed) || (self.registrar.managed.keys.exists(k, k in oldSelf.registrar.managed.keys) && self.registrar.managed.keys.max() >= oldSelf.registrar.managed.keys.max())"
             - message: "spec.revocations: the list cannot be removed, and its sequence never falls"
               rule: "!has(oldSelf.revocations) || (has(self.revocations) && self.revocations.sequence >= oldSelf.revocations.sequence)"
-            - message: "spec.revocations.signature is required where the registrar is elsewhere: copy the output of the registrar's command bundle revocations"
+            - message: "spec.revocations.signature is required where the registrar is elsewhere: give the file of the registrar's command revoke to revoke --list"
               rule: "!has(self.revocations) || has(self.registrar) || has(self.revocations.signature)"
             - message: >-
                 spec.registrar (the chain key is kept here) or spec.trust.certificates (it is

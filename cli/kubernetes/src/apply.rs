@@ -35,7 +35,11 @@ pub(crate) async fn apply(client: &Client, namespace: &str, objects: &[Value]) -
             api.patch(name, &params, &Patch::Apply(object)).await.map_err(|error| {
                 let kind = &kind.kind;
                 let why = describe_api_error(&error);
-                anyhow!("apply {kind}/{name}: {why}. The files in the folder have already been written; correct the cause, and repeat this command")
+                let remedy = match &error {
+                    kube::Error::Api(status) if status.code == 409 => "copy the cluster's value of that field into the folder",
+                    _ => "correct the cause",
+                };
+                anyhow!("apply {kind}/{name}: {why}. The files in the folder have already been written; {remedy}, and repeat this command")
             })?;
         }
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use althing_cli::bundle::export::{self, GenesisDocuments, signed_groups};
 use althing_cli::bundle::import::plan_import;
-use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, import_into, inspect, revocations};
+use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, import_into, inspect};
 use althing_local_edge::LocalView;
 use althing_planner::manifest::{NamespaceManifests, status};
 use anyhow::Context;
@@ -28,8 +28,6 @@ pub(crate) enum Command {
         #[command(flatten)]
         location: FolderArgs,
     },
-    /// Print the registrar's signed revocation list, as a line for spec of the other agencies' Consortiums
-    Revocations(FolderArgs),
     /// Show and check the contents of a bundle: fingerprints, nodeIDs, addresses, genesis hashes
     Inspect(InspectArgs),
     /// Show the changes that importing a bundle would make, by object and field, and the objects it would refuse
@@ -70,9 +68,6 @@ impl FolderArgs {
 pub(crate) fn run(global: &GlobalArgs, command: &Command) -> anyhow::Result<bool> {
     match command {
         Command::Export { args, location } => export(global, &location.folder(global)?, args),
-        Command::Revocations(location) => {
-            revocations::print(&read_manifests(global, &location.folder(global)?)?.1, global.output)
-        }
         Command::Inspect(args) => inspect::run(args, global.output),
         Command::Diff { args, location } => compare(global, &location.folder(global)?, args),
         Command::Import { args, location } => import(global, &location.folder(global)?, args),

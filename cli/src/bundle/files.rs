@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::export;
 use super::import::{Document, ImportPlan};
+use crate::founding::folder::group_file;
 use crate::paths::manifest_files;
 
 /// Writes what `plan` adds or changes into `folder`, which has the manifests of `namespace`. Writes nothing if the plan
@@ -72,7 +73,7 @@ fn file_of(document: &Document) -> String {
     match document.kind.kind.as_str() {
         "Agency" => of(&document.name),
         "Node" => of(document.value["spec"]["agency"].as_str().unwrap_or_default()),
-        _ => format!("group-{}.yaml", document.name),
+        _ => group_file(&document.name),
     }
 }
 

@@ -21,7 +21,6 @@ pub mod inspect;
 pub(crate) mod new_key;
 mod public_data;
 mod read;
-pub mod revocations;
 
 pub use args::{ExportArgs, ImportArgs, InspectArgs, NewKey};
 pub use diff::FieldChange;

@@ -184,7 +184,7 @@ fn found(view: &View, welcome: &Welcome, is_registrar: bool) -> anyhow::Result<A
     };
     folder.files.insert(founders::PHRASE_FILE.to_owned(), text);
     let spec = view.group_spec(terms)?;
-    let file = group_file(group);
+    let file = group_file(group.as_str());
     let object = ("Group", group.as_str());
     match folder.files.remove(&format!("{group}.{DRAFT}")) {
         // The registrar's draft keeps its comments and its local settings.
@@ -273,7 +273,7 @@ fn enter(view: &View, welcome: &Welcome, running: &RunningGroup) -> anyhow::Resu
             "genesis": terms.spec["genesis"],
             "agreed": {"members": members, "committee": seat.map(|it| [it])},
         });
-        folder.add(&group_file(&terms.group), GROUP, group, spec)?;
+        folder.add(&group_file(terms.group.as_str()), GROUP, group, spec)?;
     }
     folder.set(group, &["spec", "invitation"], invitation)?;
     if let Some(text) = last_recovery(terms, running)? {

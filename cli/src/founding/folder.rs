@@ -9,7 +9,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use althing_planner::manifest::{FILE_BYTES_MAX, NamespaceManifests, SourceFile, read};
-use althing_planner::name::{GroupName, Namespace};
+use althing_planner::name::Namespace;
 use anyhow::{Context, anyhow, ensure};
 use serde_json::{Value, json};
 
@@ -39,10 +39,9 @@ fn ending(file: &str) -> &str {
     file.rsplit_once('.').map_or("", |(_, ending)| ending)
 }
 
-/// Returns the name of the file for a new Group, which always begins with `group-`. A partner may have chosen `group`, and must
+/// Returns the name of the file for a new Group, which always begins with `group-`. A partner may have chosen `name`, and must
 /// not thereby choose a file that has another purpose, such as `kustomization.yaml`.
-pub(crate) fn group_file(group: &GroupName) -> String {
-    let name = group.as_str();
+pub(crate) fn group_file(name: &str) -> String {
     format!("group-{}.yaml", name.strip_prefix("group-").unwrap_or(name))
 }
 

@@ -21,6 +21,7 @@ const HEADINGS: [(&str, &[&str]); 7] = [
             "leave",
             "open-group",
             "replace-key",
+            "revoke",
             "bundle",
         ],
     ),

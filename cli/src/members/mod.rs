@@ -4,7 +4,7 @@
 //! the user's vote. Partners adopt and support it with `vote`. Admissions begin in `founding`, and use `propose` too.
 //!
 //! A private group needs no proposal. `open_group` offers it to the partners, whose `vote` accepts it through `private_group`.
-//! `abandon` gets out of a group that can no longer vote.
+//! `abandon` gets out of a group that can no longer vote, and `revoke` keeps a removed agency from connecting.
 
 mod abandon;
 mod inherited_rights;
@@ -16,6 +16,7 @@ pub(crate) mod propose;
 mod remaining;
 mod remove;
 mod replace_key;
+mod revoke;
 pub(crate) mod rights;
 
 use std::sync::Arc;
@@ -68,6 +69,16 @@ pub enum Command<P: Args> {
         #[command(flatten)]
         common: Common<P>,
     },
+    /// Refuse all connections of an agency, a node or a CA key, for good
+    ///
+    /// The registrar names what to revoke, and sends the signed list to the other agencies, which adopt it with --list. Without
+    /// options, the command writes the registrar's present list again.
+    Revoke {
+        #[command(flatten)]
+        args: revoke::RevokeArgs,
+        #[command(flatten)]
+        common: Common<P>,
+    },
 }
 
 impl<P: Args> Command<P> {
@@ -77,7 +88,8 @@ impl<P: Args> Command<P> {
             Self::OpenGroup { common, .. }
             | Self::Expel { common, .. }
             | Self::Leave { common, .. }
-            | Self::ReplaceKey { common, .. } => common,
+            | Self::ReplaceKey { common, .. }
+            | Self::Revoke { common, .. } => common,
         }
     }
 }
@@ -91,6 +103,7 @@ pub async fn run<P: Args>(backend: &Arc<dyn Backend>, command: &Command<P>, form
         Command::Expel { args, .. } => Box::pin(remove::expel(&mut session, args)).await,
         Command::Leave { args, .. } => Box::pin(remove::leave(&mut session, args)).await,
         Command::ReplaceKey { args, common } => Box::pin(replace_key::run(&mut session, args, common)).await,
+        Command::Revoke { args, .. } => Box::pin(revoke::run(&mut session, args)).await,
     };
     // What has been written or opened is reported even if a later step fails.
     let (report, done) = session.finish(done);

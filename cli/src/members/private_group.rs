@@ -144,7 +144,7 @@ pub(super) fn with_group(view: &View, terms: &OfferTerms, no_pause: bool) -> any
     let mut spec = offer::spec(view.consortium()?.0.as_str(), terms);
     spec["local"] = json!({"offer": true, "pauseForRestarts": !no_pause});
     let comment = "A private group. All its founders have the same spec.genesis, so do not edit it.";
-    folder.add(&group_file(&name), comment, object, spec)?;
+    folder.add(&group_file(name.as_str()), comment, object, spec)?;
     Ok(folder)
 }
 

@@ -105,7 +105,7 @@ pub(super) async fn expel(session: &mut Session<'_>, args: &ExpelArgs) -> anyhow
     carry_out(session, &view, &status, &decision, removal, own, args.removal.search).await?;
     session.note(format!(
         "{agency} keeps the blocks that it has received. It stays in any group that you are not in. To keep its nodes from connecting at \
-         all, the registrar revokes it (docs/guides/keys.md)."
+         all, the registrar runs `revoke --agency {agency}`."
     ));
     Ok(())
 }

@@ -116,10 +116,7 @@ pub(super) async fn run<P: Args>(
     if !unrevoked.is_empty() {
         session.next(
             "the registrar, when it and your partners have confirmed the new key and your nodes use it",
-            format!(
-                "add {unrevoked} to spec.revocations.keyHashes, and have every member copy the list (docs/guides/keys.md, \"Revoke a \
-                 node or an agency\")"
-            ),
+            format!("revoke --key {} --yes", unrevoked.replace(", ", " --key ")),
         );
     }
     Ok(())
@@ -278,8 +275,7 @@ mod tests {
             });
             serde_json::from_value(json!({"keyHash": key, "conditions": [ready]})).unwrap()
         };
-        let note =
-            format!("peers accept the replaced CA key until the registrar adds {old} to spec.revocations.keyHashes");
+        let note = format!("peers accept the replaced CA key until the registrar adds {old} to its revocation list");
         for status in [status(&old, ""), status(&new, &note)] {
             let listed = |revoked| unrevoked_keys([&status].into_iter(), &new, &revoked);
             assert_eq!(listed(BTreeSet::new()), old);

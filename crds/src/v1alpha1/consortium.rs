@@ -51,7 +51,7 @@ pub const REGISTRAR_MOVE_STEPS: &str = "spec.registrar: the chain key moves betw
     validation = Rule::new("!has(oldSelf.revocations) || (has(self.revocations) && self.revocations.sequence >= oldSelf.revocations.sequence)")
         .message("spec.revocations: the list cannot be removed, and its sequence never falls"),
     validation = Rule::new("!has(self.revocations) || has(self.registrar) || has(self.revocations.signature)")
-        .message("spec.revocations.signature is required where the registrar is elsewhere: copy the output of the registrar's command bundle revocations"),
+        .message("spec.revocations.signature is required where the registrar is elsewhere: give the file of the registrar's command revoke to revoke --list"),
     validation = Rule::new("has(self.registrar) || (has(self.trust) && self.trust.certificates.size() > 0)")
         .message("spec.registrar (the chain key is kept here) or spec.trust.certificates (it is kept elsewhere) must be given"),
 )]

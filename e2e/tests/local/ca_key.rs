@@ -51,20 +51,20 @@ async fn agency_replaces_its_ca_key_and_the_old_one_is_revoked() {
     let (export_again, import) = refresh.split_once('\n').unwrap();
     run(&format!("{}\n{}a up", at("b", export_again), at("a", import))).await;
 
-    let list = format!(r#"{{"sequence": 1, "keyHashes": ["{old}"]}}"#);
-    let said = run(&format!(
-        r#"sed -i 's/^spec:/&\n  revocations: {list}/' agency-a/consortium.yaml
-        a up --dry-run
-        a up
-        grep -q {old} ../state-a/default/nodes/node-0/config.ini"#
+    let section = page.section("## Revoke a node or an agency").unwrap();
+    let [revoke, adopt] = &section.blocks("sh").unwrap()[..] else {
+        panic!("the section has two blocks of commands");
+    };
+    let revoke = format!("HASH={old}\n{}", at("a", revoke));
+    let said = run(&format!("{} --no-apply\na up --dry-run", revoke.trim_end())).await;
+    assert!(said.contains("disconnects no further sealer"), "{said}");
+    run(&format!(
+        "{revoke}grep -q {old} ../state-a/default/nodes/node-0/config.ini"
     ))
     .await;
-    assert!(said.contains("disconnects no further sealer"), "{said}");
-    let send = page.section("### Send the list from one machine").unwrap();
-    let export_list = send.commands().unwrap();
     let said = run(&format!(
-        "{}sed -i '/^spec:/r revocations.yaml' agency-b/consortium.yaml; b up 2>&1",
-        at("a", &export_list)
+        "{}grep -q {old} ../state-b/default/nodes/*/config.ini\nb up 2>&1",
+        at("b", adopt)
     ))
     .await;
     assert!(!said.contains("replaced CA key"), "{said}");

@@ -112,6 +112,9 @@ async fn agencies_are_admitted_and_removed_as_the_page_says() {
     reader.run_commands("as_regulator up\nas_regulator doctor\n").await;
     let listed = reader.run_commands("as_a console listPermissions\n").await;
     assert_eq!(listed.matches("agency/").count(), 3 * 2, "{listed}");
+    reader.follows_all("## Revoke an agency").await;
+    let again = "as_b revoke --list trade-revocations.yaml -f agency-b | grep 'no entry that is new'\n";
+    reader.run_commands(again).await;
 }
 
 #[tokio::test]

@@ -93,13 +93,8 @@ impl Scene {
     async fn revoke_and_examine(&self, company: &str) {
         self.run(&format!(
             r#"until {company} doctor | grep 'until the registrar adds' >advice; do sleep 0.5; done
-            grep -oE '[0-9a-f]{{64}}' advice | sed 's/.*/"&"/' >>revoked
-            sed -i '/^  revocations: /d' ?/consortium.yaml
-            list="{{sequence: $(wc -l <revoked), keyHashes: [$(paste -sd, revoked)]}}"
-            sed -i "s/^spec:/&\n  revocations: $list/" a/consortium.yaml
-            a up
-            a bundle revocations >list
-            for x in b c; do sed -i '/^spec:/r list' $x/consortium.yaml; $x up; done
+            a revoke $(grep -oE '[0-9a-f]{{64}}' advice | sed 's/^/--key /') --yes --out list
+            for x in b c; do $x revoke --list list --yes; done
             for x in a b c; do
               n=0
               until $x doctor >found && grep -q 'nothing is wrong' found && [ -z "$($x approvals | tee -a found)" ]; do

@@ -5,7 +5,7 @@ pub(crate) mod cluster;
 
 use std::path::PathBuf;
 
-use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect, revocations};
+use althing_cli::bundle::{ExportArgs, ImportArgs, InspectArgs, inspect};
 use althing_cli::terminal::output::Format;
 use clap::Subcommand;
 
@@ -25,8 +25,6 @@ pub(crate) enum Command {
     /// the signed hashes of all its agencies are present. A request for a first certificate is not signed: the registrar compares its
     /// fingerprint with you over another channel.
     Export(ExportArgs),
-    /// Print the registrar's signed revocation list, as a line for spec of the other agencies' Consortiums
-    Revocations,
     /// Show and check the contents of a bundle: fingerprints, nodeIDs, addresses, genesis hashes
     ///
     /// Needs no cluster. The check fails if a certificate does not match its nodeID, a node's certificate was not issued by its agency, a
@@ -54,7 +52,6 @@ pub(crate) enum Command {
 pub(crate) async fn run(target: &Target, command: &Command, output: Format) -> anyhow::Result<bool> {
     match command {
         Command::Export(args) => cluster::export(target, args, output).await,
-        Command::Revocations => revocations::print(&cluster::read_manifests(target).await?.1, output),
         Command::Inspect(args) => inspect::run(args, output),
         Command::Diff(args) => cluster::compare(target, args, output).await,
         Command::Import { args, manifests } => cluster::import(target, args, manifests.as_deref(), output).await,

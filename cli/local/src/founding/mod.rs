@@ -6,4 +6,5 @@ mod founders;
 mod mutations;
 mod new_keys;
 mod newcomers;
+mod revocations;
 mod testing;

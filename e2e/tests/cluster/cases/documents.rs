@@ -62,7 +62,7 @@ fn add_group_and_move_node() -> anyhow::Result<String> {
 
 /// Returns the commands that replace the chain key. Agency C does what the page shows for agency B.
 fn rotate_chain_key() -> anyhow::Result<String> {
-    let [add_key, read, copy, remove_key, check] = steps("guides/keys.md", "### Rotate the key")?;
+    let [function, add_key, read, copy, remove_key, check] = steps("guides/keys.md", "### Rotate the key")?;
     let [copy, check] = [copy, check].map(|step| step.clone() + &step.replace("agency-b", "agency-c"));
     let until_trusted = |count: usize| {
         let trusted = "kubectl get -n agency-a consortium trade -o jsonpath='{.status.trusted}'";
@@ -71,20 +71,20 @@ fn rotate_chain_key() -> anyhow::Result<String> {
     let both = until_trusted(2);
     let only_new = until_trusted(1);
     Ok(format!(
-        "{add_key}{both}{read}{copy}{remove_key}{only_new}{read}{copy}{check}"
+        "{function}{add_key}{both}{read}{copy}{remove_key}{only_new}{read}{copy}{check}"
     ))
 }
 
 /// Returns the commands that revoke agency C. The revocation must wait until A and B have expelled it.
 fn revoke_agency() -> anyhow::Result<String> {
-    let [sign, copy, show] = steps("guides/keys.md", "### Send the revocation list to other agencies")?;
+    let revoke = section_on_members("## Revoke an agency")?;
     let waits = r#"kubectl wait -n agency-b consortium/trade --timeout=60s \
         --for=jsonpath='{.status.conditions[?(@.type=="InSync")].reason}'=RevocationWaits"#;
     let [propose, vote, _] = steps("guides/members.md", "## Remove an agency")?;
     let expel = as_agencies(&(propose + &vote))?;
     let enforced = r"kubectl wait -n agency-a consortium/trade --for=condition=InSync --timeout=180s
         kubectl wait -n agency-b consortium/trade --for=condition=InSync --timeout=180s";
-    Ok(format!("{sign}{copy}{waits}\n{show}{expel}{enforced}\n"))
+    Ok(format!("{revoke}{waits}\n{expel}{enforced}\n"))
 }
 
 async fn follow(case: &Case, desk: &Shell, commands: &str) -> anyhow::Result<()> {

@@ -16,8 +16,7 @@ pub(crate) fn note(keys: &[AgencyKeyHash], is_early: bool) -> String {
         ""
     };
     format!(
-        "{OPENING}{} to spec.revocations.keyHashes, and you and your partners have copied the output of its `bundle revocations` \
-         into your Consortiums{caution}",
+        "{OPENING}{} to its revocation list with `revoke --key`, and you and your partners have adopted that list{caution}",
         abridge_list(keys.iter()).join(", ")
     )
 }

@@ -3,7 +3,7 @@
 
 mod chain_id;
 pub mod plan;
-mod revocation_order;
+pub mod revocation_order;
 mod rollover;
 pub mod validate;
 

@@ -61,7 +61,8 @@ pub fn plan(
     certificates: &mut Vec<CertificateOrder>,
 ) -> Outcome<PlannedConsortium> {
     super::chain_id::check(ctx, &consortium)?;
-    super::revocation_order::check(ctx, &consortium)?;
+    let details = ctx.status_details(&ObjectRef::Consortium(consortium.name.clone()));
+    super::revocation_order::check(details.and_then(|it| it.accepted_revocations.as_ref()), &consortium)?;
     let mut waiting = vec![];
     let mut own = vec![];
     let mut fault_of_pair = None;

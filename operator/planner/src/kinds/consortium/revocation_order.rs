@@ -1,18 +1,18 @@
 //! Keeps a Consortium's revocation list from going back. An older list has a valid signature too, and would admit
 //! everyone who was revoked after it.
 
+use althing_crds::v1alpha1::AcceptedRevocations;
+
 use super::ValidatedConsortium;
-use crate::health::status::ObjectRef;
-use crate::kinds::{Context, Outcome, PlanError};
+use crate::kinds::{Outcome, PlanError};
 
 /// Fails if the revocation list is missing, is older than the one in force, lacks one of its entries, or differs from it
 /// under the same sequence number.
 ///
-/// The list in force is read from the status. A refusal puts the stored spec in force, which anyone who may write a
+/// The list in force, `accepted`, must come from the status. A refusal puts the stored spec in force, which anyone who may write a
 /// ConfigMap can forge, so that spec must not be able to cause the refusal.
-pub(super) fn check(ctx: &Context<'_>, consortium: &ValidatedConsortium) -> Outcome<()> {
-    let details = ctx.status_details(&ObjectRef::Consortium(consortium.name.clone()));
-    let Some(before) = details.and_then(|it| it.accepted_revocations.as_ref()) else {
+pub fn check(accepted: Option<&AcceptedRevocations>, consortium: &ValidatedConsortium) -> Outcome<()> {
+    let Some(before) = accepted else {
         return Ok(());
     };
     let refuse = |found: String| {
