@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use althing_execution::ChainIds;
 use althing_execution::genesis_snapshot::{Entry, EntryError};
 use althing_governance::fisco_abi::CNS;
 use althing_planner::accounts::has_well_known_key;
 use althing_types::genesis::{AccountFault, is_precompile};
-use althing_types::{Address, U256};
+use althing_types::{Address, GroupId, U256};
 use anyhow::{Context, anyhow, bail, ensure};
 use serde::Serialize;
 
@@ -46,6 +47,15 @@ impl Summary {
     }
 }
 
+/// The chain from which a state is taken, with the ids that its transactions were signed for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Source {
+    /// A group of FISCO BCOS 2.x.
+    Fisco { chain_id: u64, group: GroupId },
+    /// An Ethereum-compatible chain.
+    Ethereum { chain_id: u64 },
+}
+
 /// Builds the sorted entries of a snapshot.
 pub(crate) struct Builder {
     sorter: Sorter,
@@ -64,12 +74,21 @@ impl Builder {
         }
     }
 
-    pub(super) fn warn(&mut self, warning: String) {
+    /// Records the ids of the `source` in the snapshot, so that it is not loaded where the source's transactions would be valid.
+    pub(crate) fn record_source(&mut self, source: Source) -> anyhow::Result<()> {
+        let (evm, chain, group) = match source {
+            Source::Fisco { chain_id, group } => (0, chain_id, group),
+            Source::Ethereum { chain_id } => (chain_id, 0, GroupId::try_from(1_u32)?),
+        };
+        self.add(0, &Entry::Source(ChainIds { evm, chain, group }))
+    }
+
+    pub(crate) fn warn(&mut self, warning: String) {
         self.summary.warn(warning);
     }
 
     /// Adds an entry from `line` of the input. An empty account and a slot with the value 0 count only as duplicates.
-    pub(super) fn add(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
+    pub(crate) fn add(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
         let owner = match entry {
             Entry::Account { address, .. } => Some(*address),
             other => other.required_account(),
@@ -98,7 +117,7 @@ impl Builder {
     }
 
     /// Adds an account or a slot of another chain. A slot of a system contract's address is refused, although a snapshot can have some.
-    pub(super) fn add_foreign(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
+    pub(crate) fn add_foreign(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
         match entry {
             Entry::Slot { address, .. } if entry.required_account().is_none() => {
                 // The error, or the warning, is that of the account.

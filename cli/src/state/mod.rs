@@ -147,7 +147,7 @@ fn first_name(source: &mut dyn BufRead) -> io::Result<String> {
 }
 
 /// Returns the folder in which the snapshot `out` is written. Fails if `out` exists, so that no work is wasted and no file is lost.
-fn folder_for(out: &Path) -> anyhow::Result<PathBuf> {
+pub(crate) fn folder_for(out: &Path) -> anyhow::Result<PathBuf> {
     ensure!(
         !out.exists(),
         "{} exists already; remove it, or choose another file",
@@ -162,7 +162,7 @@ fn folder_for(out: &Path) -> anyhow::Result<PathBuf> {
 }
 
 /// Writes the snapshot, and returns its hash. The file gets its name only when it is complete.
-fn write(builder: Builder, out: &Path, folder: &Path) -> anyhow::Result<(B256, Summary)> {
+pub(crate) fn write(builder: Builder, out: &Path, folder: &Path) -> anyhow::Result<(B256, Summary)> {
     let failed = || format!("write {}", out.display());
     let file = tempfile::NamedTempFile::new_in(folder).with_context(failed)?;
     let mut writer = Writer::new(BufWriter::new(file.as_file())).with_context(failed)?;
