@@ -97,7 +97,8 @@ fn begin(evm: &mut Machine<'_>, mut frame: FrameInit) -> Result<Option<FrameResu
     let Some(denied) = rights::check_frame(&mut evm.ctx, &mut frame, in_constructor).map_err(TransactError::State)?
     else {
         if let FrameInput::Create(inputs) = &mut frame.frame_input {
-            set_create_address(&mut evm.ctx, inputs)?;
+            let counts_from_zero = depth > 0 && evm.precompiles.rules.options().fisco_semantics;
+            set_create_address(&mut evm.ctx, inputs, counts_from_zero)?;
         }
         let transfer = transfers::of_frame(&evm.ctx, &frame.frame_input);
         let result = match evm.frame_init(frame)? {
@@ -215,14 +216,25 @@ fn count_deposit(host: &mut Host<'_>, result: &InterpreterResult) {
 
 /// Computes a new contract's address with the group's hash function, because revm would always use Keccak-256. Also
 /// counts the work (metered execution time) for the initialisation code, and decides on the first manager.
-fn set_create_address(host: &mut Host<'_>, creation: &mut CreateInputs) -> Result<(), TransactError> {
+///
+/// `counts_from_zero` says that the creator is a contract whose first child gets the address of nonce 0, as in FISCO.
+fn set_create_address(
+    host: &mut Host<'_>,
+    creation: &mut CreateInputs,
+    counts_from_zero: bool,
+) -> Result<(), TransactError> {
     let hash = host.chain.hash;
     let creator = creation.caller();
     let bytes = creation.init_code().len();
     host.chain.meter.count(prices::init_code_work(bytes));
     let address = match creation.scheme() {
         // The creator's nonce has not been incremented yet, even if it is the transaction's sender.
-        CreateScheme::Create => create_address(hash, &creator, host.journal_mut().load_account(creator)?.info.nonce),
+        CreateScheme::Create => {
+            let info = &host.journal_mut().load_account(creator)?.data.info;
+            // Only a contract whose constructor still runs has no code. Its nonce is one too high until `finish_creation`.
+            let excess = u64::from(counts_from_zero && info.is_empty_code_hash());
+            create_address(hash, &creator, info.nonce.saturating_sub(excess))
+        }
         CreateScheme::Create2 { salt } => {
             host.chain.meter.count(prices::hash_work(bytes));
             create2_address(hash, &creator, &salt.into(), creation.init_code())
@@ -252,6 +264,12 @@ fn finish_creation(evm: &mut Machine<'_>, result: &FrameResult) -> Result<(), Tr
     if let Some(account) = evm.ctx.journaled_state.inner.state.get_mut(&contract) {
         // revm used Keccak-256. No journal entry is needed, because reverting the creation also resets this hash.
         account.info.code_hash = code_hash(evm.ctx.chain.hash, code);
+    }
+    if evm.precompiles.rules.options().fisco_semantics {
+        // A contract of FISCO starts with nonce 0. Until it has code, only Ethereum's nonce 1 keeps a second creation away
+        // from its address, and keeps the account from being deleted without its storage.
+        let mut account = evm.ctx.journal_mut().load_account_mut(contract)?.data;
+        account.set_nonce(account.nonce().saturating_sub(1));
     }
     system::record_creation(&mut evm.ctx, contract).map_err(TransactError::State)
 }

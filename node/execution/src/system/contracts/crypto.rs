@@ -21,6 +21,8 @@ sol! {
         /// Verifies an SM2 signature, and returns whether it is valid and the signer's address (zero if invalid).
         /// `message` is the signed digest, which SM2 hashes again. The key has 64 bytes.
         function sm2Verify(bytes32 message, bytes publicKey, bytes32 r, bytes32 s) view returns (bool, address);
+        /// FISCO's check of a verifiable random function, which is not implemented. It always reverts.
+        function curve25519VRFVerify(string input, string publicKey, string proof) view returns (bool, uint256);
     }
 }
 
@@ -59,6 +61,10 @@ fn run(env: &mut Call<'_, '_>, input: &[u8]) -> Result<Vec<u8>, ContractError> {
             let account = signer(&call);
             Ok((account.is_some(), account.unwrap_or_default()).abi_encode_params())
         }
+        Some(curve25519VRFVerifyCall::SELECTOR) => Err(ContractError::Exception(
+            "curve25519VRFVerify is not implemented in Althing; verify the proof in a contract or off the chain"
+                .to_owned(),
+        )),
         _ => Err(ContractError::Halt(InstructionResult::PrecompileError)),
     }
 }

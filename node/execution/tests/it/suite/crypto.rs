@@ -110,15 +110,23 @@ fn sm2_verify_fails_with_wrong_message_key_or_length() {
 
 #[test]
 fn crypto_call_fails_when_selector_is_unknown() {
+    for input in [vec![], vec![1, 2, 3], vec![0xff; 4]] {
+        assert_eq!(call_crypto(input).0, status::PRECOMPILED_ERROR);
+    }
+}
+
+#[test]
+fn check_of_a_random_function_reverts_and_says_that_it_is_missing() {
     let text = String::new;
     let vrf = curve25519VRFVerifyCall {
         input: text(),
         publicKey: text(),
         proof: text(),
     };
-    for input in [vec![], vec![1, 2, 3], vec![0xff; 4], vrf.abi_encode()] {
-        assert_eq!(call_crypto(input).0, status::PRECOMPILED_ERROR);
-    }
+    let (status, output) = call_crypto(vrf.abi_encode());
+    assert_eq!(status, status::PRECOMPILED_ERROR);
+    let message = String::from_utf8_lossy(&output);
+    assert!(message.contains("curve25519VRFVerify is not implemented"), "{message}");
 }
 
 /// Calls the contract with `calldata[32..]` and `calldata[0]` gas; returns whether it went well.

@@ -110,6 +110,30 @@ fn selfdestruct_ends_an_older_contract_only_with_the_option_and_unless_it_is_rev
 }
 
 #[test]
+fn children_of_a_factory_count_from_nonce_zero_only_with_the_option() {
+    // Creates a contract without code. The factory does that in its constructor, and in every call.
+    const CREATE: &[u8] = &hex!("5f5f5ff050");
+    let creation = [CREATE, &hex!("64"), CREATE, &hex!("5f52 6005601bf3")].concat();
+    let factory = created_by(sender(1), 0);
+    for (options, first) in [(FISCO, 0), (PRIVACY, 1)] {
+        let (rules, mut state) = group_with(options);
+        let block = [
+            Tx::create(sender(1), 0, creation.clone()).make(),
+            Tx::call(sender(1), 1, factory, vec![]).make(),
+        ];
+        let executed = execute_block(&rules, &state, &NONE_USED, &context(1), &block, &NEVER).unwrap();
+        state.apply(&executed.changes);
+        let nonce_of = |address| state.account(&address).unwrap().map(|it| it.nonce);
+        assert_eq!(nonce_of(factory), Some(u64::from(first) + 2));
+        for nonce in 0..4 {
+            // A contract without code keeps the nonce 1, or it would be deleted.
+            let expected = (first..first + 2).contains(&nonce).then_some(1);
+            assert_eq!(nonce_of(created_by(factory, nonce)), expected, "child {nonce}");
+        }
+    }
+}
+
+#[test]
 fn the_time_override_of_a_call_is_in_seconds() {
     for (options, expected) in [(FISCO, 7_000), (PRIVACY, 7)] {
         let (rules, state) = group_with(options);
