@@ -47,7 +47,7 @@ pub fn next_step(status: &NamespaceStatus, group: &GroupState, installed: Option
     let is_local = |id: &NodeId| status.own_nodes().any(|node| node.node_id == Some(*id));
     if !group.sealers.iter().chain(&group.observers).all(is_local) {
         // A ledger without blocks knows only the founders, some of which may have left long ago.
-        return Step::Refuse(if group.height == Some(0) {
+        return Step::Refuse(if group.sealed_blocks() == Some(0) {
             "no block was restored, and one of its founding members is not among your Nodes. If no copy of its blocks is left, \
              recover it by hand with the remaining founding sealers, which are the only ones that block 0 knows"
         } else {
@@ -100,12 +100,12 @@ fn step_of_local_group(
     if is_pending {
         return Step::Refuse("the backups end before the recovery in spec.recovery took effect");
     }
-    if group.height == Some(0) && status.known_height(group.id, &[]) > Some(0) {
+    if group.sealed_blocks() == Some(0) && status.known_height(group.id, &[]) > group.height {
         return Step::Refuse(
             "no block was restored, but a node's checkpoint or backup shows that the group has had blocks. If the nodes have backup targets, check them",
         );
     }
-    if group.height == Some(0) && !may_be_empty {
+    if group.sealed_blocks() == Some(0) && !may_be_empty {
         return Step::Empty;
     }
     // A node may abstain only once it has the block that made it a sealer, and the document must name its incarnation.

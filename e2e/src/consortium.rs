@@ -241,12 +241,15 @@ impl Consortium {
 
     /// Checks that the ledgers of a group are equal block by block up to the highest height anybody has.
     pub async fn ledgers_are_equal(&self, group: u32, nodes: &[Member], bound: Duration) -> anyhow::Result<u64> {
+        let mut first = 0;
         let mut head = 0;
         for node in nodes {
-            head = head.max(node.rpc(group)?.height().await?);
+            let rpc = node.rpc(group)?;
+            first = rpc.genesis_height().await?;
+            head = head.max(rpc.height().await?);
         }
         self.agreed(nodes, group, head, bound).await?;
-        for height in 0..head {
+        for height in first..head {
             self.agreed(nodes, group, height, Duration::from_secs(5)).await?;
         }
         Ok(head)

@@ -151,6 +151,16 @@ impl Rpc {
         Ok(serde_json::from_value(block["hash"].clone()).ok())
     }
 
+    /// Returns the height of the genesis block, which is above 0 in a group that continues another chain.
+    pub async fn genesis_height(&self) -> Result<u64, RpcError> {
+        #[derive(serde::Deserialize)]
+        struct Header {
+            number: alloy_primitives::U64,
+        }
+        let header: Header = self.call("eth_getHeaderByNumber", json!(["earliest"])).await?;
+        Ok(header.number.to())
+    }
+
     /// Sends a signed transaction.
     pub async fn send_raw(&self, raw: &str) -> Result<B256, RpcError> {
         self.call("eth_sendRawTransaction", json!([raw])).await

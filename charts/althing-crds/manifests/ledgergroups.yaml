@@ -587,8 +587,8 @@ spec:
                     type: string
                   fiscoSemantics:
                     description: |-
-                      Makes contracts behave as on FISCO BCOS 2.x: `block.timestamp` counts milliseconds, and `selfdestruct` ends a contract of
-                      any age. Block headers and the Ethereum JSON-RPC API still use seconds.
+                      Makes contracts behave as on FISCO BCOS 2.x: `block.timestamp` counts milliseconds, `selfdestruct` ends a contract of
+                      any age, and a new contract starts with nonce 0. Block headers and the Ethereum JSON-RPC API still use seconds.
                     type: boolean
                   gasLimit:
                     default: 300000000
@@ -708,14 +708,18 @@ spec:
                         pattern: ^0x[0-9a-f]{64}$
                         type: string
                       sourceBlock:
-                        description: The number of the source chain's last block. It is only a record.
+                        description: |-
+                          The number of the source chain's last block. The group continues its numbers: the genesis block has the next one.
+                          It must be the block that the snapshot records. Without this field, the group begins at block 0.
                         format: int64
-                        maximum: 9007199254740991.0
+                        maximum: 100000000000.0
                         minimum: 0.0
                         nullable: true
                         type: integer
                       sourceBlockHash:
-                        description: The hash of that block, `0x` and 64 hex digits.
+                        description: >-
+                          The hash of that block, `0x` and 64 hex digits. It becomes the parent hash of
+                          the genesis block.
                         maxLength: 66
                         minLength: 66
                         nullable: true

@@ -20,8 +20,8 @@ use anyhow::Context;
 
 use crate::rpc::NodeClient;
 
-/// The block height that `up` waits for in every group, as evidence that its consensus works.
-pub(crate) const HEIGHT: u64 = 2;
+/// The number of blocks that `up` waits for in every group, as evidence that its consensus works.
+pub(crate) const BLOCKS: u64 = 2;
 
 /// Sends an empty transfer from a throwaway account, so that the group produces a block. `height` is the group's
 /// current height.

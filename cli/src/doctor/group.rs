@@ -62,7 +62,7 @@ pub(super) fn advise(status: &NamespaceStatus, group: &GroupState, finding: Find
 fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     // Before the first block no vote can be lost, and there is nothing to recover.
     let awaited = status.members(group.id).filter(|(node, member)| {
-        group.height == Some(0) && member.role == ChainRole::Sealer && node.state == NodeHealth::Unreached
+        group.sealed_blocks() == Some(0) && member.role == ChainRole::Sealer && node.state == NodeHealth::Unreached
     });
     let awaited: Vec<_> = awaited.map(|(node, _)| node.name.as_str()).collect();
     let sealers = status.members(group.id).filter(|(node, member)| {
@@ -99,7 +99,7 @@ fn quorum_advice(status: &NamespaceStatus, group: &GroupState) -> String {
     });
     let mut steps: String = steps.collect();
     let sealers = || status.members(group.id).filter(|(_, it)| it.role == ChainRole::Sealer);
-    let is_new = group.height == Some(0) && status.known_height(group.id, &[]) <= Some(0);
+    let is_new = group.sealed_blocks() == Some(0) && status.known_height(group.id, &[]) <= group.height;
     if is_new && has_recovery(status, group) {
         return format!(
             "{steps}your agency has installed a recovery document for this group. Ask the agencies of the other sealers that it names \

@@ -251,7 +251,7 @@ impl Session<'_> {
         let client = StatusClient::new(Arc::clone(self.backend));
         let status = Box::pin(client.fetch()).await;
         let mut groups = status.iter().flat_map(|it| &it.groups);
-        groups.any(|it| it.name.as_ref() == Some(group) && it.height > Some(0))
+        groups.any(|it| it.name.as_ref() == Some(group) && it.sealed_blocks() > Some(0))
     }
 
     /// Returns the recorded genesis of `group`.

@@ -210,6 +210,11 @@ impl Chain<'_> {
         Ok(block.transactions)
     }
 
+    /// Returns the heights of the group's blocks, from its genesis block up to `head`.
+    pub const fn blocks_up_to(&self, head: u64) -> std::ops::Range<u64> {
+        self.group.genesis_height..head.saturating_add(1)
+    }
+
     /// Returns the height of the newest block.
     pub async fn head(&self) -> anyhow::Result<u64> {
         Ok(self.ask::<U256>(("eth_blockNumber", json!([]))).await?.saturating_to())

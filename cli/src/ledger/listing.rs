@@ -28,7 +28,12 @@ impl ListFilter {
             let node = members[member].clone();
             async move { chain.backend.read_at(&node, chain.group.id, &body).await }
         };
-        self.list_among(members.len(), send, before, limit).await
+        // The genesis block has no transactions.
+        let own = Self {
+            blocks: self.blocks.start.max(chain.group.genesis_height + 1)..self.blocks.end,
+            account: self.account,
+        };
+        own.list_among(members.len(), send, before, limit).await
     }
 
     /// Asks the members in turn, which `send` knows by their numbers. Fails only if the first one does.
@@ -61,7 +66,6 @@ impl ListFilter {
         before: Position,
         limit: u64,
     ) -> anyhow::Result<Option<Listing>> {
-        // Block 0 has no transactions.
         let start = Position::start_of(self.blocks.start.max(1));
         let mut listing: Listing = ask(&send, list_request(self.account, Some(before), limit)).await?;
         let has_reached_start = before <= start || listing.transactions.iter().any(|it| it.position <= start);

@@ -243,7 +243,11 @@ async fn prepare(
             options.may_be_empty || options.new_group,
         );
         if options.new_group {
-            objections.extend(objections::to_new_group(&document, governance.fault_model()));
+            objections.extend(objections::to_new_group(
+                &document,
+                objections::kept_blocks(&status, &document),
+                governance.fault_model(),
+            ));
         }
         if !options.documents.is_empty() {
             let unverified = unverified_sealers(&document.sealers, governance, context.index.names());

@@ -57,12 +57,19 @@ pub(super) fn of(
     objections
 }
 
-/// Explains why `document` cannot start a new group without some of its founders, or returns `None` if it can.
-pub(super) fn to_new_group(document: &Recovery, fault_model: FaultModel) -> Option<String> {
-    if document.height > 0 {
+/// Returns how many blocks above the genesis block `document` keeps.
+pub(super) fn kept_blocks(status: &NamespaceStatus, document: &Recovery) -> u64 {
+    let genesis_height = status.group(document.group).map_or(0, |it| it.genesis_height);
+    document.height.saturating_sub(genesis_height)
+}
+
+/// Explains why `document`, which keeps this many `blocks`, cannot start a new group without some of its founders, or
+/// returns `None` if it can.
+pub(super) fn to_new_group(document: &Recovery, blocks: u64, fault_model: FaultModel) -> Option<String> {
+    if blocks > 0 {
         return Some(format!(
-            "group {} is not new, because it has {} blocks; leave out --new-group",
-            document.group, document.height
+            "group {} is not new, because it has {blocks} blocks; leave out --new-group",
+            document.group
         ));
     }
     // No sealer of a group that has not begun votes, unless the document lists its incarnation.
@@ -99,12 +106,13 @@ fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool,
     let has_new_disks = is_restored || !document.incarnations.is_empty();
     let mut objections = Vec::new();
     // Every record of the group's height can be lost together with its blocks, so the absence of one proves nothing.
-    if document.height == 0 && (known.is_some() || !may_be_empty) {
+    if kept_blocks(status, document) == 0 && (known.is_some() || !may_be_empty) {
         let evidence = known.map(|known| format!(", and it has had at least {known} blocks"));
         objections.push(format!(
-            "this recovery would restart group {id} empty at block 0, which discards every transaction that it has ever had{}. Start \
+            "this recovery would restart group {id} empty at block {}, which discards every transaction that it has ever had{}. Start \
              or connect a member that has the blocks, or restore them from a backup (docs/guides/disaster-recovery.md); if no copy is \
              left anywhere, add --force{}",
+            document.height,
             evidence.unwrap_or_default(),
             if known.is_none() && !is_restored {
                 ". If the group has never had a block, add --new-group"
@@ -122,7 +130,7 @@ fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool,
         ));
     }
     // While the running nodes have their ledgers, the stopped ones are the lost sealers that the recovery replaces.
-    if known.is_none() && !has_new_disks && document.height > 0 {
+    if known.is_none() && !has_new_disks && kept_blocks(status, document) > 0 {
         return objections;
     }
     for (node, member) in status.members(id) {
@@ -156,7 +164,7 @@ fn lack_of_voters(status: &NamespaceStatus, document: &Recovery, fault_model: Fa
     if named.len().saturating_sub(non_voters.len()) >= quorum {
         return None;
     }
-    let is_new = document.height == 0 && later_height(status, document).is_none();
+    let is_new = kept_blocks(status, document) == 0 && later_height(status, document).is_none();
     let own = status
         .hosts(document.group)
         .filter(|(node, _)| non_voters.contains(&node.name.as_str()));
@@ -235,7 +243,7 @@ mod tests {
         let objection = |height, incarnations| {
             let mut document = document(height, &["a", "b"]);
             document.incarnations = (0..incarnations).map(althing_types::B256::repeat_byte).collect();
-            to_new_group(&document, FaultModel::Byzantine).unwrap_or_default()
+            to_new_group(&document, document.height, FaultModel::Byzantine).unwrap_or_default()
         };
         assert_eq!(objection(0, 2), "");
         assert!(objection(0, 1).contains("only 1 of its 2 sealers"));

@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use althing_execution::ChainIds;
-use althing_execution::genesis_snapshot::{Entry, EntryError};
+use althing_execution::genesis_snapshot::{Entry, EntryError, SourceIds};
 use althing_governance::fisco_abi::CNS;
 use althing_planner::accounts::has_well_known_key;
-use althing_types::genesis::{AccountFault, is_precompile};
-use althing_types::{Address, GroupId, U256};
+use althing_types::genesis::{AccountFault, check_address, is_precompile};
+use althing_types::{Address, B256, GroupId, U256};
 use anyhow::{Context, anyhow, bail, ensure};
 use serde::Serialize;
 
@@ -20,6 +19,8 @@ const WARNINGS_MAX: usize = 200;
 const EMPTY_NAMED_MAX: usize = 5;
 /// The number of entries after which the progress is reported again.
 const REPORT_ENTRIES: u64 = 5_000_000;
+/// The first bytes of the code of an account that has a delegation (EIP-7702), and therefore a key.
+const DELEGATION_PREFIX: &[u8] = &[0xef, 0x01, 0x00];
 
 /// What a snapshot holds, and what was left out of it.
 #[derive(Debug, Default, Serialize)]
@@ -61,6 +62,8 @@ pub(crate) struct Builder {
     sorter: Sorter,
     /// The accounts that the user has asked to leave out.
     skipped: BTreeSet<Address>,
+    /// The ids that are recorded so far. A group may have an id in common with its own source.
+    sources: BTreeSet<SourceIds>,
     summary: Summary,
 }
 
@@ -70,17 +73,23 @@ impl Builder {
         Self {
             sorter: Sorter::new(folder),
             skipped: skipped.iter().copied().collect(),
+            sources: BTreeSet::new(),
             summary: Summary::default(),
         }
     }
 
     /// Records the ids of the `source` in the snapshot, so that it is not loaded where the source's transactions would be valid.
     pub(crate) fn record_source(&mut self, source: Source) -> anyhow::Result<()> {
-        let (evm, chain, group) = match source {
-            Source::Fisco { chain_id, group } => (0, chain_id, group),
-            Source::Ethereum { chain_id } => (chain_id, 0, GroupId::try_from(1_u32)?),
+        let ids = match source {
+            Source::Fisco { chain_id, group } => SourceIds::Fisco { chain: chain_id, group },
+            Source::Ethereum { chain_id } => SourceIds::Evm(chain_id),
         };
-        self.add(0, &Entry::Source(ChainIds { evm, chain, group }))
+        self.add(0, &Entry::Source(ids))
+    }
+
+    /// Records the source's last block in the snapshot, so that only a group that continues that block loads it.
+    pub(crate) fn record_block(&mut self, number: u64, hash: B256) -> anyhow::Result<()> {
+        self.add(0, &Entry::SourceBlock { number, hash })
     }
 
     pub(crate) fn warn(&mut self, warning: String) {
@@ -95,8 +104,20 @@ impl Builder {
         };
         if let Some(owner) = owner.filter(|it| self.skipped.contains(it)) {
             self.warn(format!("the account {owner:#x} is left out, as --skip asks"));
+            return match nonce_of_signer(entry) {
+                Some(kept) => self.add_unskipped(line, &kept),
+                None => Ok(()),
+            };
+        }
+        if let Entry::Source(ids) = entry
+            && !self.sources.insert(*ids)
+        {
             return Ok(());
         }
+        self.add_unskipped(line, entry)
+    }
+
+    fn add_unskipped(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
         let is_empty = match entry {
             Entry::Account {
                 nonce, balance, code, ..
@@ -192,7 +213,9 @@ impl Builder {
                     summary.pages_of_rows += 1;
                     summary.largest_bytes = summary.largest_bytes.max(stored.len());
                 }
-                Entry::ContractWriters { .. } | Entry::TableWriters { .. } | Entry::Options(_) | Entry::Source(_) => {}
+                Entry::ContractWriters { .. } | Entry::TableWriters { .. } | Entry::Options(_) => {}
+                // These describe the source, so a state that has nothing else is empty.
+                Entry::Source(_) | Entry::SourceBlock { .. } => return visit(entry).context("write the snapshot"),
             }
             if entry
                 .required_account()
@@ -223,4 +246,22 @@ impl Builder {
         }
         Ok(summary)
     }
+}
+
+/// Returns an entry with only the nonce of an account that may have signed transactions, or `None` for any other entry.
+/// Without its nonce, all transactions of that account could be executed again.
+fn nonce_of_signer(entry: &Entry) -> Option<Entry> {
+    let Entry::Account {
+        address, nonce, code, ..
+    } = entry
+    else {
+        return None;
+    };
+    let is_contract = !code.is_empty() && !code.starts_with(DELEGATION_PREFIX);
+    (*nonce > 0 && !is_contract && check_address(address, true).is_ok()).then(|| Entry::Account {
+        address: *address,
+        nonce: *nonce,
+        balance: U256::ZERO,
+        code: Default::default(),
+    })
 }

@@ -21,12 +21,12 @@ use std::path::{Path, PathBuf};
 
 use althing_execution::genesis_snapshot::Writer;
 use althing_types::genesis::GenesisSnapshot;
-use althing_types::{Address, B256};
+use althing_types::{Address, B256, GroupId};
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use self::builder::{Builder, Summary};
+use self::builder::{Builder, Source, Summary};
 pub use self::transfer::{ExportArgs, LoadArgs, export, load};
 use crate::terminal::output::{self, Format};
 
@@ -52,13 +52,23 @@ pub struct ConvertArgs {
     /// The snapshot to write. Its folder also needs room for temporary files, about three times its size
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
-    /// The number of the source chain's last block, for the genesis to record
-    #[arg(long, value_name = "NUMBER")]
+    /// The number of the source chain's last block, which the new group continues. Required for a dump of geth
+    #[arg(long, value_name = "NUMBER", requires = "block_hash")]
     height: Option<u64>,
     /// The hash of that block
     #[arg(long, value_name = "HASH", requires = "height")]
     block_hash: Option<B256>,
-    /// Leave out this account and its storage; can be repeated
+    /// The chain id of the source's Ethereum transactions. A group with this evmChainId loads the snapshot only once the source is
+    /// declared stopped
+    #[arg(long, value_name = "NUMBER")]
+    evm_chain_id: Option<u64>,
+    /// The chain id of the source's FISCO transactions. No group with this chainId and that groupId loads the snapshot
+    #[arg(long, value_name = "NUMBER", requires = "fisco_group_id")]
+    fisco_chain_id: Option<u64>,
+    /// The group id of the source's FISCO transactions
+    #[arg(long, value_name = "NUMBER", requires = "fisco_chain_id")]
+    fisco_group_id: Option<u32>,
+    /// Leave out this account and its storage, except for the nonce of an account that can sign; can be repeated
     #[arg(long, value_name = "ADDRESS")]
     skip: Vec<Address>,
 }
@@ -71,9 +81,15 @@ pub struct ConvertArgs {
 pub fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
     let folder = folder_for(&args.out)?;
     let mut builder = Builder::new(&folder, &args.skip);
+    describe_source(args, &mut builder)?;
     let mut state_root = None;
     let read = || {
-        state_root = read_any_format(&mut open(&args.file)?, &mut builder, &folder)?;
+        let mut source = open(&args.file)?;
+        ensure!(
+            args.height.is_some() || first_name(&mut source)? != "root",
+            "it is a dump of geth, whose block the new group must continue; add --height and --block-hash"
+        );
+        state_root = read_any_format(&mut source, &mut builder, &folder)?;
         write(builder, &args.out, &folder)
     };
     let (hash, summary) = read().with_context(|| args.file.display().to_string())?;
@@ -91,6 +107,33 @@ pub fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
         source_block_hash: args.block_hash,
     };
     report(&args.out, &snapshot, &[], &summary, format)
+}
+
+/// Records what the options say about the source of a file, and warns of what they leave out.
+fn describe_source(args: &ConvertArgs, builder: &mut Builder) -> anyhow::Result<()> {
+    match args.height.zip(args.block_hash) {
+        Some((number, hash)) => builder.record_block(number, hash).context("--height")?,
+        None => builder.warn(
+            "the new group will begin at block 0, which breaks contracts that have stored block numbers; if the state is of a \
+             chain that has had blocks, convert it again with --height and --block-hash"
+                .to_owned(),
+        ),
+    }
+    if let Some(chain_id) = args.evm_chain_id {
+        builder.record_source(Source::Ethereum { chain_id })?;
+    }
+    if let Some((chain_id, group)) = args.fisco_chain_id.zip(args.fisco_group_id) {
+        let group = GroupId::try_from(group).context("--fisco-group-id")?;
+        builder.record_source(Source::Fisco { chain_id, group })?;
+    }
+    if args.evm_chain_id.is_none() && args.fisco_chain_id.is_none() {
+        builder.warn(
+            "the snapshot does not record the ids of its source, so a group with the same ids could execute old transactions again; \
+             convert it again with --evm-chain-id, or with --fisco-chain-id and --fisco-group-id"
+                .to_owned(),
+        );
+    }
+    Ok(())
 }
 
 /// Detects the format of `source` and reads it into `builder`, with temporary files in `folder`. Returns the state root if the

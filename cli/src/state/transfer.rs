@@ -9,8 +9,7 @@ use std::time::{Duration, Instant};
 
 use althing_client::jsonrpc;
 use althing_crds::v1alpha1::GroupSpec;
-use althing_execution::ChainIds;
-use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader};
+use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader, SourceIds, SourceState};
 use althing_planner::health::status::abridge_list;
 use althing_planner::name::{GroupName, NodeName};
 use althing_types::Genesis;
@@ -66,8 +65,8 @@ pub struct LoadArgs {
     file: PathBuf,
     #[command(flatten)]
     selection: Selection,
-    /// Declare that the group from which the snapshot was exported is stopped for good, at every agency. Needed if this group has
-    /// the same evmChainId, or is in another consortium with the same chainId
+    /// Declare that the source of the snapshot is stopped for good, at every agency, and has no transaction after the snapshot's
+    /// block. Needed if this group has the same evmChainId, or is in another consortium with the same chainId
     #[arg(long)]
     original_stopped: bool,
 }
@@ -150,8 +149,11 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
     let mut page: ExportPage = member.call("althing_exportState", &[json!(block)]).await?;
     let frozen_accounts = std::mem::take(&mut page.frozen);
     builder.add(0, &Entry::Options(Options::of(&member.genesis)))?;
-    builder.add(0, &Entry::Source(ChainIds::of(&member.genesis)))?;
+    for ids in SourceIds::of(&member.genesis) {
+        builder.add(0, &Entry::Source(ids))?;
+    }
     let block_hash = page.block_hash;
+    builder.record_block(block, block_hash)?;
     let mut count = 0_u64;
     loop {
         let mut encoded = &page.entries[..];
@@ -234,7 +236,7 @@ impl ReadAt for LocalFile {
 /// # Errors
 ///
 /// Fails if the file is not the snapshot that the genesis names, has an entry that the group refuses, the node refuses a
-/// chunk, or the group makes no blocks. Also fails if the group has the ids of the snapshot's source, unless that is declared stopped.
+/// chunk, or the group makes no blocks. Also fails if a transaction of the snapshot's source could be executed again in the group.
 pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> anyhow::Result<bool> {
     let member = Member::find(backend, &args.selection).await?;
     let name = &member.name;
@@ -246,16 +248,21 @@ pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> any
     let shown = || args.file.display().to_string();
     let reader =
         Reader::open(LocalFile(File::open(&args.file).with_context(shown)?), snapshot.hash).with_context(shown)?;
-    if !args.original_stopped {
-        let manifests = backend.applied().await?;
-        let hash = snapshot.hash.to_string();
-        // A group that was itself founded on this snapshot is not its source.
-        let is_source = |spec: &GroupSpec| spec.genesis.snapshot.as_ref().is_none_or(|it| it.hash != hash);
+    let manifests = backend.applied().await?;
+    let hash = snapshot.hash.to_string();
+    // A group that was itself founded on this snapshot is not its source.
+    let is_source = |spec: &GroupSpec| spec.genesis.snapshot.as_ref().is_none_or(|it| it.hash != hash);
+    {
         let has_source = |id: althing_types::GroupId| {
             let mut specs = manifests.groups.values().map(|it| &it.spec);
             specs.any(|spec| i64::from(spec.group_id) == i64::from(id.get()) && is_source(spec))
         };
-        reader.check_ids(&member.genesis, has_source).with_context(shown)?;
+        let source = if args.original_stopped {
+            SourceState::Stopped
+        } else {
+            SourceState::MayRun(&has_source)
+        };
+        reader.check_ids(&member.genesis, source).with_context(shown)?;
     }
     // A group that refuses a later chunk would stay half loaded.
     reader.check(&member.genesis).with_context(shown)?;

@@ -219,6 +219,7 @@ impl Observation {
             leader: None,
             view: None,
             height: self.by_height(id).first().map(|(_, group)| group.height),
+            genesis_height: self.by_height(id).first().map_or(0, |(_, group)| group.genesis_height),
             had_archive_node: self.group_status(id).is_some_and(|it| it.details.had_archive_node),
             raised: chain.and_then(RaisedVersion::of),
             forked: false,

@@ -263,6 +263,9 @@ pub struct GroupState {
     pub view: Option<u64>,
     /// The greatest block height that a local node reports, or `None` if none reports on the group.
     pub height: Option<u64>,
+    /// The height of the genesis block, which is 0 unless the group continues the block numbers of another chain.
+    #[serde(skip)]
+    pub genesis_height: u64,
     /// The protocol version to which the group was upgraded by vote. This is `None` if the group still has the version
     /// of its genesis, or if no node supplied the governance state.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -516,6 +519,11 @@ impl MemberState {
 }
 
 impl GroupState {
+    /// Returns how many blocks above the genesis block the best local node has, or `None` if none reports on the group.
+    pub fn sealed_blocks(&self) -> Option<u64> {
+        self.height.map(|height| height.saturating_sub(self.genesis_height))
+    }
+
     /// Returns the group's name for display, or a text such as `group 7` if it has no name.
     pub fn label(&self) -> String {
         let number = || format!("group {}", self.id);

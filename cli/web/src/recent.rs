@@ -36,7 +36,7 @@ pub struct Seal {
 /// A group's most recent blocks and its transaction counts by second, as shown in the charts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recent {
-    /// The most recent consecutive blocks, oldest first. Block 0 is never included.
+    /// The most recent consecutive blocks, oldest first. The genesis block is never included.
     pub blocks: VecDeque<Seal>,
     /// The total number of transactions in the ledger.
     pub total: u64,
@@ -44,6 +44,7 @@ pub struct Recent {
     by_second: BTreeMap<i64, u64>,
     /// The Unix time, in seconds, from which the transaction counts are known.
     known_from: i64,
+    genesis_height: u64,
 }
 
 impl Recent {
@@ -84,7 +85,11 @@ impl Recent {
                 self.count(second, total.saturating_sub(seen));
             } else {
                 self.by_second.clear();
-                self.known_from = if first.number == 1 { 0 } else { second };
+                self.known_from = if first.number == self.genesis_height + 1 {
+                    0
+                } else {
+                    second
+                };
             }
             self.blocks.clear();
         }
@@ -114,7 +119,8 @@ impl Recent {
         let totals: Vec<Value> = backend.call_all(status, group, &ask).await?;
         let totals = totals.first().context("no totals")?;
         let height = quantity(&totals["blockNumber"])?;
-        let oldest = height.saturating_sub(BLOCKS as u64 - 1).max(1);
+        self.genesis_height = status.group(group).map_or(0, |it| it.genesis_height);
+        let oldest = height.saturating_sub(BLOCKS as u64 - 1).max(self.genesis_height + 1);
         // This node may be a few blocks behind the previous one. If it is far behind, assume that the group was
         // recreated.
         let is_other = height.saturating_add(BLOCKS as u64) < self.height();

@@ -199,8 +199,8 @@ pub struct GroupGenesis {
     /// cryptography.
     #[serde(default)]
     pub evm_hash: EvmHash,
-    /// Makes contracts behave as on FISCO BCOS 2.x: `block.timestamp` counts milliseconds, and `selfdestruct` ends a contract of
-    /// any age. Block headers and the Ethereum JSON-RPC API still use seconds.
+    /// Makes contracts behave as on FISCO BCOS 2.x: `block.timestamp` counts milliseconds, `selfdestruct` ends a contract of
+    /// any age, and a new contract starts with nonce 0. Block headers and the Ethereum JSON-RPC API still use seconds.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fisco_semantics: bool,
     /// Adds the system contracts for Paillier addition, group signatures and ring signatures. They are not audited.
@@ -245,11 +245,12 @@ pub struct GenesisSnapshot {
     /// The hash of the snapshot, `0x` and 64 hex digits.
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub hash: String,
-    /// The number of the source chain's last block. It is only a record.
+    /// The number of the source chain's last block. The group continues its numbers: the genesis block has the next one.
+    /// It must be the block that the snapshot records. Without this field, the group begins at block 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(range(min = 0, max = 9_007_199_254_740_991_i64))]
+    #[schemars(range(min = 0, max = 100_000_000_000_i64))]
     pub source_block: Option<i64>,
-    /// The hash of that block, `0x` and 64 hex digits.
+    /// The hash of that block, `0x` and 64 hex digits. It becomes the parent hash of the genesis block.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub source_block_hash: Option<String>,

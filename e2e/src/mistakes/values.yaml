@@ -316,7 +316,7 @@ values:
     genesis.protocolVersion: {usual: 1, large: 65535}
     genesis.sealers: {usual: [node-0], wrong: [nobody], others: [node-0, node-b]}
     genesis.snapshot.hash: {wrong: "0x2222222222222222222222222222222222222222222222222222222222222222"}
-    genesis.snapshot.sourceBlock: {usual: 1200, large: 9007199254740991}
+    genesis.snapshot.sourceBlock: {usual: 1200, large: 100000000000}
     genesis.snapshot.sourceBlockHash: {wrong: "0x2222222222222222222222222222222222222222222222222222222222222222"}
     genesis.snapshotInterval: {usual: 1000, small: 10, large: 1000000}
     genesis.state: {usual: MPT}

@@ -177,6 +177,7 @@ async fn token_of_geth_with_100_000_holders_continues_in_a_group_of_four() {
     consortium.ledgers_are_equal(3, &members, BOUND).await.unwrap();
     let rpc = members[3].rpc(3).unwrap();
     assert!(balances(&rpc, reader, &inputs).await == expected);
+    assert_eq!(rpc.genesis_height().await.unwrap(), block + 1);
     let account = consortium.account("a holder", &rpc).await.unwrap();
     let (raw, hash) = token::transfer(&account, 0, token, first_of(0), 1);
     rpc.send_raw(&raw).await.unwrap();

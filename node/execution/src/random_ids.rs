@@ -52,9 +52,9 @@ impl RandomIds {
     }
 
     /// Returns the heights of the blocks whose transactions' replay protection ids are needed to detect replays in the
-    /// block after `head`.
-    pub fn remembered(head: u64) -> RangeInclusive<u64> {
-        head.saturating_sub(BLOCK_LIMIT_BLOCKS - 1).max(1)..=head
+    /// block after `head`. `first_sealed` is the ledger's first block that can have transactions.
+    pub fn remembered(first_sealed: u64, head: u64) -> RangeInclusive<u64> {
+        head.saturating_sub(BLOCK_LIMIT_BLOCKS - 1).max(first_sealed)..=head
     }
 
     /// Returns the height of the newest block whose replay protection ids have been added.
@@ -134,7 +134,7 @@ mod tests {
             let first = limit + 1 - BLOCK_LIMIT_BLOCKS;
             assert!(block_limits(first).contains(&limit) && !block_limits(first - 1).contains(&limit));
             assert!(block_limits(limit).contains(&limit) && !block_limits(limit + 1).contains(&limit));
-            assert!(RandomIds::remembered(limit - 1).contains(&first));
+            assert!(RandomIds::remembered(1, limit - 1).contains(&first));
         }
     }
 

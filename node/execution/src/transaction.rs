@@ -121,6 +121,12 @@ pub enum InvalidReason {
     /// and fails.
     #[error("{0}")]
     NotPermitted(String),
+    /// The transaction or one of its authorisations is valid on any chain, and the group continues another chain.
+    #[error(
+        "only replay-protected (EIP-155) transactions are valid in this group, because it continues another chain; sign the \
+         transaction and its authorisations with the group's chain id"
+    )]
+    Unprotected,
     /// The group has not loaded its genesis snapshot yet.
     #[error("{0}")]
     Loading(Progress),

@@ -34,6 +34,7 @@ pub(crate) fn trust(
         checkpoint,
         document.map(Arc::as_ref),
     )
+    .with_genesis_height(genesis.height())
 }
 
 /// Returns whether a non-empty ledger ends below the trusted checkpoint block, and its last block has a different
@@ -41,7 +42,8 @@ pub(crate) fn trust(
 pub fn is_unconfirmed(ledger: &Ledger, trust: &Trust) -> bool {
     let height = ledger.head().height;
     trust.anchor().is_some_and(|anchor| {
-        (1..anchor.height).contains(&height) && ledger.sealers(height).ok().flatten().as_ref() != Some(&anchor.sealers)
+        (ledger.genesis().first_sealed()..anchor.height).contains(&height)
+            && ledger.sealers(height).ok().flatten().as_ref() != Some(&anchor.sealers)
     })
 }
 
@@ -197,11 +199,11 @@ impl Context {
         let announcing = changes.into_iter().map(|first| first - 1);
         let recovering = latest.recoveries.iter().map(|it| it.height);
         let heights = announcing.chain(recovering).filter(|it| *it <= latest.height);
-        self.checkpoint_at(heights.fold(1, u64::max))
+        self.checkpoint_at(heights.fold(self.ledger.genesis().first_sealed(), u64::max))
     }
 
     fn checkpoint_at(&self, height: u64) -> Option<Checkpoint> {
-        if height == 0 {
+        if height <= self.ledger.genesis().height() {
             return None;
         }
         let header = self.ledger.header(height).ok()??;

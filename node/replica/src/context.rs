@@ -109,6 +109,7 @@ impl Context {
         let is_stalled = standstill.duration_ms(consensus.head.height) >= STANDSTILL_MS;
         silent(
             self.own,
+            self.ledger.genesis().height(),
             is_stalled,
             &consensus,
             &self.view.load(),

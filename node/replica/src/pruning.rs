@@ -74,9 +74,10 @@ impl Context {
     /// pruning is off.
     pub(crate) fn past(&self) -> Option<PastStatus> {
         let oldest = self.ledger.oldest();
+        let first_sealed = self.ledger.genesis().first_sealed();
         (self.pruning.is_on() || !oldest.is_whole()).then(|| PastStatus {
             oldest,
-            kept_by: self.members_that(|status| has_all_before(status, oldest.receipt)),
+            kept_by: self.members_that(|status| has_all_before(status, first_sealed, oldest.receipt)),
             waits: Option::clone(&self.pruning.waits.load()),
         })
     }
@@ -98,7 +99,12 @@ impl Context {
 
     pub(crate) fn history(&self) -> HistoryStatus {
         // An empty ledger lacks nothing, but it does not have the states that this node lacks either.
-        let needed = self.ledger.oldest().state.max(self.ledger.head().height.min(1));
+        let first_sealed = self.ledger.genesis().first_sealed();
+        let needed = self
+            .ledger
+            .oldest()
+            .state
+            .max(self.ledger.head().height.min(first_sealed));
         let nodes_that = |is_meant: fn(&AvailableRange) -> bool| {
             let mut nodes = self.members_that(|status| status.height >= needed && is_meant(&status.available));
             let counts = self.group_sender.members().includes_own() && self.awaited_checkpoint().is_none();
@@ -138,10 +144,10 @@ fn has(status: &Status, part: Part, height: u64) -> bool {
     (status.available.oldest.of(part)..=status.height).contains(&height)
 }
 
-/// Returns whether a peer with this status holds all blocks below `first`. Holding block 1 is not enough, because the
+/// Returns whether a peer with this status holds all blocks below `first`. Holding `first_sealed` is not enough, because the
 /// peer's ledger may end long before `first`.
-fn has_all_before(status: &Status, first: u64) -> bool {
-    has(status, Part::Receipt, 1) && status.height >= first.saturating_sub(1)
+fn has_all_before(status: &Status, first_sealed: u64, first: u64) -> bool {
+    has(status, Part::Receipt, first_sealed) && status.height >= first.saturating_sub(1)
 }
 
 /// The task that deletes the blocks and states that are older than the configured retention period.
@@ -249,7 +255,7 @@ impl PruneTask {
         let others = keepers(retention.copies, &oldest, &members);
         let needed = ledger.first_needed();
         let is_troubled = context.halt.reason().is_some() || context.forks.height().is_some();
-        let waits = if wanted <= oldest.body.max(1) {
+        let waits = if wanted <= ledger.oldest_sealed(Part::Body) {
             None
         } else if is_troubled {
             Some("the group has halted or forked".to_owned())
@@ -292,7 +298,7 @@ mod tests {
                 distance: None,
             };
             status.available.oldest.receipt = oldest;
-            assert_eq!(has_all_before(&status, 151), is_keeper, "{oldest} to {height}");
+            assert_eq!(has_all_before(&status, 1, 151), is_keeper, "{oldest} to {height}");
         }
     }
 }

@@ -147,8 +147,8 @@ impl Abstention {
     ///
     /// If such a node then gets a ledger from a snapshot, it must suspend voting again. The conclusion may have been
     /// wrong, and the snapshot skips the commit certificates in which its own signature would have shown that.
-    pub fn rests_on_a_new_group(log: &[Record]) -> bool {
-        Record::abstention(log) == Some(0) && Self::reach(log) == 0
+    pub fn rests_on_a_new_group(log: &[Record], genesis_height: u64) -> bool {
+        Record::abstention(log) == Some(0) && Self::reach(log) <= genesis_height
     }
 
     /// Returns whether the disk has been rolled back: neither its ledger, at `head`, nor its vote log reaches
@@ -349,14 +349,14 @@ mod tests {
     #[test]
     fn log_rests_on_a_new_group_only_until_its_first_vote() {
         let new_group = || Record::Abstain { through: 0 };
-        assert!(Abstention::rests_on_a_new_group(&[new_group()]));
+        assert!(Abstention::rests_on_a_new_group(&[new_group()], 0));
         for log in [
             vec![],
             vec![Record::Abstain { through: 4 }],
             vec![new_group(), vote(1)],
             vec![new_group(), Record::Forgotten { through: 1 }],
         ] {
-            assert!(!Abstention::rests_on_a_new_group(&log), "{log:?}");
+            assert!(!Abstention::rests_on_a_new_group(&log, 0), "{log:?}");
         }
     }
 

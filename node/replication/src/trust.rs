@@ -17,6 +17,7 @@ pub struct Trust {
     protocol: &'static dyn Protocol,
     suite: Arc<dyn Suite>,
     genesis: B256,
+    genesis_height: u64,
     anchor: Option<Anchor>,
     recoveries: Vec<RecoveredHeight>,
 }
@@ -79,9 +80,22 @@ impl Trust {
             protocol,
             suite,
             genesis,
+            genesis_height: 0,
             anchor,
             recoveries,
         }
+    }
+
+    /// Sets the height of the genesis block, which is 0 otherwise.
+    #[must_use]
+    pub const fn with_genesis_height(mut self, height: u64) -> Self {
+        self.genesis_height = height;
+        self
+    }
+
+    /// Returns the height of the first block that the sealers of the genesis decide.
+    pub(crate) const fn first_sealed(&self) -> u64 {
+        self.genesis_height + 1
     }
 
     /// Returns the block that a ledger must contain, or `None` if the node has only its genesis.
@@ -89,10 +103,10 @@ impl Trust {
         self.anchor.as_ref()
     }
 
-    /// Returns the height of the trusted checkpoint block, or 0 without one. Certificates up to that height prove
-    /// nothing, because former sealers may have made them.
+    /// Returns the height of the trusted checkpoint block, or that of the genesis block without one. Certificates up to
+    /// that height prove nothing, because former sealers may have made them.
     pub fn height(&self) -> u64 {
-        self.anchor.as_ref().map_or(0, |anchor| anchor.height)
+        self.anchor.as_ref().map_or(self.genesis_height, |anchor| anchor.height)
     }
 
     /// Returns the installed quorum-recovery documents, oldest first. A chain must have these and no others (ADR 0056).

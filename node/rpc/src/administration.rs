@@ -36,7 +36,9 @@ fn exchange_bundles(call: &Call<'_>) -> Answer {
 fn export_state(call: &Call<'_>) -> Answer {
     let height = call.arguments.required(1, "height")?;
     let cursor: Bytes = call.arguments.optional(2, "cursor")?.unwrap_or_default();
-    call.answer(&fisco::group(call)?.export_state(height, &cursor)?)
+    let group = fisco::group(call)?;
+    group.info().require_own(height)?;
+    call.answer(&group.export_state(height, &cursor)?)
 }
 
 /// Handles `althing_loadSnapshot`: returns the chunks that a group lacks of its genesis snapshot. The parameters are the group,

@@ -111,6 +111,7 @@ impl From<BackendError> for RpcError {
             BackendError::Pruned { oldest, .. } | BackendError::MaybeOlder { oldest, .. } => {
                 (PRUNED, Some(format!("{oldest:#x}")))
             }
+            BackendError::OnSourceChain { genesis_height, .. } => (PRUNED, Some(format!("{genesis_height:#x}"))),
             BackendError::Syncing { .. } => (UNAVAILABLE, Some(SYNCING.to_owned())),
             BackendError::Forked { .. } => (UNAVAILABLE, Some(FORKED.to_owned())),
             BackendError::UnknownBlock(_) => (SERVER, None),

@@ -40,12 +40,12 @@ fn write() -> Result<(B256, Vec<Bytes>), Box<dyn std::error::Error>> {
     Ok((hash, calls.collect::<Result<_, _>>()?))
 }
 
-/// Returns the field by which a genesis names the snapshot.
-pub(crate) fn named() -> GenesisSnapshot {
+/// Returns the field by which a genesis names the snapshot, as that of a chain that ends with `source_block`.
+pub(crate) fn named(source_block: Option<u64>) -> GenesisSnapshot {
     GenesisSnapshot {
         hash: SNAPSHOT.0,
-        source_block: None,
-        source_block_hash: None,
+        source_block,
+        source_block_hash: source_block.map(|_| B256::repeat_byte(0x50)),
     }
 }
 

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use althing_consensus::{Protocol, protocol_of};
 use althing_types::config::StorageEngine;
 use althing_types::config::{GroupConfig, Retention};
-use althing_types::genesis::{AccountText, Committee, ConsensusKind, Cryptography, Seat, StateKind};
+use althing_types::genesis::{AccountText, Committee, ConsensusKind, Cryptography, SOURCE_BLOCKS, Seat, StateKind};
 use althing_types::{BLOCK_LIMIT_BLOCKS, FaultModel, Genesis, GroupId, NodeId, SealerSet};
 use clap::ValueEnum;
 
@@ -157,7 +157,10 @@ impl Plan {
             self.history = random.below(24);
         }
         if has(Feature::GenesisSnapshot) {
-            self.genesis.snapshot = Some(crate::genesis_snapshot::named());
+            // A short source has all its heights within the windows of block hashes and block limits.
+            let highest = [0, 30, 3 * BLOCK_LIMIT_BLOCKS, *SOURCE_BLOCKS.end()][random.index(4)];
+            let source_block = random.per_mille(900).then(|| random.between(0, highest));
+            self.genesis.snapshot = Some(crate::genesis_snapshot::named(source_block));
         } else if has(Feature::Programs) {
             let client = AccountText {
                 address: format!("{:#x}", self.crypto.account(CLIENT).address()),
@@ -294,7 +297,8 @@ const fn chance_of(feature: Feature) -> u64 {
         Feature::Pbft | Feature::Raft | Feature::Aura | Feature::Recovery => 0,
         Feature::RealSignatures => 20,
         Feature::Retention => 25,
-        Feature::Documents | Feature::GenesisSnapshot => 80,
+        Feature::Documents => 80,
+        Feature::GenesisSnapshot => 200,
         Feature::SmEdition | Feature::NewGroup | Feature::Outsider | Feature::Heartbeat | Feature::Backlog => 200,
         Feature::Databases
         | Feature::Trie

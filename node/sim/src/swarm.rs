@@ -51,7 +51,7 @@ pub enum Feature {
     Documents,
     /// Clients send Ethereum transactions, and replace them while they wait.
     Replacements,
-    /// The genesis names a snapshot, whose chunks random members submit in any order.
+    /// The genesis names a snapshot, whose chunks random members submit in any order. The group usually continues the block numbers of its source.
     GenesisSnapshot,
     /// Clients send more calls than a block holds, so that nodes execute a block while they write its parent.
     Backlog,

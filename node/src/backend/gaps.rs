@@ -11,10 +11,10 @@ use althing_rpc::backend::BackendError;
 const ORDINARY_LAG_MAX: u64 = 16;
 
 /// Returns whether a node whose newest block is `head` lacks more new blocks than it would in ordinary operation.
-pub(super) fn is_far_behind(head: u64, sync: &SyncView) -> bool {
+pub(super) fn is_far_behind(head: u64, genesis_height: u64, sync: &SyncView) -> bool {
     match sync.highest {
         Some(highest) => highest.height.saturating_sub(head) > ORDINARY_LAG_MAX,
-        None => head == 0 && sync.group_has_begun,
+        None => head == genesis_height && sync.group_has_begun,
     }
 }
 
@@ -66,7 +66,7 @@ mod tests {
                 group_has_begun,
                 ..SyncView::default()
             };
-            assert_eq!(is_far_behind(head, &sync), expected, "block {head} of {highest:?}");
+            assert_eq!(is_far_behind(head, 0, &sync), expected, "block {head} of {highest:?}");
         }
     }
 

@@ -47,6 +47,7 @@ impl GroupRpc {
             chain_id: genesis.chain_id,
             evm_chain_id: genesis.evm_chain_id,
             genesis_hash: group.served().genesis_hash,
+            genesis_height: genesis.height(),
             own: group.own(),
             consensus: genesis.consensus.kind,
             steps: genesis.consensus.steps(),
@@ -107,7 +108,7 @@ impl GroupRpc {
         self.group.join_progress().is_some()
             || self.group.lost_height().is_some()
             || self.group.may_be_forged()
-            || gaps::is_far_behind(self.head().height, &self.group.sync())
+            || gaps::is_far_behind(self.head().height, self.info.genesis_height, &self.group.sync())
     }
 
     /// Returns the highest block that this node knows of: that of its peers, of its checkpoint or of its own ledger.
@@ -146,7 +147,7 @@ impl GroupRpc {
                 hash: *hash,
                 oldest,
                 is_fetching: self.group.fetches_old_blocks(),
-                holders: self.holder_names(part, 1, oldest - 1),
+                holders: self.holder_names(part, self.info.genesis_height + 1, oldest - 1),
             }),
         }
     }
@@ -258,6 +259,10 @@ impl GroupBackend for GroupRpc {
     }
 
     fn height_of(&self, hash: &B256) -> Result<Option<u64>, BackendError> {
+        // A client that follows parent hashes arrives at the source chain's last block.
+        if !hash.is_zero() && *hash == self.group.ledger().genesis().parent_hash() {
+            self.info.require_own(self.info.genesis_height - 1)?;
+        }
         let read = || self.group.ledger().height_of(hash).map_err(reads::error);
         gaps::find(read, || self.may_deny(Part::Header, hash))
     }
@@ -309,6 +314,7 @@ impl GroupBackend for GroupRpc {
     }
 
     fn logs(&self, search: &LogQuery, cancel: &Cancel) -> Result<LogPage, BackendError> {
+        self.info.require_own_events(search.from, search.to)?;
         self.require_undisputed(search.to)?;
         self.with_holders(reads::logs(self.group.ledger(), search, cancel))
     }

@@ -92,7 +92,7 @@ pub(super) fn transactions(
     // transactions.
     let (height, _) = query.before;
     let oldest = ledger.oldest().receipt;
-    if (1..oldest).contains(&height) {
+    if (ledger.genesis().first_sealed()..oldest).contains(&height) {
         return Err(error(LedgerError::Pruned {
             part: Part::Receipt,
             height,

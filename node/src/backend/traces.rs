@@ -27,10 +27,10 @@ pub(super) fn block(
     let ledger = group.ledger();
     let assembler = group.assembler();
     let stored = reads::block(ledger, height)?.ok_or(BackendError::UnknownBlock(height))?;
-    let Some(parent) = height.checked_sub(1) else {
+    if height == ledger.genesis().height() {
         return Ok(Vec::new());
-    };
-    let state = ledger.state_at(parent).map_err(reads::error)?;
+    }
+    let state = ledger.state_at(height - 1).map_err(reads::error)?;
     // Use the configuration of that time. Its limits decide whether a transaction fails, and how much gas a FISCO
     // transaction gets.
     let config = assembler.active_config().of_state(&state).map_err(reads::state_error)?;

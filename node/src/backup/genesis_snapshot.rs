@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::Weak;
 use std::time::Duration;
 
-use althing_execution::genesis_snapshot::{FileError, ReadAt, Reader};
+use althing_execution::genesis_snapshot::{FileError, ReadAt, Reader, SourceState};
 use althing_types::B256;
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt as _};
@@ -105,7 +105,7 @@ fn load(group: &Weak<Group>, location: &Location, hash: B256) -> anyhow::Result<
         return Ok(());
     };
     // A node does not know the other groups of its consortium, so only `state load` accepts a snapshot from one of them.
-    reader.check_ids(&genesis, |_| false)?;
+    reader.check_ids(&genesis, SourceState::MayRun(&|_| false))?;
     if let Some(group) = group.upgrade() {
         group.load_failure.lock().take();
     }

@@ -109,6 +109,7 @@ impl Record {
 #[derive(Debug)]
 pub(crate) struct Schedule {
     record: Arc<Mutex<Record>>,
+    genesis_height: u64,
     pub(crate) interval_seconds: u64,
     stop: CancellationToken,
     ending: CancellationToken,
@@ -149,6 +150,7 @@ impl Schedule {
         let thread = std::thread::Builder::new().name(format!("backup-{}", worker.location.group));
         Ok(Self {
             record: Arc::clone(&worker.record),
+            genesis_height: worker.ledger.genesis().height(),
             interval_seconds: worker.location.config.interval_seconds,
             stop: worker.stop.clone(),
             ending: worker.ending.clone(),
@@ -159,13 +161,18 @@ impl Schedule {
     /// Returns the state of the backups of a ledger that ends with `head`.
     pub(crate) fn status(&self, head: &Head) -> BackupStatus {
         let record = self.record.lock();
+        let unsaved = record.unsaved(
+            head.height,
+            head.transactions_total,
+            unix_seconds(),
+            self.interval_seconds,
+        );
         BackupStatus {
-            unsaved: record.unsaved(
-                head.height,
-                head.transactions_total,
-                unix_seconds(),
-                self.interval_seconds,
-            ),
+            unsaved: unsaved.map(|it| Unsaved {
+                // Before the first backup, the count would include the heights below the genesis block.
+                blocks: it.blocks.min(head.height - self.genesis_height),
+                ..it
+            }),
             ..record.status.clone()
         }
     }
@@ -180,7 +187,7 @@ impl Schedule {
         let Some(thread) = self.thread.lock().take() else {
             return;
         };
-        let saved_height = self.record.lock().saved_height();
+        let saved_height = self.record.lock().saved_height().max(self.genesis_height);
         if last_height > Some(saved_height) {
             self.ending.cancel();
             pause(STOP_TIME, || thread.is_finished());
@@ -553,7 +560,11 @@ impl Worker {
             "the backups of group {} up to block {height} are missing or damaged, so a new full backup is written",
             self.location.group
         );
-        let first = self.ledger.header(self.ledger.oldest().header.max(1)).ok().flatten();
+        let first = self
+            .ledger
+            .header(self.ledger.oldest_sealed(althing_types::Part::Header))
+            .ok()
+            .flatten();
         self.update(|record| {
             record.since = first.map_or(record.since, |it| record.since.min(it.section.unix_ms / 1_000));
             record.transactions = 0;

@@ -326,7 +326,7 @@ impl Backup {
             "the ledger ends before the block that certifies its snapshot; backups resume when the node has caught up"
         );
         let index = self.index(Name::full(series + 1), now_ms)?;
-        let first = index.first.unwrap_or(1);
+        let first = index.first.unwrap_or_else(|| self.ledger.genesis().first_sealed());
         let end = Saved {
             head,
             taken_ms: now_ms,

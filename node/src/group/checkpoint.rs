@@ -34,7 +34,7 @@ impl CheckpointWriter {
     pub(super) fn refresh(&mut self, replica: &Replica, is_stopping: bool) {
         let head = replica.ledger().head();
         let is_unchanged = self.considered == Some(head.hash) && !is_stopping;
-        if head.height == 0 || is_unchanged || self.last_error == Some(ErrorKind::ReadOnlyFilesystem) {
+        if !replica.ledger().has_blocks() || is_unchanged || self.last_error == Some(ErrorKind::ReadOnlyFilesystem) {
             return;
         }
         let genesis = replica.ledger().genesis_hash();

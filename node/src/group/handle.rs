@@ -91,7 +91,11 @@ impl Group {
         let maintenance = maintenance.transpose()?;
         let host = Arc::new(ThreadHost::new(open.spec().node.chain.id, id, clock));
         let replica = open.start(key, peers, host.clone())?;
-        let genesis_block = replica.ledger().header(0).ok().flatten();
+        let genesis_block = replica
+            .ledger()
+            .header(replica.ledger().genesis().height())
+            .ok()
+            .flatten();
         info!(group = %id, height = replica.ledger().head().height, "group started");
         Ok(Arc::new(Self {
             id,
@@ -177,7 +181,8 @@ impl Group {
             Some(reason) => Some(format!("has halted: {reason}")),
             None => self.join_progress().or_else(|| {
                 let height = self.ledger().head().height;
-                let why = unreadiness(&self.own(), height, &self.sync(), &self.consensus())?;
+                let has_blocks = height > self.ledger().genesis().height();
+                let why = unreadiness(&self.own(), height, has_blocks, &self.sync(), &self.consensus())?;
                 Some(match self.join_failure() {
                     Some(failure) => format!("{why}; it cannot join from a snapshot: {failure}"),
                     None => why,

@@ -125,6 +125,7 @@ impl Group {
             genesis_hash: Some(self.ledger().genesis_hash()),
             settings_digest: self.settings_digest(),
             height: head.height,
+            genesis_height: self.ledger().genesis().height(),
             block_hash: Some(head.hash),
             view: consensus.view,
             leader: consensus.leader,
@@ -174,13 +175,19 @@ impl Group {
 ///
 /// A sealer without a vote log is not ready until it knows whether the group is new, because if the others began
 /// without it, it could no longer rule out having lost votes.
-pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus: &ConsensusStatus) -> Option<String> {
+pub(super) fn unreadiness(
+    own: &NodeId,
+    height: u64,
+    has_blocks: bool,
+    sync: &SyncView,
+    consensus: &ConsensusStatus,
+) -> Option<String> {
     if let Some(highest) = sync.highest.filter(|highest| highest.height > height + 1) {
         let is_offered = sync.peers.iter().any(|(_, status)| status.has_block(height + 1));
         let pruned = if is_offered || highest.has_block(height + 1) {
             ""
-        } else if height == 0 {
-            ", and its peers have pruned block 1, so it needs a snapshot (docs/guides/history.md)"
+        } else if !has_blocks {
+            ", and its peers have pruned the first block, so it needs a snapshot (docs/guides/history.md)"
         } else {
             ", and its peers have pruned the next block; start a member that keeps all blocks, or stop this node and move only the folder \
              named `block` out of the group's data folder, so that the node joins from a snapshot (docs/guides/history.md). With \
@@ -195,7 +202,7 @@ pub(super) fn unreadiness(own: &NodeId, height: u64, sync: &SyncView, consensus:
         return Some(missing_quorum(own, consensus));
     }
     if sync.group_has_begun
-        && height == 0
+        && !has_blocks
         && consensus.sealers.len() == 1
         && let Some(why) = abstention(consensus)
     {
@@ -355,7 +362,7 @@ mod tests {
             abstaining_through,
             ..consensus()
         };
-        let ready = |consensus: &ConsensusStatus| unreadiness(&node(1), 10, &SyncView::default(), consensus);
+        let ready = |consensus: &ConsensusStatus| unreadiness(&node(1), 10, true, &SyncView::default(), consensus);
         assert_eq!(ready(&abstaining(None)), None);
         assert_eq!(ready(&abstaining(Some(12))), None);
         assert!(ready(&abstaining(Some(u64::MAX))).unwrap().contains("waits"));
@@ -375,9 +382,9 @@ mod tests {
         };
         let mut sync = recent_status(&[(2, 10, 0)]);
         sync.group_has_begun = true;
-        assert!(unreadiness(&node(1), 10, &sync, &abstaining).is_some());
+        assert!(unreadiness(&node(1), 10, true, &sync, &abstaining).is_some());
         sync.highest = Some(sync.peers[0].1);
-        assert_eq!(unreadiness(&node(1), 10, &sync, &abstaining), None);
+        assert_eq!(unreadiness(&node(1), 10, true, &sync, &abstaining), None);
     }
 
     #[test]
@@ -392,11 +399,11 @@ mod tests {
             ..SyncView::default()
         };
         assert!(
-            unreadiness(&node(1), 0, &sync, &founder)
+            unreadiness(&node(1), 0, false, &sync, &founder)
                 .unwrap()
                 .contains("may have had blocks")
         );
-        assert_eq!(unreadiness(&node(1), 10, &sync, &founder), None);
+        assert_eq!(unreadiness(&node(1), 10, true, &sync, &founder), None);
     }
 
     #[test]
@@ -408,15 +415,15 @@ mod tests {
         };
         let mut sync = recent_status(&[(2, 11, 0)]);
         assert!(
-            unreadiness(&node(1), 10, &sync, &observer)
+            unreadiness(&node(1), 10, true, &sync, &observer)
                 .unwrap()
                 .contains("another member that passes on the blocks")
         );
         sync.uplink = Some(node(2));
         sync.highest = Some(sync.peers[0].1);
-        assert_eq!(unreadiness(&node(1), 10, &sync, &observer), None);
+        assert_eq!(unreadiness(&node(1), 10, true, &sync, &observer), None);
         assert!(
-            unreadiness(&node(1), 9, &sync, &observer)
+            unreadiness(&node(1), 9, true, &sync, &observer)
                 .unwrap()
                 .contains("block 9 of 11")
         );
@@ -429,7 +436,7 @@ mod tests {
             ..consensus()
         };
         assert_eq!(
-            unreadiness(&node(1), 10, &SyncView::default(), &among_observers).unwrap(),
+            unreadiness(&node(1), 10, true, &SyncView::default(), &among_observers).unwrap(),
             "is missing sealers: this node reaches 2 of the 4 sealers (including itself), and needs 3; not connected: 03030303, 04040404"
         );
     }

@@ -28,7 +28,7 @@ const FAST: &str = "[consensus]\nmin_block_generation_time=0\n";
 
 /// Gives the node the folder `target`, and its group one transaction in a block. Unless `settings` begins with an
 /// interval, no scheduled backup comes between those that a test requests.
-fn backed_up(folder: Folder, sealer: Option<&Folder>, settings: &str) -> Folder {
+pub(crate) fn backed_up(folder: Folder, sealer: Option<&Folder>, settings: &str) -> Folder {
     let interval = if settings.starts_with("interval=") {
         ""
     } else {
@@ -71,7 +71,7 @@ fn command(folder: &Folder, words: &str) -> Command {
 }
 
 /// The report of `althing-node backup`.
-fn backup(folder: &Folder, words: &str) -> Value {
+pub(crate) fn backup(folder: &Folder, words: &str) -> Value {
     let ended = command(folder, words).output().unwrap();
     let report = serde_json::from_slice::<Value>(&ended.stdout);
     report.unwrap_or_else(|_| panic!("{ended:?}"))["1"].clone()

@@ -10,6 +10,7 @@ mod engines;
 mod ethereum;
 mod flow_control;
 mod missing_history;
+mod moved;
 mod one_choice;
 mod ports;
 mod postgres;

@@ -191,7 +191,11 @@ mod long {
         // A kill, which also ends the rest between two sweeps.
         drop(sealer);
         let mut sealer = start(&pruner);
-        let first = Snapshots::first_block(Snapshots::every(INTERVAL).newest(height).unwrap());
+        let first = Snapshots::every(INTERVAL)
+            .newest(height)
+            .unwrap()
+            .saturating_sub(althing_types::BLOCK_LIMIT_BLOCKS)
+            + 1;
         sealer.until_said(&format!("the blocks before {first} are pruned"));
         assert_eq!(status(&sealer)["past"]["keptBy"], json!([keeper.node_id]));
         let block =

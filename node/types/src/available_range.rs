@@ -5,7 +5,10 @@ use alloy_rlp::{RlpDecodable, RlpEncodable};
 use serde::{Deserialize, Serialize};
 
 /// For each kind of data, the lowest height from which a ledger has all of it. The default describes a complete ledger.
-/// Block 0 is always kept.
+/// The genesis block is always kept.
+///
+/// Complete block data is recorded as 0 or 1, and a complete state history as 0, even if the ledger begins at a greater
+/// height. These values can therefore be judged without the genesis.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, RlpEncodable, RlpDecodable, Serialize, Deserialize)]
 pub struct Oldest {
     /// The oldest available height for headers, commit certificates and the index from block hash to height.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 
-use crate::{B256, BLOCK_LIMIT_BLOCKS, HashFn, SealerSet};
+use crate::{B256, HashFn, SealerSet};
 
 /// A group's snapshot schedule. The state after every `interval`th block is a *snapshot*. The block a fifth of the
 /// interval later *commits* to it by including its hash.
@@ -15,7 +15,7 @@ use crate::{B256, BLOCK_LIMIT_BLOCKS, HashFn, SealerSet};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
 pub struct Snapshots {
     interval: u64,
-    /// The height from which the interval counts: 0, or that of the block that changed it.
+    /// The height from which the interval counts: that of the genesis block, or of the block that changed it.
     since: u64,
     /// The height of the last snapshot below `since`, or 0 if the interval has never changed.
     previous: u64,
@@ -62,6 +62,12 @@ impl Snapshots {
             since: 0,
             previous: 0,
         }
+    }
+
+    /// Returns this schedule for a ledger whose genesis block has this `height`.
+    #[must_use]
+    pub const fn counted_from(self, height: u64) -> Self {
+        Self { since: height, ..self }
     }
 
     /// Returns the number of blocks between two snapshots.
@@ -124,12 +130,6 @@ impl Snapshots {
     /// Returns the height of the snapshot at or below `head` whose hash is not yet included in a block, if any.
     pub fn pending(self, head: u64) -> Option<u64> {
         self.at_or_below(head).filter(|base| head - base < self.delay())
-    }
-
-    /// Returns the oldest block that a node needs along with the state snapshot at height `base`. FISCO transactions
-    /// from that block on may not have expired yet, so the node must know them to reject replays.
-    pub fn first_block(base: u64) -> u64 {
-        base.saturating_sub(BLOCK_LIMIT_BLOCKS) + 1
     }
 }
 

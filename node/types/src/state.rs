@@ -64,10 +64,11 @@ pub trait StateReader: Send + Sync {
     /// Returns the contract code with this hash, or a system contract's byte string that is stored in the same way (ADR
     /// 0064). Fails for an unknown hash other than [`EMPTY_CODE_HASH`].
     fn code(&self, code_hash: &B256) -> Result<Bytes, StateError>;
-    /// Returns the hash of the ancestor block at `height`, or `None` if there is no such ancestor.
+    /// Returns the hash of the ancestor block at `height`, or `None` if there is no such ancestor. Below the genesis
+    /// block, it is the hash of the source chain's last block for that block, and zero for earlier ones.
     fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError>;
     /// Returns the time of the ancestor block at `height` in milliseconds since 1970, or `None` if there is no such
-    /// ancestor.
+    /// ancestor. Blocks below the genesis block have no time.
     fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError>;
 }
 

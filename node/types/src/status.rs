@@ -112,6 +112,8 @@ pub struct GroupStatus {
     pub settings_digest: Option<B256>,
     /// The height of the last committed block.
     pub height: u64,
+    /// The height of the genesis block, which is 0 unless the group continues the block numbers of another chain.
+    pub genesis_height: u64,
     /// The hash of the last committed block.
     pub block_hash: Option<B256>,
     /// The current view of the consensus.
@@ -211,6 +213,11 @@ pub struct FaultyTransaction {
 }
 
 impl GroupStatus {
+    /// Returns whether the node has a block above the genesis block.
+    pub const fn has_blocks(&self) -> bool {
+        self.height > self.genesis_height
+    }
+
     /// Returns whether the node is in sync and ready, which includes being connected to a quorum.
     ///
     /// `in_sync` alone is also true of a node that has just started and has no peers.

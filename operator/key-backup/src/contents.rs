@@ -54,7 +54,7 @@ pub fn add_missing_checkpoints(files: &mut BTreeMap<String, String>) {
         let document = GenesisDocument::of(parse_genesis(file, text).ok()?).ok()?;
         let folder = &stem[..stem.rfind('/').map_or(0, |slash| slash + 1)];
         let name = format!("{folder}{}", CheckpointFile::name(document.genesis.group_id));
-        Some((name, presumed_checkpoint(document.hash).render()))
+        Some((name, presumed_checkpoint(&document).render()))
     });
     for (name, text) in missing.collect::<Vec<_>>() {
         files.entry(name).or_insert(text);

@@ -191,7 +191,7 @@ pub(super) async fn annotate(context: &Context, namespace: &str, snapshot: &Name
     let has_first_block = |genesis: &&GenesisRecord| {
         let with_block = observed.answers.reports.iter().filter_map(|(node, report)| {
             let found = report.groups.get(&genesis.id)?;
-            (found.height > 0 && found.genesis_hash == Some(genesis.hash)).then_some(node)
+            (found.has_blocks() && found.genesis_hash == Some(genesis.hash)).then_some(node)
         });
         let group = manifests.groups.get(&genesis.group);
         !observed.groups.started.contains(&genesis.group)

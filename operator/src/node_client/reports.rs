@@ -167,9 +167,9 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         was_refused: _,
     } = new;
     let stable = |group: &GroupStatus| GroupStatus {
-        // Only the change from height 0 matters: the first block is recorded, so that the group never starts without
+        // Only the change from the genesis block matters: the first block is recorded, so that the group never starts without
         // it.
-        height: group.height.min(1),
+        height: u64::from(group.has_blocks()),
         block_hash: None,
         peers: 0,
         view: 0,

@@ -114,7 +114,9 @@ impl Sender {
     /// Returns the group's current height if a transaction should be sent now to produce its next block. Returns `None`
     /// if the group already has its first blocks, lacks a quorum, or was recently sent a transaction at this height.
     fn height_to_leave(&self, group: &GroupState, now: Instant) -> Option<u64> {
-        let height = group.height.filter(|height| *height < first_block::HEIGHT)?;
+        let height = group
+            .height
+            .filter(|_| group.sealed_blocks() < Some(first_block::BLOCKS))?;
         let is_under_way = self
             .last
             .is_some_and(|(at, sent)| at == height && now.duration_since(sent) < RESEND_AFTER);
@@ -159,13 +161,13 @@ fn missing<'a>(statuses: &[NamespaceStatus], groups: impl Iterator<Item = &'a Gr
         Some(why) if !why.is_empty() => format!("{} is not ready: {why}", node.name),
         _ => format!("{} is {}", node.name, node.state.as_str()),
     });
-    let groups = groups.filter_map(|group| match group.height {
+    let groups = groups.filter_map(|group| match group.sealed_blocks() {
         None => Some(format!("group {} does not answer", group.id)),
-        Some(first_block::HEIGHT..) => None,
-        Some(height) => Some(format!(
-            "group {} has made {height} of its first {} blocks, and {} of its {} sealers are live",
+        Some(first_block::BLOCKS..) => None,
+        Some(made) => Some(format!(
+            "group {} has made {made} of its first {} blocks, and {} of its {} sealers are live",
             group.id,
-            first_block::HEIGHT,
+            first_block::BLOCKS,
             group.live.len(),
             group.sealers.len()
         )),

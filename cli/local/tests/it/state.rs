@@ -15,8 +15,14 @@ fn genesis() -> String {
     json!({"alloc": {ALICE: {"balance": "1000", "nonce": "0x2"}, CONTRACT: contract}}).to_string()
 }
 
-/// Imports a file with this text, and checks that a snapshot exists only after a success.
+/// Imports a file with this text as the state after block 7.
 fn import(text: &str, options: &[&str]) -> Outcome {
+    let hash = format!("0x{:064x}", 7);
+    convert(text, &[&["--height", "7", "--block-hash", &hash], options].concat())
+}
+
+/// Converts a file with this text, and checks that a snapshot exists only after a success.
+fn convert(text: &str, options: &[&str]) -> Outcome {
     let folder = tempfile::tempdir().unwrap();
     let [file, out] = ["state.json", "out"].map(|name| folder.path().join(name).to_str().unwrap().to_owned());
     std::fs::write(&file, text).unwrap();
@@ -104,6 +110,40 @@ fn reserved_address_is_refused_unless_it_is_skipped() {
         "{}",
         outcome.err
     );
+}
+
+#[test]
+fn skipped_account_keeps_its_nonce_so_that_its_transactions_stay_invalid() {
+    let contract = json!({"type": "account", "address": CONTRACT, "code": "0x00"});
+    let delegation = format!("0xef0100{}", &CONTRACT[2..]);
+    let alice = json!({"type": "account", "address": ALICE, "balance": "5", "nonce": 2, "code": delegation});
+    let outcome = import(&lines(&[contract.clone(), alice]), &["--skip", ALICE]);
+    let skipped: Value = serde_json::from_str(&outcome.out).unwrap();
+    let only_nonce = json!({"type": "account", "address": ALICE, "nonce": 2});
+    assert_eq!(skipped["snapshot"], report(&lines(&[contract, only_nonce]))["snapshot"]);
+}
+
+#[test]
+fn block_and_ids_of_the_source_are_part_of_the_snapshot_and_asked_for() {
+    assert!(convert(DUMP, &[]).err.contains("add --height and --block-hash"));
+    let outcomes = [
+        convert(&genesis(), &[]),
+        import(&genesis(), &[]),
+        import(&genesis(), &["--evm-chain-id", "1"]),
+        import(&genesis(), &["--fisco-chain-id", "1", "--fisco-group-id", "1"]),
+    ];
+    let warns_of = |words: &str| outcomes.each_ref().map(|it| it.err.contains(words));
+    assert_eq!(warns_of("will begin at block 0"), [true, false, false, false]);
+    assert_eq!(warns_of("does not record the ids"), [true, true, false, false]);
+    let hash = |it: &Outcome| serde_json::from_str::<Value>(&it.out).unwrap()["snapshot"]["hash"].to_string();
+    assert_eq!(
+        std::collections::BTreeSet::from_iter(outcomes.iter().map(hash)).len(),
+        4
+    );
+
+    let hash = format!("0x{:064x}", 7);
+    let too_high = convert(&genesis(), &["--height", "100000000001", "--block-hash", &hash]);
+    assert!(too_high.err.contains("at most 100000000000"), "{}", too_high.err);
 }
 
 #[test]

@@ -184,7 +184,11 @@ impl Query<'_> {
             kinds: governance.flat_map(|it| it.topics("Proposed")).collect(),
             account: None,
         };
-        let mut scan = Scan::new(filter, 1..self.head.saturating_add(1), None);
+        let mut scan = Scan::new(
+            filter,
+            self.chain.group.genesis_height + 1..self.head.saturating_add(1),
+            None,
+        );
         let mut part = Part::default();
         while let Some(remaining) = scan.remaining() {
             let Some(step) = until_deadline(self.deadline, scan.step(self.chain)).await else {

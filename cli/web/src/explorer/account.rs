@@ -331,9 +331,10 @@ fn show_rights(view: View<'_>, rights: &Rights) -> Markup {
 
 fn transactions(view: View<'_>, account: Address, listing: &Listing) -> Markup {
     let indexed_from = listing.indexed_from.map(|from| from.saturating_to::<u64>());
-    let reached = listing.next.map_or(1, |next| next.height);
+    let first_sealed = view.group.genesis_height + 1;
+    let reached = listing.next.map_or(first_sealed, |next| next.height);
     let aside = match indexed_from {
-        Some(..=1) => t!(view, "from the node's index", "来自节点索引"),
+        Some(from) if from <= first_sealed => t!(view, "from the node's index", "来自节点索引"),
         Some(from) => t!(
             view,
             "from the node's index since block {n}, and from a scan before it",

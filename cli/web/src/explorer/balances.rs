@@ -42,7 +42,7 @@ pub(super) async fn card(
         account: Some(account),
     };
     let before = cx.address.query.parsed("before");
-    let scan = Scan::new(filter, 0..head.saturating_add(1), before);
+    let scan = Scan::new(filter, chain.blocks_up_to(head), before);
     let found = scan.search(chain, TRANSFERS_MAX).await?;
     let (mut holdings, counted) = holdings(&found.entries);
     let left_out = holdings.len().saturating_sub(TOKENS_MAX);

@@ -50,7 +50,7 @@ async fn figures(cx: &Context, chain: Chain<'_>) -> anyhow::Result<(u64, Markup)
     let markup = html! {
         div.figures #totals {
             (ui::figure(t!(cx, "Height", "块高"), number(totals.block_number), html! { (t!(cx, "read from ", "数据来自 ")) (ui::name(&source)) }))
-            (ui::figure(t!(cx, "Transactions", "交易总数"), number(totals.tx_sum), t!(cx, "since block 0", "自创世区块起")))
+            (ui::figure(t!(cx, "Transactions", "交易总数"), number(totals.tx_sum), t!(cx, "since the genesis", "自创世区块起")))
             (ui::figure(t!(cx, "Failed", "失败交易"), number(totals.failed_tx_sum), t!(cx, "reverted or refused", "被回滚或拒绝")))
             (ui::figure(t!(cx, "Waiting", "待打包"), number(pending), t!(cx, "in that node's pool", "位于该节点的交易池")))
         }
@@ -60,13 +60,15 @@ async fn figures(cx: &Context, chain: Chain<'_>) -> anyhow::Result<(u64, Markup)
 
 pub(super) async fn list(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answer> {
     let (head, figures) = figures(cx, chain).await?;
+    let first = chain.group.genesis_height;
     let end = cx
         .address
         .query
         .parsed("before")
         .unwrap_or(u64::MAX)
-        .clamp(1, head.saturating_add(1));
-    let heights = end.saturating_sub(ROWS)..end;
+        .min(head.saturating_add(1))
+        .max(first + 1);
+    let heights = end.saturating_sub(ROWS).max(first)..end;
     let asked = heights
         .clone()
         .rev()
@@ -82,7 +84,7 @@ pub(super) async fn list(cx: &Context, chain: Chain<'_>) -> anyhow::Result<Answe
         group: chain.group,
         known: &Known::default(),
     };
-    let list = html! { (table(view, &blocks)) (view.older((heights.start > 0).then_some(heights.start))) };
+    let list = html! { (table(view, &blocks)) (view.older((heights.start > first).then_some(heights.start))) };
     let body = html! { (figures) (ui::card("blocks", t!(cx, "Blocks, newest first", "区块（由新到旧）"), list)) };
     Ok(view.tab(Tab::Blocks, body).into())
 }
@@ -174,6 +176,22 @@ pub(super) async fn transactions(cx: &Context, chain: Chain<'_>, memory: &Memory
 }
 
 pub(super) async fn one(cx: &Context, chain: Chain<'_>, memory: &Memory, height: u64) -> anyhow::Result<Answer> {
+    let first = chain.group.genesis_height;
+    if height < first {
+        let title = t!(
+            cx,
+            "Block {n} is on the source chain",
+            "区块 {n} 位于源链上",
+            n = number(height)
+        );
+        let why = t!(
+            cx,
+            "This group took over the state of another chain, and begins at block {n}.",
+            "该群组接管了另一条链的状态，从区块 {n} 开始。",
+            n = number(first)
+        );
+        return Ok(missing(cx, chain.group, Tab::Blocks, title, &why));
+    }
     let mut asked = vec![("eth_blockNumber", json!([]))];
     asked.extend(requests(chain, height));
     let mut answers = chain.batch(asked).await?;
@@ -236,9 +254,7 @@ fn page(view: View<'_>, (header, count_of_transactions): &Block, head: u64, tran
         (t!(cx, "Sealed by", "出块节点"), sealer(view, header)),
         (t!(cx, "Gas used", "Gas 用量"), html! { (number(header.gas_used)) }),
     ];
-    let parent = height
-        .checked_sub(1)
-        .map(|parent| view.href(format_args!("blocks/{parent}")));
+    let parent = (height > view.group.genesis_height).then(|| view.href(format_args!("blocks/{}", height - 1)));
     if parent.is_some() {
         facts.extend([
             (
@@ -277,8 +293,8 @@ fn signers(view: View<'_>, header: &Header) -> Markup {
         return ui::empty(
             t!(
                 view,
-                "Block 0 follows from the genesis and has no signatures",
-                "区块 0 由创世配置生成，没有签名"
+                "This block follows from the genesis and has no signatures",
+                "此区块由创世配置生成，没有签名"
             ),
             html! {},
         );

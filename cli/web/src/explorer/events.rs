@@ -63,11 +63,7 @@ pub(super) async fn card(view: View<'_>, chain: Chain<'_>, contract: Address, he
         contract: Some(contract),
         ..LogFilter::default()
     };
-    let scan = Scan::new(
-        filter,
-        0..head.saturating_add(1),
-        view.cx.address.query.parsed("before"),
-    );
+    let scan = Scan::new(filter, chain.blocks_up_to(head), view.cx.address.query.parsed("before"));
     let found = scan.search(chain, ROWS as usize).await?;
     let more = view.filter_link(format_args!("events?contract={contract:#x}"));
     Ok(ui::card_with("events", title(view), more, list(view, &found, false)))

@@ -104,14 +104,16 @@ impl Filter {
 
     /// Returns the heights of the blocks whose time is within the filter's.
     pub(super) async fn blocks(&self, chain: Chain<'_>) -> anyhow::Result<Range<u64>> {
-        let mut blocks = 0..chain.head().await?.saturating_add(1);
+        let mut blocks = chain.blocks_up_to(chain.head().await?);
         if let Some(until) = self.until {
             blocks.end = first_block_from(chain, until, blocks.end).await?.height;
         }
         if let Some(since) = self.since {
             let first = first_block_from(chain, since, blocks.end).await?;
             // Pruned blocks may be in the period too. The list must reach them, so that it can say that they are missing.
-            blocks.start = if first.follows_pruned { 0 } else { first.height };
+            if !first.follows_pruned {
+                blocks.start = first.height;
+            }
         }
         Ok(blocks)
     }
@@ -163,7 +165,7 @@ async fn first_block_from(chain: Chain<'_>, time: Timestamp, mut end: u64) -> an
         timestamp: u64,
     }
     let mut first = FirstBlock {
-        height: 0,
+        height: chain.group.genesis_height,
         follows_pruned: false,
     };
     while first.height < end {

@@ -37,7 +37,7 @@ pub(super) async fn excerpt(
         account: None,
     };
     let head = chain.head().await?;
-    let scan = Scan::new(filter, 0..head.saturating_add(1), before);
+    let scan = Scan::new(filter, chain.blocks_up_to(head), before);
     let Found {
         entries,
         remaining,

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, LIFE_CYCLE, PARALLEL_CONFIG, PERMISSION, TABLE_FACTORY};
 use althing_types::codec::TRANSACTION_BYTES_MAX;
-use althing_types::genesis::{AccountFault, EvmHash, GoverningAccounts, check_address, check_nonce};
+use althing_types::genesis::{AccountFault, EvmHash, GoverningAccounts, SOURCE_BLOCKS, check_address, check_nonce};
 use althing_types::{Address, B256, Bytes, Genesis, GroupId, U256};
 
-use crate::ChainIds;
+use super::source::{ReplayRisk, SourceIds};
 use crate::system::WriterList;
 use crate::tables::page::{PAGE_BYTES, Page, ROW_BYTES_MAX};
 use crate::tables::stored_name;
@@ -51,8 +51,14 @@ pub enum Entry {
     },
     /// The options of the group from which the state was exported. It sets nothing, but no group with other options loads it.
     Options(Options),
-    /// The ids of the group from which the state was exported. It sets nothing; see [`super::Reader::check_ids`].
-    Source(ChainIds),
+    /// The ids of the ledger from which the state was taken, or of one from which that ledger took its own. No group with
+    /// these FISCO ids loads it; see also [`super::Reader::check_ids`].
+    Source(SourceIds),
+    /// The block after which the state was taken. It sets nothing, but only a group that continues this block loads it.
+    SourceBlock {
+        number: u64,
+        hash: B256,
+    },
 }
 
 /// The options of a genesis on which stored data depends: times are in their unit, and mappings are at their hashes.
@@ -87,6 +93,9 @@ impl std::fmt::Display for Options {
 #[derive(Clone, Debug)]
 pub(crate) struct Expected {
     pub(super) hash: B256,
+    source_block: Option<u64>,
+    source_block_hash: Option<B256>,
+    ids: [SourceIds; 2],
     options: Options,
     has_committee: bool,
     governing: Arc<GoverningAccounts>,
@@ -97,10 +106,18 @@ impl Expected {
     pub(crate) fn of(genesis: &Genesis) -> Option<Self> {
         genesis.snapshot.map(|snapshot| Self {
             hash: snapshot.hash,
+            source_block: snapshot.source_block,
+            source_block_hash: snapshot.source_block_hash,
+            ids: SourceIds::of(genesis),
             options: Options::of(genesis),
             has_committee: !genesis.committee.seats.is_empty(),
             governing: Arc::new(GoverningAccounts::of(genesis)),
         })
+    }
+
+    /// Returns whether the group continues the blocks of another chain.
+    pub(super) const fn continues_a_chain(&self) -> bool {
+        self.source_block.is_some()
     }
 
     /// Decodes the entries of the chunk at `index`, and checks that they fit the group. The error is a message for users.
@@ -121,6 +138,17 @@ impl Expected {
                 "the snapshot is of a group with {source}, and this group has {}; declare a new Group with the former",
                 self.options
             )),
+            Entry::Source(ids @ SourceIds::Fisco { .. }) if self.ids.contains(ids) => {
+                Err(ReplayRisk::SameFiscoIds(*ids).to_string())
+            }
+            Entry::SourceBlock { number, hash }
+                if (self.source_block, self.source_block_hash) != (Some(*number), Some(*hash)) =>
+            {
+                Err(format!(
+                    "the snapshot has the state after block {number}, which this group does not continue; declare a new Group with \
+                     sourceBlock: {number} and sourceBlockHash: \"{hash}\" in spec.genesis.snapshot"
+                ))
+            }
             Entry::ContractWriters { .. } | Entry::TableWriters { .. } if !self.has_committee => Err(format!(
                 "the snapshot has {entry}, which only a committee can protect; declare a new Group with spec.genesis.committee"
             )),
@@ -144,6 +172,8 @@ pub enum EntryError {
     Writers(u64),
     #[error("{0} takes more than {ENTRY_BYTES_MAX} bytes; make it smaller")]
     TooLarge(String),
+    #[error("no group can continue block {0}; the source's last block may be at most {max}", max = SOURCE_BLOCKS.end())]
+    SourceBlock(u64),
     #[error("an entry is malformed")]
     Malformed,
 }
@@ -177,10 +207,14 @@ impl Entry {
                 let flags = [options.fisco_semantics, options.evm_hash == EvmHash::Sm3];
                 (5, vec![], flags.map(U256::from).into(), Bytes::new())
             }
-            Self::Source(ids) => {
-                let numbers = [ids.evm, ids.chain, ids.group.get().into()];
-                (6, vec![], numbers.map(U256::from).into(), Bytes::new())
-            }
+            Self::Source(SourceIds::Evm(chain)) => (6, vec![], vec![U256::from(chain)], Bytes::new()),
+            Self::Source(SourceIds::Fisco { chain, group }) => (
+                7,
+                vec![],
+                vec![U256::from(chain), U256::from(group.get())],
+                Bytes::new(),
+            ),
+            Self::SourceBlock { number, hash } => (8, vec![], vec![U256::from(number), hash.into()], Bytes::new()),
         };
         alloy_rlp::encode(Record {
             kind,
@@ -222,11 +256,15 @@ impl Entry {
                     EvmHash::Sm3
                 },
             }),
-            (6, [], [evm, chain, group]) => Self::Source(ChainIds {
-                evm: evm.saturating_to(),
+            (6, [], [chain]) => Self::Source(SourceIds::Evm(chain.saturating_to())),
+            (7, [], [chain, group]) => Self::Source(SourceIds::Fisco {
                 chain: chain.saturating_to(),
                 group: GroupId::try_from(group.saturating_to::<u32>()).map_err(|_| EntryError::Malformed)?,
             }),
+            (8, [], &[number, hash]) => Self::SourceBlock {
+                number: number.saturating_to(),
+                hash: hash.into(),
+            },
             _ => return Err(EntryError::Malformed),
         };
         entry.check()?;
@@ -273,7 +311,10 @@ impl Entry {
                 stored_name(table.as_bytes()).map_err(|_| EntryError::Malformed)?;
                 check_writers(WriterList::Table(table), accounts)
             }
-            Self::Options(_) | Self::Source(_) => Ok(()),
+            Self::SourceBlock { number, .. } if !SOURCE_BLOCKS.contains(number) => {
+                Err(EntryError::SourceBlock(*number))
+            }
+            Self::Options(_) | Self::Source(_) | Self::SourceBlock { .. } => Ok(()),
         }
     }
 
@@ -288,7 +329,8 @@ impl Entry {
             Self::ContractWriters { contract, .. } => key(contract, 2, &[]),
             Self::TableWriters { table, .. } => key(&PERMISSION, 2, &[table.as_bytes(), &[0]].concat()),
             Self::Options(_) => key(&Address::ZERO, 3, &[0]),
-            Self::Source(_) => key(&Address::ZERO, 3, &[1]),
+            Self::Source(ids) => key(&Address::ZERO, 3, &[&[1][..], &ids.slot().to_be_bytes::<32>()].concat()),
+            Self::SourceBlock { .. } => key(&Address::ZERO, 3, &[2]),
         }
     }
 
@@ -304,9 +346,9 @@ impl Entry {
     /// Returns how many accounts and slots the entry writes.
     pub(super) const fn writes(&self) -> usize {
         match self {
-            Self::Account { .. } | Self::Slot { .. } | Self::Page(_) => 1,
+            Self::Account { .. } | Self::Slot { .. } | Self::Page(_) | Self::Source(_) => 1,
             Self::ContractWriters { accounts, .. } | Self::TableWriters { accounts, .. } => 2 * accounts.len() + 2,
-            Self::Options(_) | Self::Source(_) => 0,
+            Self::Options(_) | Self::SourceBlock { .. } => 0,
         }
     }
 }
@@ -329,7 +371,8 @@ impl std::fmt::Display for Entry {
             Self::ContractWriters { contract, .. } => write!(f, "the list of writers of {contract:#x}"),
             Self::TableWriters { table, .. } => write!(f, "the list of writers of the table {}", table.escape_debug()),
             Self::Options(_) => write!(f, "the options"),
-            Self::Source(_) => write!(f, "the ids of the source"),
+            Self::Source(ids) => write!(f, "the source with {ids}"),
+            Self::SourceBlock { .. } => write!(f, "the source's last block"),
         }
     }
 }

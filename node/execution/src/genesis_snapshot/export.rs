@@ -8,6 +8,8 @@ use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, Bytes, StateError, StateReader, U256};
 
 use super::entry::{COPIED_CONTRACTS, Entry};
+use super::progress::LOADER;
+use super::source::SourceIds;
 use crate::system::WriterList;
 use crate::tables::page::Page;
 
@@ -42,6 +44,9 @@ pub fn export_slot(
     slot: U256,
     value: U256,
 ) -> Result<Vec<Entry>, StateError> {
+    if address == LOADER {
+        return Ok(Vec::from_iter(SourceIds::of_slot(slot).map(Entry::Source)));
+    }
     if address != CRUD {
         let is_copied = COPIED_CONTRACTS.contains(&address) || check_address(&address, true).is_ok();
         return Ok(Vec::from_iter(is_copied.then_some(Entry::Slot {

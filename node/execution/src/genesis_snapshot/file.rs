@@ -9,12 +9,12 @@
 
 use std::io::{self, Write};
 
-use althing_types::{B256, Bytes, Genesis};
+use althing_types::{Address, B256, Bytes, Genesis};
 
 use super::entry::{ENTRY_BYTES_MAX, Entry, Expected};
 use super::load::ChunkCall;
+use super::source::{self, ReplayRisk, SourceIds, SourceState};
 use super::tree::{Tree, leaf};
-use crate::ChainIds;
 
 const MAGIC: &[u8] = b"althing genesis snapshot 1\n";
 const INDEX_ENTRY_BYTES: u64 = 36;
@@ -41,13 +41,8 @@ pub enum FileError {
     /// The group would refuse an entry, for the given reason.
     #[error("{0}")]
     Refused(String),
-    /// The group has the given ids in common with the group from which the snapshot was exported.
-    #[error(
-        "it was exported from a group that also has {0}, so a transaction that is signed for one ledger could be valid in another. \
-         For a staging ledger, start again in an empty namespace, with another chainId and evmChainId (docs/guides/drills.md#make-a-staging-ledger). To move a ledger, \
-         first stop the old group for good at every agency, and then run `state load` with --original-stopped"
-    )]
-    SameIds(String),
+    #[error(transparent)]
+    Replay(#[from] ReplayRisk),
 }
 
 /// Writes the file of a snapshot.
@@ -198,56 +193,36 @@ impl<R: ReadAt> Reader<R> {
         Ok(())
     }
 
-    /// Checks that no transaction is valid both in the group with this `genesis` and in the group from which the snapshot was
-    /// exported. A snapshot of another chain records no source, and passes.
-    ///
-    /// An equal `chainId` passes only if `has_source` confirms that this consortium has the source, given by its id. The groups of
-    /// another consortium could share their ids with any other group of the source's consortium.
-    ///
-    /// This is no rule of execution, because a ledger that has moved may keep its ids. Whoever loads a snapshot calls it, unless a
-    /// person has declared that the source has stopped.
+    /// Checks that no transaction of the snapshot's sources can be executed again in the group with this `genesis`. Whoever
+    /// sends the chunks calls it, because the group enforces only the part that does not depend on `state`.
     ///
     /// # Errors
     ///
-    /// Fails with [`FileError::SameIds`], or if a chunk cannot be read.
-    pub fn check_ids(
-        &self,
-        genesis: &Genesis,
-        has_source: impl FnOnce(althing_types::GroupId) -> bool,
-    ) -> Result<(), FileError> {
-        let own = ChainIds::of(genesis);
-        let Some(source) = self.source_ids(&Entry::Source(own).key())? else {
-            return Ok(());
-        };
-        let mut shared = Vec::new();
-        if source.evm == own.evm {
-            shared.push(format!("the evmChainId {}", own.evm));
-        }
-        if (source.chain, source.group) == (own.chain, own.group) {
-            shared.push(format!("the chainId {} with the groupId {}", own.chain, own.group));
-        } else if source.chain == own.chain && !has_source(source.group) {
-            shared.push(format!("the chainId {}", own.chain));
-        }
-        if shared.is_empty() {
-            return Ok(());
-        }
-        Err(FileError::SameIds(shared.join(" and ")))
+    /// Fails with [`FileError::Replay`], or if a chunk cannot be read.
+    pub fn check_ids(&self, genesis: &Genesis, state: SourceState<'_>) -> Result<(), FileError> {
+        Ok(source::check(genesis, &self.source_ids()?, state)?)
     }
 
-    /// Finds the entry [`Entry::Source`], which has `key`. Entries are sorted, so only the first chunks are read.
-    fn source_ids(&self, key: &[u8]) -> Result<Option<ChainIds>, FileError> {
+    /// Returns the ids that the snapshot records of its sources. Entries are sorted, so only the first chunks are read.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a chunk cannot be read or decoded.
+    pub fn source_ids(&self) -> Result<Vec<SourceIds>, FileError> {
+        let mut found = Vec::new();
         for index in 0..self.count() {
             let chunk = self.chunk(index)?;
             let mut encoded = chunk.as_slice();
             while !encoded.is_empty() {
                 match Entry::decode(&mut encoded).map_err(|error| FileError::Refused(error.to_string()))? {
-                    Entry::Source(ids) => return Ok(Some(ids)),
-                    entry if entry.key().as_slice() > key => return Ok(None),
+                    Entry::Source(ids) => found.push(ids),
+                    // The keys of these entries begin with the zero address.
+                    entry if !entry.key().starts_with(Address::ZERO.as_slice()) => return Ok(found),
                     _ => {}
                 }
             }
         }
-        Ok(None)
+        Ok(found)
     }
 
     /// Returns the encoded entries of the chunk at `index`, after verifying their hash.

@@ -13,6 +13,7 @@ use super::tree::{leaf, proven_hash};
 use crate::evm_hash::code_hash;
 use crate::host::Host;
 use crate::prices::{WordChange, hash_work};
+use crate::sender::is_replay_protected;
 use crate::state::bytecode;
 use crate::system::{self, WriterList};
 use crate::transaction::of_envelope;
@@ -75,6 +76,10 @@ impl Gate {
             return Ok(Treatment::Execute);
         };
         let transaction = &recovered.transaction;
+        // The source may have executed such a transaction after the snapshot, whatever its chain id.
+        if expected.continues_a_chain() && !is_replay_protected(transaction) {
+            return Err(InvalidReason::Unprotected);
+        }
         let is_chunk = transaction.to() == Some(LOADER);
         if progress.is_complete() {
             return if is_chunk {
@@ -226,7 +231,8 @@ fn apply_entry(host: &mut Host<'_>, entry: Entry) -> Result<(), StateError> {
         }
         Entry::ContractWriters { contract, accounts } => WriterList::Contract(contract).add(host, &accounts),
         Entry::TableWriters { table, accounts } => WriterList::Table(&table).add(host, &accounts),
-        Entry::Options(_) | Entry::Source(_) => Ok(()),
+        Entry::Source(ids) => write_slot(host, LOADER, ids.slot(), U256::ONE),
+        Entry::Options(_) | Entry::SourceBlock { .. } => Ok(()),
     }
 }
 

@@ -12,6 +12,7 @@
 //! - `entry`: the parts of a state, and which of them a snapshot may have.
 //! - `tree`, `file`: the snapshot's hash, the proofs, and the file.
 //! - `load`: which transactions are valid during the loading, and what a chunk changes.
+//! - `source`: the ids of the source, under which its transactions could be executed again.
 //! - `progress`: which chunks are loaded.
 //! - `export`: converts a group's state to entries.
 //! - `constructor`: runs the constructors of a Parity chain specification.
@@ -25,6 +26,7 @@ mod file;
 mod load;
 mod progress;
 mod records;
+mod source;
 mod tree;
 
 pub use constructor::{ConstructorError, run_constructor};
@@ -36,3 +38,4 @@ pub use load::Gate;
 pub(crate) use load::{Chunk, Treatment};
 pub use progress::{LOADER, Progress, missing_chunks};
 pub use records::{KeyRows, RecordError, TableSchema, frozen_count, managers, name_version};
+pub use source::{ReplayRisk, SourceIds, SourceState};

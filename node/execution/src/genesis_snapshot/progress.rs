@@ -1,7 +1,8 @@
 //! Records which chunks of a genesis snapshot a state has.
 //!
 //! The account [`LOADER`] records the progress. Its slot 0 has the numbers of loaded and of all chunks, and slot `1 + n / 256`
-//! has one bit for each loaded chunk `n`. Its last slot has the sum of the balances that are loaded.
+//! has one bit for each loaded chunk `n`. Its last slot has the sum of the balances that are loaded. The slots from 2^255
+//! on record the ids of the snapshot's sources.
 
 use alloy_primitives::address;
 use althing_types::{Address, StateError, StateReader, U256};

@@ -137,7 +137,7 @@ impl Ledger {
         let head = self.head().height;
         let is_always = query.account.as_ref().is_some_and(is_always_indexed);
         let run = if is_always {
-            Some(1..=head)
+            Some(self.genesis().first_sealed()..=head)
         } else {
             self.inner.indexed_blocks()?
         };
@@ -154,7 +154,7 @@ impl Ledger {
         let mut work = 0;
         let mut scanned = 0;
         // The list ends with the oldest block whose receipts the ledger has.
-        while height >= self.oldest().receipt.max(1) && page.next.is_none() {
+        while height >= self.oldest_sealed(Part::Receipt) && page.next.is_none() {
             if work > query.work || scanned == SCANNED_BLOCKS_MAX || is_cancelled() {
                 page.next = Some((height + 1, 0));
                 break;

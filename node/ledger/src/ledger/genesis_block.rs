@@ -1,9 +1,9 @@
-//! Builds block 0 from a group's genesis. This block has no proposer and no transactions.
+//! Builds the genesis block from a group's genesis. This block has no proposer and no transactions.
 
 use alloy_consensus::constants::{EMPTY_OMMER_ROOT_HASH, EMPTY_ROOT_HASH};
 use althing_types::{B256, Block, Genesis, HashFn, Header, Section};
 
-/// Builds a group's block 0, with an Ethereum London header and the genesis hash in its consensus metadata (`Section`).
+/// Builds a group's genesis block, with an Ethereum London header and the genesis hash in its consensus metadata (`Section`).
 pub(super) fn genesis_block(genesis: &Genesis, genesis_hash: B256, state_root: B256, hash: HashFn) -> Block {
     let section = Section {
         protocol_version: genesis.protocol_version,
@@ -17,6 +17,8 @@ pub(super) fn genesis_block(genesis: &Genesis, genesis_hash: B256, state_root: B
         snapshot: None,
     };
     let header = Header {
+        number: genesis.height(),
+        parent_hash: genesis.parent_hash(),
         ommers_hash: EMPTY_OMMER_ROOT_HASH,
         state_root,
         transactions_root: EMPTY_ROOT_HASH,

@@ -20,7 +20,7 @@ impl Ledger {
     pub fn logs(&self, query: &LogQuery, is_cancelled: impl Fn() -> bool) -> Result<LogPage, LedgerError> {
         let LogFilter { addresses, topics } = &query.filter;
         let mut index = IndexSearch::new(self.inner.storage.as_ref(), &self.inner.salt, addresses, topics);
-        let mut height = query.from;
+        let mut height = query.from.max(self.genesis().height());
         let last = query.to.min(self.head().height);
         let mut entries = Vec::new();
         let mut room = query.bytes_max;
@@ -49,8 +49,9 @@ impl Ledger {
                 }
             }
         };
-        // The index has no entries of pruned blocks, so the search has found nothing there. Block 0 has no logs.
-        self.inner.require(Part::Receipt, query.from.max(1))?;
+        // The index has no entries of pruned blocks, so the search has found nothing there. The genesis block has no logs.
+        self.inner
+            .require(Part::Receipt, query.from.max(self.genesis().first_sealed()))?;
         Ok(LogPage { entries, end })
     }
 }

@@ -119,6 +119,11 @@ impl Ledger {
         self.inner.head.read().clone()
     }
 
+    /// Returns whether the ledger has a block above its genesis block.
+    pub fn has_blocks(&self) -> bool {
+        self.head().height > self.genesis().height()
+    }
+
     /// Returns the genesis that was stored with block 0. Later edits of the genesis file do not affect it.
     pub fn genesis(&self) -> &Genesis {
         &self.inner.genesis

@@ -47,6 +47,11 @@ impl Ledger {
         self.inner.oldest()
     }
 
+    /// Returns the height of the oldest block above the genesis block from which this ledger has `part`.
+    pub fn oldest_sealed(&self, part: Part) -> u64 {
+        self.oldest().of(part).max(self.genesis().first_sealed())
+    }
+
     /// Protects the blocks from `height` on from pruning until the returned guard is dropped. They may already be
     /// pruned, so check [`Ledger::oldest`] afterwards.
     pub fn protect_from_pruning(&self, height: u64) -> PruningGuard {
@@ -61,6 +66,11 @@ impl Ledger {
 impl Inner {
     pub(crate) fn oldest(&self) -> Oldest {
         *self.oldest.read()
+    }
+
+    /// Returns the value that [`Oldest`] records for block data that begins at `first`.
+    pub(super) const fn recorded_oldest(&self, first: u64) -> u64 {
+        if first > self.genesis.first_sealed() { first } else { 1 }
     }
 
     pub(super) fn load_oldest(&self) -> Result<(), LedgerError> {
@@ -89,7 +99,7 @@ impl Inner {
 
     /// Fails with `Pruned` if `height` is below the oldest height for which the ledger has this kind of data.
     pub(crate) fn require(&self, part: Part, height: u64) -> Result<(), LedgerError> {
-        match self.oldest().of(part) {
+        match self.oldest().of(part).max(self.genesis.height()) {
             oldest if height < oldest => Err(LedgerError::Pruned { part, height, oldest }),
             _ => Ok(()),
         }

@@ -312,7 +312,7 @@ pub(super) fn placeholder(genesis: &Genesis, hash: HashFn) -> Head {
         StateKind::Storage => B256::ZERO,
     };
     let Block { header, section, .. } = genesis_block(genesis, B256::ZERO, parent_root, hash);
-    head_of(0, B256::ZERO, header, section, genesis)
+    head_of(genesis.height(), B256::ZERO, header, section, genesis)
 }
 
 fn head_of(
@@ -394,12 +394,20 @@ impl Inner {
     /// leave a partial ledger.
     fn create(self, node: NodeId, changes: &ChangeSet) -> Result<Ledger, LedgerError> {
         let inner = Arc::new(self);
-        let mut layer = net_changes(&StateAt::new(inner.clone(), 0), changes)?;
+        let height = inner.genesis.height();
+        let mut layer = net_changes(&StateAt::new(inner.clone(), height), changes)?;
+        layer.height = height;
         layer.parent_root = inner.head.read().state_root();
         inner.compute_root(&mut layer, None, inner.genesis.protocol_version)?;
         let block = genesis_block(&inner.genesis, inner.genesis_hash, layer.state_root, inner.hash);
         let hash = block.hash(inner.hash);
-        let head = head_of(0, hash, block.header.clone(), block.section.clone(), &inner.genesis);
+        let head = head_of(
+            height,
+            hash,
+            block.header.clone(),
+            block.section.clone(),
+            &inner.genesis,
+        );
         let identity = Identity {
             node_id: node.as_bytes().to_vec().into(),
             chain_id: inner.genesis.chain_id,
@@ -433,11 +441,15 @@ impl Inner {
                 "it is missing",
             )),
         };
-        if verified(0)?.section.genesis != Some(self.genesis_hash) {
-            return Err(LedgerError::corrupt("block 0", "it does not name the stored genesis"));
+        if verified(self.genesis.height())?.section.genesis != Some(self.genesis_hash) {
+            return Err(LedgerError::corrupt(
+                "genesis block",
+                "it does not name the stored genesis",
+            ));
         }
         let mut child: Option<StoredHeader> = None;
-        for height in (head.height.saturating_sub(CHECKED_AT_OPEN).max(self.oldest().header)..=head.height).rev() {
+        let oldest = self.oldest().header.max(self.genesis.height());
+        for height in (head.height.saturating_sub(CHECKED_AT_OPEN).max(oldest)..=head.height).rev() {
             let header = verified(height)?;
             if let Some(named) = child
                 .map(|child| child.header.parent_hash)

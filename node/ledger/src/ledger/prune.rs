@@ -7,7 +7,6 @@
 //! A sweep does not store its progress. After a crash, the next sweep finds the remaining rows.
 
 use althing_types::Oldest;
-use althing_types::snapshot::Snapshots;
 
 use super::Ledger;
 use crate::error::StorageResultExt;
@@ -52,17 +51,16 @@ struct Stretch {
 
 impl Ledger {
     /// Returns the lowest height that pruning must keep: the oldest block that a joining node needs along with the
-    /// newest certified state snapshot (`Snapshots::first_block`), or 1 if there is no such snapshot. This node needs
-    /// no earlier block either, even to hash its state.
+    /// newest certified state snapshot (`Genesis::first_needed_with`), or the first sealed block if there is no such
+    /// snapshot. This node needs no earlier block either, even to hash its state.
     pub fn first_needed(&self) -> u64 {
-        let newest = self.newest_snapshot();
-        newest.map_or(1, Snapshots::first_block)
+        self.genesis().first_needed_with(self.newest_snapshot().unwrap_or(0))
     }
 
     /// Returns the height of the first block whose time is at least `unix_ms`, or the head's height if there is none.
     /// Blocks whose header is missing count as older.
     pub fn first_since(&self, unix_ms: u64) -> Result<u64, LedgerError> {
-        let mut low = self.oldest().header;
+        let mut low = self.oldest().header.max(self.genesis().height());
         let mut high = self.head().height;
         while low < high {
             let middle = low.midpoint(high);
@@ -82,7 +80,7 @@ impl Ledger {
         let height = height.min(self.first_needed());
         self.inner.write_oldest(Batch::default(), |oldest, held| {
             let first = height.min(held);
-            if first > 1 {
+            if first > self.genesis().first_sealed() {
                 oldest.body = oldest.body.max(first);
                 oldest.receipt = oldest.receipt.max(first);
                 // A trace of the first block begins with the state before it.
@@ -160,7 +158,8 @@ impl Sweep {
             match pruned {
                 // Keep the body of a block at which a sealer set begins, because it may contain a recovery.
                 Some(height)
-                    if column == Column::Bodies && (height == 0 || self.ledger.sealers_begin_at(height)?) => {}
+                    if column == Column::Bodies
+                        && (height == self.ledger.genesis().height() || self.ledger.sealers_begin_at(height)?) => {}
                 Some(_) => batch.delete(column, key),
                 None => {}
             }

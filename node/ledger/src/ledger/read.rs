@@ -1,6 +1,6 @@
 //! Reads blocks, transactions, receipts, certificates, sealer sets and states.
 //!
-//! A block above the head reads as `None`. A missing row of a committed block is an error: `Pruned` if it is older than
+//! A block above the head or below the genesis block reads as `None`. A missing row of a committed block is an error: `Pruned` if it is older than
 //! what the ledger keeps, and otherwise `Corrupt`.
 
 use std::sync::Arc;
@@ -62,7 +62,7 @@ impl Ledger {
             .get(Column::BlockHashes, hash.as_slice())
             .during("read a block hash")?;
         let height = stored.map(|bytes| records::decode_height(hash, &bytes)).transpose()?;
-        Ok(height.filter(|height| self.inner.head_has_reached(*height)))
+        Ok(height.filter(|height| self.inner.is_visible(*height)))
     }
 
     /// Returns the block at `height`, or `None` if that is above the head. Fails if the block is pruned or unreadable.
@@ -107,7 +107,7 @@ impl Ledger {
             .get(Column::Transactions, hash.as_slice())
             .during("find a transaction")?;
         let position = stored.map(|bytes| records::decode_position(hash, &bytes)).transpose()?;
-        Ok(position.filter(|(height, _)| self.inner.head_has_reached(*height)))
+        Ok(position.filter(|(height, _)| self.inner.is_visible(*height)))
     }
 
     /// Returns whether a block on the local disk contains this transaction. Never queries an external database.
@@ -131,7 +131,7 @@ impl Ledger {
                 .zip(stored.senders.get(at))
                 .map(|(t, sender)| recovered(t, sender)));
         }
-        if !self.inner.head_has_reached(height) {
+        if !self.inner.is_visible(height) {
             return Ok(None);
         }
         let body = self.body(height)?;
@@ -173,7 +173,7 @@ impl Ledger {
         if let Some(recent) = self.recent(height) {
             return Ok(recent.receipts.get(index as usize).cloned());
         }
-        if !self.inner.head_has_reached(height) {
+        if !self.inner.is_visible(height) {
             return Ok(None);
         }
         let position = keys::position(height, index);
@@ -191,12 +191,12 @@ impl Ledger {
         if let Some(recent) = self.recent(height) {
             return Ok(recent.receipts.get(index as usize).cloned());
         }
-        if !self.inner.head_has_reached(height) {
+        if !self.inner.is_visible(height) {
             return Ok(None);
         }
         let stored = self.inner.storage.get(Column::Receipts, &keys::position(height, index));
         let stored = stored.during("read a receipt")?;
-        if stored.is_none() && height > 0 {
+        if stored.is_none() && height > self.genesis().height() {
             self.inner.require(Part::Receipt, height)?;
         }
         stored
@@ -204,9 +204,9 @@ impl Ledger {
             .transpose()
     }
 
-    /// Returns a block's commit certificate, or `None` for block 0 and for heights above the head.
+    /// Returns a block's commit certificate, or `None` for the genesis block and for heights outside the ledger.
     pub fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, LedgerError> {
-        if height == 0 || !self.inner.head_has_reached(height) {
+        if height == self.genesis().height() || !self.inner.is_visible(height) {
             return Ok(None);
         }
         let stored = self
@@ -220,13 +220,15 @@ impl Ledger {
         Ok(Some(certificate))
     }
 
-    /// Returns the sealers that decide the block at `height`, or `None` unless `height` is between 1 and the head's
-    /// height plus one.
+    /// Returns the sealers that decide the block at `height`, or `None` unless `height` is above the genesis block
+    /// and at most the head's height plus one.
     pub fn sealers(&self, height: u64) -> Result<Option<SealerSet>, LedgerError> {
         let head = self.head();
         match height {
             next if next == head.height + 1 => Ok(Some(head.next_sealers.clone())),
-            past if (1..=head.height).contains(&past) => self.inner.read_sealers(past).map(Some),
+            past if (self.genesis().first_sealed()..=head.height).contains(&past) => {
+                self.inner.read_sealers(past).map(Some)
+            }
             _ => Ok(None),
         }
     }
@@ -265,14 +267,14 @@ impl Ledger {
 impl Inner {
     /// Returns whether the block at `height` is visible to readers. A block is stored shortly before it becomes the
     /// head; a client that got a receipt in that interval would still see the previous state.
-    fn head_has_reached(&self, height: u64) -> bool {
-        height <= self.head.read().height
+    fn is_visible(&self, height: u64) -> bool {
+        (self.genesis.height()..=self.head.read().height).contains(&height)
     }
 
-    /// Reads a header without verifying its hash. Returns `None` above the head, and fails if a committed block's
+    /// Reads a header without verifying its hash. Returns `None` outside the ledger, and fails if a committed block's
     /// header is missing.
     pub(crate) fn header_record(&self, height: u64) -> Result<Option<StoredHeader>, LedgerError> {
-        if !self.head_has_reached(height) {
+        if !self.is_visible(height) {
             return Ok(None);
         }
         let stored = self

@@ -155,7 +155,12 @@ impl StateReader for StateAt {
     }
 
     fn block_hash(&self, height: u64) -> Result<Option<B256>, StateError> {
-        Ok(self.block(height)?.map(|(hash, _)| hash))
+        let genesis = &self.inner.genesis;
+        Ok(match genesis.height().saturating_sub(height) {
+            0 => self.block(height)?.map(|(hash, _)| hash),
+            1 => Some(genesis.parent_hash()),
+            _ => Some(B256::ZERO),
+        })
     }
 
     fn block_ms(&self, height: u64) -> Result<Option<u64>, StateError> {

@@ -117,7 +117,7 @@ impl Changes {
         let height = header.header.number;
         let key = keys::height(height);
         batch.put(Column::BlockHashes, header.hash.as_slice(), key);
-        if height > 0 {
+        if header.section.genesis.is_none() {
             batch.put(Column::Certificates, key, required(source, Column::Certificates, &key)?);
         }
         let body = required(source, Column::Bodies, &key)?;

@@ -9,7 +9,6 @@ use std::borrow::Cow;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use althing_types::Snapshots;
 use parking_lot::Mutex;
 
 use super::changes::{Changes, state_column};
@@ -124,7 +123,7 @@ impl Comparison {
             Column::Meta if key.starts_with(keys::ACCOUNT_INDEX) => {
                 is_executed && self.indexed.as_ref().is_some_and(|it| it.contains(&height))
             }
-            _ => height == 0 || height >= self.stored.oldest().receipt,
+            _ => height == self.stored.genesis().height() || height >= self.stored.oldest().receipt,
         };
         // The other fields of a block's changes depend on the node's settings and timing, and are not read from a store.
         let state = (column == Column::Changes)
@@ -293,7 +292,8 @@ impl Storage for Comparison {
     /// ledger will read again.
     fn write(&self, mut batch: Batch) -> Result<(), StorageError> {
         Changes::add_to(&mut batch);
-        let unread = 1..Snapshots::first_block(self.first_executed.saturating_sub(1));
+        let genesis = self.stored.genesis();
+        let unread = genesis.first_sealed()..genesis.first_needed_with(self.first_executed.saturating_sub(1));
         batch.retain(|row| {
             let Some(value) = &row.value else { return true };
             let Some(height) = height_of(row.column, &row.key, value) else {

@@ -25,6 +25,8 @@ pub(super) struct Horizon {
     pub(super) blocks: u64,
     /// The schedule of snapshots in the genesis.
     pub(super) snapshots: Snapshots,
+    /// The height of the genesis block.
+    pub(super) genesis_height: u64,
 }
 
 impl Horizon {
@@ -63,17 +65,20 @@ impl Horizon {
 
     /// Drops one batch of old blocks from the local disk, and returns whether more remain to be dropped.
     pub(super) fn prune(self, copy: &LocalCopy, head: u64) -> Result<bool, StorageError> {
-        let first = copy.link.disk.binding().oldest;
+        let first = copy.link.disk.binding().oldest.max(self.genesis_height);
         let kept = self.first_kept(&copy.link.disk, head)?;
         let mut batch = Batch::default();
         let mut height = first;
         while height < kept.min(first + BLOCKS_MAX) && batch.len() < ROWS_MAX {
-            drop_block(copy, height, &mut batch)?;
+            drop_block(copy, height, self.genesis_height, &mut batch)?;
             height += 1;
         }
         copy.link.disk.write(batch, |binding| {
-            binding.oldest = height;
-            binding.floor = binding.floor.max(height);
+            // A floor of 0 means that the disk has dropped nothing.
+            if height > self.genesis_height {
+                binding.oldest = height;
+                binding.floor = binding.floor.max(height);
+            }
         })?;
         Ok(height < kept)
     }
@@ -81,7 +86,7 @@ impl Horizon {
 
 /// Adds the deletions of one block's local rows to `batch`. If the ledger was rebuilt from the external database or
 /// uploaded to it, some of these rows are already absent.
-fn drop_block(copy: &LocalCopy, height: u64, batch: &mut Batch) -> Result<(), StorageError> {
+fn drop_block(copy: &LocalCopy, height: u64, genesis_height: u64, batch: &mut Batch) -> Result<(), StorageError> {
     let local = copy.local();
     let key = keys::height(height);
     let row = local.get(Column::Changes, &key)?;
@@ -113,8 +118,8 @@ fn drop_block(copy: &LocalCopy, height: u64, batch: &mut Batch) -> Result<(), St
     }
     batch.delete(Column::Certificates, key);
     batch.delete(Column::Changes, key);
-    // Block 0's header identifies the ledger.
-    if height > HEADERS_KEPT {
+    // The header of the genesis block identifies the ledger.
+    if height > genesis_height + HEADERS_KEPT {
         batch.delete(Column::Headers, keys::height(height - HEADERS_KEPT));
     }
     Ok(())

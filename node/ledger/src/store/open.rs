@@ -188,6 +188,7 @@ impl Opening<'_> {
         Horizon {
             blocks: self.config.store.local_blocks,
             snapshots: self.genesis.snapshots(),
+            genesis_height: self.genesis.height(),
         }
     }
 

@@ -22,7 +22,7 @@ pub struct UsedIds {
 impl UsedIds {
     /// Loads the randomids (FISCO's random nonces) of the ledger's newest blocks.
     pub(crate) fn of(ledger: &Ledger) -> Result<Self, LedgerError> {
-        let heights = RandomIds::remembered(ledger.head().height);
+        let heights = RandomIds::remembered(ledger.genesis().first_sealed(), ledger.head().height);
         let hash = ledger.suite().hash_fn();
         let mut ids = RandomIds::after(heights.start() - 1);
         for height in heights {

@@ -294,7 +294,7 @@ fn may_lack_votes(spec: &GroupSpec, ledger: &Ledger, trusted: &Trusted, log: &[R
         return Ok(true);
     }
     let may_be_from_snapshot = ledger.oldest().state > 0;
-    Ok(may_be_from_snapshot && Abstention::rests_on_a_new_group(log))
+    Ok(may_be_from_snapshot && Abstention::rests_on_a_new_group(log, ledger.genesis().height()))
 }
 
 /// Raises an alarm for each difference between the genesis stored in block 0 (`left`), which takes precedence, and the

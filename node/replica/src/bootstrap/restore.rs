@@ -53,7 +53,7 @@ pub fn keeps_votes(spec: &GroupSpec, env: &Environment, height: u64) -> Result<b
     };
     let protocol = protocol_of(spec.genesis.consensus.kind);
     let log: Result<Vec<_>, _> = records.iter().map(|it| protocol.decode_record(&it.payload)).collect();
-    Ok(log.is_ok_and(|log| Abstention::reach(&log) >= height))
+    Ok(log.is_ok_and(|log| Abstention::reach(&log).max(spec.genesis.height()) >= height))
 }
 
 /// Replaces the group's ledger with the one that [`build`] has made, which must be closed. Returns the folder to which

@@ -130,7 +130,7 @@ fn connect(
     // An alarm at start-up must name its group, as the log lines of the group's tasks do.
     let span = tracing::error_span!("ledger", chain = spec.node.chain.id, group = %id);
     let may_join =
-        ledger.head().height == 0 && spec.config.ledger_source(Available::default()) == Ok(LedgerSource::Snapshot);
+        !ledger.has_blocks() && spec.config.ledger_source(Available::default()) == Ok(LedgerSource::Snapshot);
     let context = Context {
         own: spec.own,
         key,
@@ -158,7 +158,9 @@ fn connect(
         turn_times: Default::default(),
         // Peers do not count a node that announces this flag as evidence that the group is new.
         voted: AtomicBool::new(
-            spec.checkpoint.is_some() || Record::forgotten(records) > 0 || records.iter().any(Record::is_signed),
+            spec.checkpoint.is_some()
+                || Record::forgotten(records) > ledger.genesis().height()
+                || records.iter().any(Record::is_signed),
         ),
         incarnation: Incarnation::open(engines.files(), &*host, &spec.folder, records.is_empty())?,
         view: Latest::default(),

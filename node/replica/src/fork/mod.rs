@@ -54,16 +54,22 @@ pub(crate) fn tick(context: &Context) {
     while context.clock.elapsed(began) < TICK_BUDGET && forks.inbox.serve(&mut take) {}
 
     let head = context.ledger.head();
+    let genesis_height = context.ledger.genesis().height();
     let now_ms = context.clock.monotonic_ms();
     for (peer, status) in &context.view.load().peers {
         let is_member = context.group_sender.members().receives(peer);
         // A ledger that began with a snapshot lacks the headers before it.
-        let first = context.ledger.oldest().header.max(status.available.oldest.header);
+        let first = context
+            .ledger
+            .oldest()
+            .header
+            .max(status.available.oldest.header)
+            .max(genesis_height);
         let last = status.height.min(head.height);
         // A member that is ahead makes the comparison itself. A non-member cannot, because it is not sent this node's
         // status.
         let is_ahead = status.height > head.height;
-        let may_differ = status.hash != head.hash && last > 0 && !(is_member && is_ahead);
+        let may_differ = status.hash != head.hash && last > genesis_height && !(is_member && is_ahead);
         let is_due = may_differ && forks.compared.lock().admits(*peer, now_ms);
         if is_due && (is_ahead || hash_at(context, last).is_some_and(|own| own != status.hash)) {
             advance(context, peer, rules::step(first, last, |at| hash_at(context, at)));
@@ -202,7 +208,7 @@ fn certified(context: &Context, height: u64) -> Option<Certified> {
 }
 
 fn hash_at(context: &Context, height: u64) -> Option<B256> {
-    if (1..context.ledger.oldest().header).contains(&height) {
+    if (context.ledger.genesis().first_sealed()..context.ledger.oldest().header).contains(&height) {
         return None;
     }
     Some(readable(context.ledger.header(height))??.hash)

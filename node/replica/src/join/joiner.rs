@@ -2,6 +2,7 @@
 //! starts from the genesis, and then executes the later blocks.
 
 use std::fmt;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -12,7 +13,7 @@ use althing_ledger::{Ledger, OpenOptions};
 use althing_replication::snapshot::{Certified, Change, SealerHistory};
 use althing_replication::trust::{Trust, Unproven};
 use althing_types::genesis::genesis_hash;
-use althing_types::{B256, Block, Snapshots};
+use althing_types::{B256, Block, Part, Snapshots};
 
 use super::blocks::wrong;
 use super::builder::Builder;
@@ -115,7 +116,7 @@ impl Joiner<'_> {
     ///
     /// Fails if the source's block at such a document's height cannot be read or decoded.
     pub fn last_height(&self) -> Result<u64, JoinError> {
-        let heights = self.source.heights();
+        let heights = self.heights();
         for installed in self
             .trust()
             .recoveries()
@@ -139,24 +140,25 @@ impl Joiner<'_> {
     ///
     /// Fails if the source has neither a suitable snapshot nor block 1.
     pub fn first_state(&self, last: u64) -> Result<u64, JoinError> {
-        let first_block = *self.source.heights().start();
+        let first_block = *self.heights().start();
+        let has_all_blocks = first_block == self.spec.genesis.first_sealed();
         let (oldest, newest) = self.source.states().into_inner();
         let committed_base = self.newest_snapshot(last)?;
         let base = match self.scope {
-            Scope::AllStates if first_block == 1 => 0,
+            Scope::AllStates if has_all_blocks => 0,
             Scope::Recent | Scope::AllBlocks | Scope::AllStates => committed_base.min(newest),
             Scope::Audit => {
-                let lowest = if first_block > 1 {
-                    oldest.max(first_block.saturating_add(althing_types::BLOCK_LIMIT_BLOCKS - 1))
-                } else {
+                let lowest = if has_all_blocks {
                     oldest
+                } else {
+                    oldest.max(first_block.saturating_add(althing_types::BLOCK_LIMIT_BLOCKS - 1))
                 };
                 self.first_snapshot(lowest, committed_base)?
             }
         };
-        if base >= oldest && Snapshots::first_block(base) >= first_block {
+        if base >= oldest && self.spec.genesis.first_needed_with(base) >= first_block {
             Ok(base)
-        } else if first_block == 1 {
+        } else if has_all_blocks {
             Ok(0)
         } else {
             Err(JoinError::refused(format!(
@@ -248,13 +250,19 @@ impl Joiner<'_> {
                 done: height - base,
                 total: last - base,
             })?;
-            if self.scope == Scope::Audit && ledger.first_needed() > ledger.oldest().body.max(1) {
+            if self.scope == Scope::Audit && ledger.first_needed() > ledger.oldest_sealed(Part::Body) {
                 ledger.prune_below(height)?;
                 let mut sweep = ledger.sweep();
                 while sweep.step()? {}
             }
         }
         Ok(ledger)
+    }
+
+    /// Returns the heights of the source's blocks, which begin above the genesis block.
+    fn heights(&self) -> RangeInclusive<u64> {
+        let (first, last) = self.source.heights().into_inner();
+        first.max(self.spec.genesis.first_sealed())..=last
     }
 
     fn trust(&self) -> Trust {
@@ -292,7 +300,7 @@ impl Joiner<'_> {
     /// `last` is below it, returns the hash that block `last` must have.
     fn ancestor_of_checkpoint(&self, last: u64) -> Result<Option<B256>, JoinError> {
         let trust = self.trust();
-        let usable = *self.source.heights().start()..=self.last_height()?.max(last);
+        let usable = *self.heights().start()..=self.last_height()?.max(last);
         let Some(anchor) = trust.anchor().filter(|it| usable.contains(&it.height)) else {
             return Ok(None);
         };
@@ -330,8 +338,8 @@ impl Joiner<'_> {
         )?;
 
         let first = match self.scope {
-            Scope::Recent => Snapshots::first_block(base),
-            Scope::AllBlocks | Scope::AllStates | Scope::Audit => *self.source.heights().start(),
+            Scope::Recent => self.spec.genesis.first_needed_with(base),
+            Scope::AllBlocks | Scope::AllStates | Scope::Audit => *self.heights().start(),
         };
         let origin = self.open(Arc::new(InMemory::new()))?;
         let mut builder = Builder::new(&origin, target, &sealer_history, commitment, first..=base);

@@ -7,13 +7,14 @@ use althing_execution::carried_recovery;
 use althing_ledger::storage::Storage;
 use althing_ledger::{Ledger, LedgerError};
 use althing_replication::snapshot::{Certified, Change, WholeBlock};
-use althing_types::{B256, Bytes};
+use althing_types::{B256, Bytes, Part};
 
 use super::JoinError;
 
 /// A backup or an external database from which a ledger can be built. Nothing that it returns is trusted.
 pub trait Source {
-    /// Returns the range of block heights that the source holds. The range begins at 1 or above.
+    /// Returns the range of block heights that the source holds. A source that has all blocks may report 1 as the
+    /// first, whatever the height of the genesis block.
     fn heights(&self) -> RangeInclusive<u64>;
 
     /// Returns the range of heights for which the source holds the state.
@@ -51,7 +52,7 @@ fn unreadable(error: LedgerError) -> JoinError {
 
 impl Source for StoredLedger {
     fn heights(&self) -> RangeInclusive<u64> {
-        self.ledger.oldest().receipt.max(1)..=self.ledger.head().height
+        self.ledger.oldest_sealed(Part::Receipt)..=self.ledger.head().height
     }
 
     fn states(&self) -> RangeInclusive<u64> {
@@ -106,7 +107,7 @@ pub(crate) fn whole_block(ledger: &Ledger, height: u64) -> Result<Option<WholeBl
 pub(crate) fn encoded_change(ledger: &Ledger, first: u64) -> Result<Option<Vec<u8>>, LedgerError> {
     match change(ledger, first) {
         Err(pruned @ LedgerError::Pruned { .. }) => match ledger.sealer_proof(first)? {
-            None if first > 1 => Err(pruned),
+            None if first > ledger.genesis().first_sealed() => Err(pruned),
             proof => Ok(proof),
         },
         read => Ok(read?.map(alloy_rlp::encode)),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use althing_replication::snapshot::{BLOCKS_MAX, CHUNKS_MAX, Choice, Item, VALUES_MAX, list};
-use althing_types::{B256, Bytes, Snapshots};
+use althing_types::{B256, Bytes};
 use tracing::{info, warn};
 
 use super::fetch::{Break, Fetch};
@@ -52,11 +52,11 @@ async fn attempts(fetch: &mut Fetch, folders: &Folders) -> Result<Stage, Break> 
     let context = Arc::clone(&fetch.context);
     let snapshots = context.ledger.genesis().snapshots();
     let has_one = |status: &Status| snapshots.newest(status.height).is_some();
-    let is_young = |status: &Status| status.height > 0 && !has_one(status);
+    let is_young = |status: &Status| status.height > context.ledger.genesis().height() && !has_one(status);
     let mut failures = 0;
     let mut is_proven = false;
     let mut failure = None;
-    while context.ledger.head().height == 0 {
+    while !context.ledger.has_blocks() {
         // A checkpoint that is high enough proves that there is a snapshot, whatever a peer with a short chain says.
         let may_be_young = snapshots.newest(context.trust().height()).is_none();
         if may_be_young || fetch.peers(has_one).is_empty() {
@@ -120,7 +120,7 @@ async fn join(fetch: &mut Fetch, folders: &Folders, choice: &Choice) -> Result<(
         storage,
         &choice.sealer_history,
         choice.commitment,
-        Snapshots::first_block(height)..=height,
+        context.ledger.genesis().first_needed_with(height)..=height,
     );
     let join = Join {
         context: &context,

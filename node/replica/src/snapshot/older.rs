@@ -50,15 +50,16 @@ async fn descend(fetch: &mut Fetch) -> Result<bool, Break> {
             .ok_or_else(|| HaltReason::internal("a block below the head has no sealers"))?;
         Ok(trust.check_certificate(certificate, &sealers, recovery_in_force(ledger, height)?)?)
     };
+    let first = ledger.genesis().first_sealed();
     let mut descent = Descent {
         height: last,
         hash,
-        first: 1,
+        first,
         uses_all_cores: false,
     };
     let mut worked_ms = 0;
     fetch.downloads.want(Item::Blocks {
-        first: 1,
+        first,
         last,
         block: hash,
     });

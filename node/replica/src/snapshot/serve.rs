@@ -189,7 +189,10 @@ impl Server {
     fn visit(&mut self, peer: NodeId, base: u64, now_ms: u64) {
         let visit = Visit {
             base,
-            _guard: self.context.ledger.protect_from_pruning(Snapshots::first_block(base)),
+            _guard: self
+                .context
+                .ledger
+                .protect_from_pruning(self.context.ledger.genesis().first_needed_with(base)),
             seen_ms: now_ms,
         };
         self.visits.insert(peer, visit);

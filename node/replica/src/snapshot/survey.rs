@@ -55,7 +55,8 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
         warn!("this node uses the snapshot of another peer, because {why}");
     }
     let nobody = || {
-        let peers = fetch.describe_peers(|status| status.height > 0);
+        let genesis_height = fetch.context.ledger.genesis().height();
+        let peers = fetch.describe_peers(|status| status.height > genesis_height);
         format!(
             "no connected member offers a snapshot of a chain that contains this node's checkpoint (asked: {peers})"
         )
@@ -66,14 +67,19 @@ pub(super) async fn survey(fetch: &mut Fetch) -> Result<Choice, Break> {
 type Answers = (Vec<Candidate>, Vec<(NodeId, Unproven)>);
 
 async fn collect(fetch: &mut Fetch) -> Result<Answers, Break> {
+    let genesis_height = fetch.context.ledger.genesis().height();
     // A chain that is too short for a snapshot may still prove that the sealers of a longer one were removed.
-    let suits = |status: &Status| status.height > 0;
+    let suits = |status: &Status| status.height > genesis_height;
     let context = &fetch.context;
     let trust = context.trust();
-    let block_0 = context.ledger.header(0)?.map(|header| header.hash).unwrap_or_default();
+    let genesis_block = context
+        .ledger
+        .header(genesis_height)?
+        .map(|header| header.hash)
+        .unwrap_or_default();
     let offer = Item::Offer {
         height: trust.height(),
-        block: trust.anchor().map_or(block_0, |anchor| anchor.hash),
+        block: trust.anchor().map_or(genesis_block, |anchor| anchor.hash),
     };
     let start = SealerHistory::new(trust, context.ledger.genesis().sealers.clone());
     let deadline_ms = context.clock.monotonic_ms() + SURVEY_MS;

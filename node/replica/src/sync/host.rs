@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use althing_consensus::Head;
 use althing_execution::governance;
 use althing_replication::sync::{Local, SyncHost, SyncedBlock, TransactionStatus};
-use althing_types::{B256, NodeId};
+use althing_types::{B256, NodeId, Part};
 use tracing::warn;
 
 use crate::context::Context;
@@ -23,6 +23,7 @@ impl SyncHost for Context {
         let voted = self.voted.load(Ordering::Relaxed);
         let halted = self.halt.reason().is_some();
         Local {
+            genesis_height: self.ledger.genesis().height(),
             available: self.available(),
             is_below_checkpoint: self.awaited_checkpoint().is_some(),
             can_sign: self.key.fault().is_none(),
@@ -87,7 +88,7 @@ impl SyncHost for Context {
     }
 
     fn block(&self, height: u64) -> Option<SyncedBlock> {
-        if height < self.ledger.oldest().body.max(1) {
+        if height < self.ledger.oldest_sealed(Part::Body) {
             return None;
         }
         let warn = |error: &_| warn!(height, "a block cannot be read for a peer: {error}");

@@ -69,8 +69,8 @@ impl SealerHistory {
             .filter(|set| set.first <= base)
             .map(|set| (set.first, &set.sealers));
         // Former sealers could otherwise invent a past that ends with the true sealers.
-        if sealer_history_hash([(1, &self.initial)].into_iter().chain(sets), self.trust.hash_fn()) != commitment.sealers
-        {
+        let initial = (self.trust.first_sealed(), &self.initial);
+        if sealer_history_hash([initial].into_iter().chain(sets), self.trust.hash_fn()) != commitment.sealers {
             return Err(lie(
                 "its history of sealer changes does not match the hash in its snapshot",
             ));

@@ -12,6 +12,8 @@ use super::SyncedBlock;
 pub struct Local {
     /// The head of the ledger, which can be behind that of the consensus.
     pub head: Head,
+    /// The height of the genesis block. [`Local::new`] assumes 0.
+    pub genesis_height: u64,
     /// The sealers of the next block, according to the ledger.
     pub sealers: SealerSet,
     /// The sealers according to the consensus. They differ from the ledger's when a quorum-recovery document is adopted
@@ -42,6 +44,7 @@ impl Local {
     pub fn new(head: Head, sealers: SealerSet, voted: bool, consensus: &ConsensusStatus, halted: bool) -> Self {
         Self {
             head,
+            genesis_height: 0,
             sealers,
             voters: consensus.sealers.clone(),
             voted,
@@ -55,7 +58,7 @@ impl Local {
     }
 
     pub(super) const fn has_begun(&self) -> bool {
-        self.head.height > 0 || self.voted
+        self.head.height > self.genesis_height || self.voted
     }
 }
 

@@ -19,7 +19,7 @@ pub struct Status {
     /// The height of the sender's last block.
     pub height: u64,
     pub hash: B256,
-    /// Whether the sender has ever voted or has a block above 0. If that is true of no node, no votes can have been
+    /// Whether the sender has ever voted or has a block above the genesis block. If that is true of no node, no votes can have been
     /// lost.
     pub begun: bool,
     /// The sender's wall clock, in milliseconds since 1970.

@@ -53,11 +53,15 @@ impl NewGroupCheck {
         }
         let own = self.own;
         let others = || local.sealers.as_slice().iter().filter(move |sealer| **sealer != own);
-        let reporting = |holds: fn(&Status) -> bool| others().filter(move |it| statuses.get(it).is_some_and(holds));
-        self.never_signed.extend(reporting(|it| !it.begun));
+        let reported = || others().filter_map(|sealer| Some((sealer, statuses.get(sealer)?)));
+        self.never_signed
+            .extend(reported().filter(|(_, it)| !it.begun).map(|(sealer, _)| sealer));
         // A sealer may vote before it announces that it is free to, so the two reports need not be in one status.
-        let free = reporting(|it| it.height == 0 && it.abstains_through == 0);
-        self.ready.extend(free.filter(|it| self.never_signed.contains(*it)));
+        let free = reported().filter(|(_, it)| it.height == local.genesis_height && it.abstains_through == 0);
+        self.ready.extend(
+            free.map(|(sealer, _)| sealer)
+                .filter(|it| self.never_signed.contains(*it)),
+        );
         if self.never_signed.len() == others().count() {
             return Some(true);
         }
@@ -105,6 +109,7 @@ mod tests {
             let local = Local {
                 is_below_checkpoint: false,
                 head: Head::default(),
+                genesis_height: 0,
                 voters: sealers.clone(),
                 sealers,
                 voted: false,

@@ -77,7 +77,14 @@ pub fn live(
 /// While this node waits to learn whether the group is new, they are the sealers that do not report so. Otherwise they
 /// are the sealers that are not [`live`] and, if transactions have waited too long (`is_stalled`), those whose votes are
 /// missing.
-pub fn silent(own: NodeId, is_stalled: bool, consensus: &ConsensusStatus, sync: &SyncView, now_ms: u64) -> Vec<NodeId> {
+pub fn silent(
+    own: NodeId,
+    genesis_height: u64,
+    is_stalled: bool,
+    consensus: &ConsensusStatus,
+    sync: &SyncView,
+    now_ms: u64,
+) -> Vec<NodeId> {
     let height = consensus.head.height;
     let is_behind = sync.highest.is_some_and(|highest| highest.height > height);
     // An observer that follows the chain through another member need not reach any sealer.
@@ -86,7 +93,7 @@ pub fn silent(own: NodeId, is_stalled: bool, consensus: &ConsensusStatus, sync: 
         return Vec::new();
     }
     let sealers = consensus.sealers.as_slice().iter().copied();
-    if height == 0 && consensus.abstaining_through == Some(u64::MAX) && !sync.group_has_begun {
+    if height == genesis_height && consensus.abstaining_through == Some(u64::MAX) && !sync.group_has_begun {
         let status = |sealer: &NodeId| sync.recent_status(sealer, now_ms, STATUS_AGE_MS_MAX);
         return sealers
             .filter(|it| *it != own && status(it).is_none_or(|status| status.begun))

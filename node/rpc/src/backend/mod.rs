@@ -58,6 +58,13 @@ pub enum BackendError {
         /// The oldest block for which the node has this kind of data.
         oldest: u64,
     },
+    /// The block is below the genesis block of a group that continues another chain, so no node of the group has it.
+    #[error(
+        "pruned history unavailable: block {height} is on the source chain, which has the history up to block {}; ask a node of \
+         that chain. This group took over its state, and begins at block {genesis_height}",
+        genesis_height - 1
+    )]
+    OnSourceChain { height: u64, genesis_height: u64 },
     /// The node does not know a hash, which may belong to one of the old blocks that it lacks.
     #[error(
         "pruned history unavailable: this node does not know {hash}, but it {} the blocks before {oldest}; {}",

@@ -8,6 +8,8 @@ use althing_types::{Address, B256, GroupId, NodeId};
 
 use super::Head;
 
+use super::BackendError;
+
 /// The program's version and build information, and the consortium's chain id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClientVersion {
@@ -60,8 +62,10 @@ pub struct GroupInfo {
     pub chain_id: u64,
     /// The chain id Ethereum clients see.
     pub evm_chain_id: u64,
-    /// The hash of block 0.
+    /// The hash of the genesis block.
     pub genesis_hash: B256,
+    /// The height of the genesis block. The blocks below it are those of the chain from which the group took its state.
+    pub genesis_height: u64,
     /// The nodeID of this node.
     pub own: NodeId,
     /// The group's consensus protocol.
@@ -72,6 +76,27 @@ pub struct GroupInfo {
     pub state: StateKind,
     /// The gas limit of a transaction according to the genesis.
     pub gas_limit: u64,
+}
+
+impl GroupInfo {
+    /// Fails with [`BackendError::OnSourceChain`] if `height` is below the genesis block.
+    pub const fn require_own(&self, height: u64) -> Result<(), BackendError> {
+        if height < self.genesis_height {
+            return Err(BackendError::OnSourceChain {
+                height,
+                genesis_height: self.genesis_height,
+            });
+        }
+        Ok(())
+    }
+
+    /// Checks that the group has all events that a search of the blocks `from` to `to` asks for.
+    ///
+    /// Clients ask for all events of a ledger with a search from block 0, or from block 1 in FISCO's SDKs, so such a
+    /// search begins at the genesis block. Any other block of the source chain was named on purpose.
+    pub const fn require_own_events(&self, from: u64, to: u64) -> Result<(), BackendError> {
+        self.require_own(if from <= 1 { to } else { from })
+    }
 }
 
 /// The state of the consensus on one node.

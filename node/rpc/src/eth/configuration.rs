@@ -33,8 +33,9 @@ pub(super) fn capabilities(call: &Call<'_>) -> Answer {
     let group = call.group()?;
     let head = group.head();
     let oldest = group.oldest();
-    let since = |height: u64| json!({"disabled": false, "oldestBlock": Quantity(height)});
-    // Every ledger has block 0, though not always its state.
+    let genesis_height = group.info().genesis_height;
+    let since = |height: u64| json!({"disabled": false, "oldestBlock": Quantity(height.max(genesis_height))});
+    // Every ledger has its genesis block, though not always its state.
     let blocks_since = |height: u64| since(if height > 1 { height } else { 0 });
     let proofs = match group.info().state {
         StateKind::Mpt => since(oldest.state),

@@ -48,7 +48,7 @@ pub(super) fn history(call: &Call<'_>) -> Answer {
         };
         return call.answer(&none);
     }
-    let oldest = (newest + 1).saturating_sub(count);
+    let oldest = (newest + 1).saturating_sub(count).max(group.info().genesis_height);
     let mut gas_used_ratio = Vec::new();
     for height in oldest..=newest {
         let view = group.header(height)?.ok_or_else(|| RpcError::no_block(height))?;

@@ -93,6 +93,10 @@ fn log_changes(
             to: Some(BlockSelector::Height(to)),
             ..
         } => group.head().height.min(*to),
+        RangeQuery::Range {
+            to: Some(BlockSelector::Earliest),
+            ..
+        } => group.info().genesis_height,
         RangeQuery::Range { .. } => group.head().height,
         // A filter for one existing block never has new logs.
         RangeQuery::Hash(_) => return objects(call, &[]),

@@ -39,7 +39,7 @@ impl<'a> HeaderFields<'a> {
             .and_then(|node| sealers.iter().position(|sealer| *sealer == node));
         // All roots of FISCO's block 0 are zero.
         let roots = section.proof_roots.unwrap_or_default();
-        let state_root = if header.number == 0 {
+        let state_root = if section.genesis.is_some() {
             B256::ZERO
         } else {
             header.state_root
@@ -377,6 +377,7 @@ mod tests {
             group: GroupId::try_from(32_767_u32).unwrap(),
             chain_id: u64::MAX,
             evm_chain_id: u64::MAX,
+            genesis_height: 0,
             genesis_hash: B256::ZERO,
             own: NodeId::new([1; 64]),
             consensus: ConsensusKind::Pbft,

@@ -35,9 +35,10 @@ pub(crate) fn named_group(params: Option<&str>) -> Option<GroupId> {
     number.ok()?.group()
 }
 
-/// Parses the parameter at `index` as a block height. Fails if it is above the head.
+/// Parses the parameter at `index` as a block height. Fails if it is above the head or below the genesis block.
 pub(super) fn height(call: &Call<'_>, index: usize, group: &dyn GroupBackend) -> Result<u64, RpcError> {
     let Decimal(height) = call.arguments.required(index, "blockNumber")?;
+    group.info().require_own(height).map_err(error::backend)?;
     if height <= group.head().height {
         Ok(height)
     } else {

@@ -22,19 +22,22 @@ pub(crate) enum BlockSelector {
     /// The tag `pending`. It also selects the newest block, but calls run in the next block's environment, and nonces
     /// include pooled transactions.
     Pending,
-    /// The block at this height. The tag `earliest` is height 0.
+    /// The tag `earliest`, which selects the genesis block.
+    Earliest,
+    /// The block at this height.
     Height(u64),
     Hash(B256),
 }
 
 impl BlockSelector {
     /// Returns the height of the selected block, or `None` if it does not exist. Fails if the node lacks the blocks to
-    /// know that.
+    /// know that, or if the block is on the chain from which the group took its state.
     pub(crate) fn find(&self, group: &dyn GroupBackend) -> Result<Option<u64>, BackendError> {
         let head = group.head().height;
         match self {
             Self::Head | Self::Pending => Ok(Some(head)),
-            Self::Height(height) if *height <= head => Ok(Some(*height)),
+            Self::Earliest => Ok(Some(group.info().genesis_height)),
+            Self::Height(height) if *height <= head => group.info().require_own(*height).map(|()| Some(*height)),
             Self::Height(_) => group.require_caught_up().map(|()| None),
             Self::Hash(hash) => group.height_of(hash),
         }
@@ -48,6 +51,7 @@ impl BlockSelector {
                 "block {height} is above the head, {}",
                 group.head().height
             )),
+            Self::Earliest => RpcError::no_block("earliest"),
             Self::Head | Self::Pending => RpcError::no_block("latest"),
         })
     }
@@ -56,7 +60,7 @@ impl BlockSelector {
         match text {
             "latest" | "safe" | "finalized" => Some(Self::Head),
             "pending" => Some(Self::Pending),
-            "earliest" => Some(Self::Height(0)),
+            "earliest" => Some(Self::Earliest),
             hash if hash.len() == 66 => hash.parse().ok().map(Self::Hash),
             number => Quantity::parse(number).map(Self::Height),
         }
@@ -122,7 +126,7 @@ mod tests {
             assert_eq!(read(&format!("{tag:?}")).unwrap(), BlockSelector::Head);
         }
         assert_eq!(read("\"pending\"").unwrap(), BlockSelector::Pending);
-        assert_eq!(read("\"earliest\"").unwrap(), BlockSelector::Height(0));
+        assert_eq!(read("\"earliest\"").unwrap(), BlockSelector::Earliest);
         assert_eq!(read("\"0x10\"").unwrap(), BlockSelector::Height(16));
         assert_eq!(read("{\"blockNumber\":\"0x10\"}").unwrap(), BlockSelector::Height(16));
         let hash = B256::repeat_byte(7);

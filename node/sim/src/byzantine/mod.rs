@@ -47,13 +47,14 @@ pub(crate) fn draw(random: &mut Random, plan: &Plan) -> Box<dyn Liar> {
         return Box::new(Deserter {
             helped: plan.ids.iter().map(|_| random.per_mille(share)).collect(),
             ignores_others: random.per_mille(500),
-            last_height: random.below(2),
+            last_height: plan.genesis.height() + random.below(2),
         });
     }
     match random.below(6) {
         0..3 => Box::new(Withholder::new(random.per_mille(700))),
         3 => Box::new(Denier {
-            height: random.below(3),
+            genesis_height: plan.genesis.height(),
+            blocks: random.below(3),
         }),
         4 if plan.genesis.consensus.step_ms.is_some() => Box::new(OutOfTurn),
         _ => Box::new(Silent::new(random, plan.ids.len())),

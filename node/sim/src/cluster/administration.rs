@@ -148,7 +148,7 @@ impl Cluster {
         ));
         for n in 0..self.nodes.len() {
             // A joining node does not ask a peer that has lied again until it restarts.
-            if self.nodes[n].height() == 0
+            if !self.nodes[n].has_blocks()
                 || self.nodes[n]
                     .replica()
                     .is_some_and(|it| it.awaited_checkpoint().is_some())
@@ -159,11 +159,11 @@ impl Cluster {
     }
 
     fn is_next_block_pruned(&self, n: usize) -> bool {
-        let height = self.nodes[n].height();
+        let height = self.nodes[n].height().max(self.plan.genesis.height());
         let is_behind = self
             .best_head()
             .is_some_and(|best| best.height() > height && best.governance.role(&self.id(n)) != Role::Free);
-        let needs_blocks = height > 0 || self.plan.configs[n].archive;
+        let needs_blocks = self.nodes[n].has_blocks() || self.plan.configs[n].archive;
         let has_next = |other: usize| {
             self.trusted_head(other)
                 .is_some_and(|head| (self.nodes[other].record.oldest..=head.height()).contains(&(height + 1)))

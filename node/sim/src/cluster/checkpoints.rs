@@ -52,7 +52,7 @@ impl Cluster {
 
     /// Gives each node the checkpoint that it reports, or else that of another honest node.
     pub(super) fn refresh_checkpoints(&mut self) {
-        if self.nodes.iter().all(|node| node.height() == 0) {
+        if self.nodes.iter().all(|node| !node.has_blocks()) {
             return;
         }
         for n in 0..self.nodes.len() {

@@ -119,7 +119,11 @@ impl Cluster {
             self.counts.refused_votes += inserted.and(counted)?;
         }
         let Some(parent) = self.history.get(&block.block.header.parent_hash).cloned() else {
-            return require(height == 0, "validity", "its parent was never committed");
+            return require(
+                height == self.plan.genesis.height(),
+                "validity",
+                "its parent was never committed",
+            );
         };
         match block.carried_recovery() {
             Some(digest) => {
@@ -229,7 +233,8 @@ impl Cluster {
     pub(super) fn check_oldest(&mut self, n: usize) {
         self.inspect(n, |cluster, ledger| {
             let oldest = ledger.oldest().body;
-            let first_pruned = std::mem::replace(&mut cluster.nodes[n].record.oldest, oldest).max(1);
+            let first_pruned =
+                std::mem::replace(&mut cluster.nodes[n].record.oldest, oldest).max(ledger.genesis().first_sealed());
             if oldest <= first_pruned {
                 return Ok(());
             }

@@ -203,7 +203,7 @@ fn with_other_parent(whole: WholeBlock, hash: HashFn) -> Option<WholeBlock> {
 }
 
 fn first_block(source: &StoredLedger, hash: HashFn) -> Option<Certified> {
-    let whole = source.block(1).ok()?;
+    let whole = source.block(source.ledger.genesis().first_sealed()).ok()?;
     let Block { header, section, .. } = Block::decode(&whole.block, hash).ok()?;
     Some(Certified {
         header,

@@ -159,6 +159,12 @@ impl Node {
         self.record.head.as_ref().map_or(0, |head| head.height())
     }
 
+    /// Whether its ledger has a block above the genesis block.
+    pub(crate) fn has_blocks(&self) -> bool {
+        let head = self.record.head.as_ref();
+        head.is_some_and(|head| head.block.section.genesis.is_none())
+    }
+
     /// Whether it runs and may not vote on the block of this height.
     pub(crate) fn abstains_at(&self, height: u64) -> bool {
         self.replica()

@@ -72,7 +72,7 @@ impl Cluster {
         let is_new_group = self.plan.has(Feature::NewGroup);
         let interval_ms = self.plan.genesis.consensus.step_ms.unwrap_or(110);
         if !is_new_group {
-            for height in 1..=self.plan.history {
+            for height in self.plan.genesis.first_sealed()..=self.plan.genesis.height() + self.plan.history {
                 self.run_until("the founders make no block", interval_ms, |cluster| {
                     let is_reached = cluster.nodes[founders[0]].height() >= height;
                     if !is_reached {

@@ -99,7 +99,7 @@ impl Cluster {
     }
 
     pub(super) fn change_engine(&mut self, n: usize) -> bool {
-        if !self.is_source(n) || self.plan.configs[n].retention.is_set() || self.nodes[n].height() == 0 {
+        if !self.is_source(n) || self.plan.configs[n].retention.is_set() || !self.nodes[n].has_blocks() {
             return false;
         }
         self.stop(n);

@@ -104,7 +104,10 @@ pub(crate) fn check_contents(plan: &Plan, history: &History, ledger: &Ledger) ->
 /// Requires that a ledger that has just pruned can still serve its newest snapshot, with the blocks that belong to it (spec/ledger.md 9).
 pub(crate) fn check_snapshot_is_kept(ledger: &Ledger) -> Verdict {
     let snapshot = ledger.newest_snapshot().unwrap_or(0);
-    let first_needed = snapshot.saturating_sub(BLOCK_LIMIT_BLOCKS) + 1;
+    let first_needed = snapshot
+        .saturating_sub(BLOCK_LIMIT_BLOCKS)
+        .max(ledger.genesis().height())
+        + 1;
     require(
         ledger.oldest().body <= first_needed,
         "retention",

@@ -83,7 +83,7 @@ impl Report {
         } = self;
         let mut text = match (&self.error, self.intact) {
             (Some(error), _) => format!("group {group}: the database cannot be checked: {error}\n"),
-            (None, true) => format!("group {group}: the database is intact: blocks 0 to {height}, {rows} rows\n"),
+            (None, true) => format!("group {group}: the database is intact: blocks up to {height}, {rows} rows\n"),
             (None, false) => format!("group {group}: the database differs from the chain\n"),
         };
         if let Some(refusal) = &self.refusal {

@@ -17,8 +17,9 @@ pub const CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER / 32_768;
 pub(super) const EVM_CHAIN_IDS: RangeInclusive<u64> = 1..=SAFE_INTEGER;
 /// The valid range for the time of block 0, in milliseconds since 1970.
 pub(super) const TIMESTAMPS: RangeInclusive<u64> = 0..=SAFE_INTEGER;
-/// The valid numbers of the block from which a genesis snapshot was taken.
-pub(super) const SOURCE_BLOCKS: RangeInclusive<u64> = 0..=SAFE_INTEGER;
+/// The valid numbers of the block from which a genesis snapshot was taken. The group continues these numbers, and
+/// Raft's terms suffice for 2^40 heights, so nine tenths of those remain.
+pub const SOURCE_BLOCKS: RangeInclusive<u64> = 0..=100_000_000_000;
 /// The lowest gas limit of a group with a genesis snapshot. It covers the intrinsic gas of a chunk of the usual size, and no vote
 /// can raise it until the snapshot is loaded.
 const SNAPSHOT_GAS_LIMIT_MIN: u64 = 10_000_000;

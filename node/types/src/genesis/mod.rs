@@ -18,7 +18,7 @@ pub use accounts::{
 pub use canonical::{
     DOCUMENT_BYTES_MAX, GenesisDifference, canonical_document, differences, genesis_hash, parse_canonical,
 };
-pub use limits::{CHAIN_IDS, SNAPSHOT_INTERVALS};
+pub use limits::{CHAIN_IDS, SNAPSHOT_INTERVALS, SOURCE_BLOCKS};
 pub use parse::{GenesisError, parse_genesis};
 pub use render::render_genesis;
 
@@ -28,7 +28,7 @@ use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
 use crate::permissions::Permissions;
-use crate::{Address, B256, FaultModel, GroupId, SealerSet, Section, Snapshots, Steps};
+use crate::{Address, B256, BLOCK_LIMIT_BLOCKS, FaultModel, GroupId, SealerSet, Section, Snapshots, Steps};
 
 /// The format version of the canonical JSON document of a genesis.
 pub const FORMAT_VERSION: u32 = 1;
@@ -45,7 +45,10 @@ pub const SNAPSHOT_INTERVAL_DEFAULT: u64 = 10_000;
 /// The default timeout of a consensus round in milliseconds, as in FISCO.
 pub const TIMEOUT_MS_DEFAULT: u64 = 3000;
 
-/// The initial configuration of a group, from which block 0 is built. It never changes.
+/// The initial configuration of a group, from which its genesis block is built. It never changes.
+///
+/// The genesis block is block 0, unless the group continues the block numbers of another chain; see [`Self::height`].
+/// Comments that speak of "block 0" and "block 1" mean the genesis block and the block after it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Genesis {
     /// The protocol version (the set of execution rules) with which the chain starts.
@@ -87,10 +90,39 @@ pub struct Genesis {
 }
 
 impl Genesis {
+    /// Returns the height of the genesis block: 0, or one above the last block of the chain whose state the group takes.
+    /// The ledger has no block below it.
+    pub const fn height(&self) -> u64 {
+        match self.snapshot {
+            Some(GenesisSnapshot {
+                source_block: Some(last),
+                ..
+            }) => last.saturating_add(1),
+            _ => 0,
+        }
+    }
+
+    /// Returns the height of the first block that the sealers decide, which follows the genesis block.
+    pub const fn first_sealed(&self) -> u64 {
+        self.height().saturating_add(1)
+    }
+
+    /// Returns the parent hash of the genesis block: that of the source chain's last block, or zero if there is none.
+    pub fn parent_hash(&self) -> B256 {
+        let of_source = self.snapshot.and_then(|it| it.source_block.and(it.source_block_hash));
+        of_source.unwrap_or_default()
+    }
+
+    /// Returns the oldest block that a node needs along with the state snapshot at height `base`. FISCO transactions
+    /// from that block on may not have expired yet, so the node must know them to reject replays.
+    pub fn first_needed_with(&self, base: u64) -> u64 {
+        base.saturating_sub(BLOCK_LIMIT_BLOCKS).max(self.height()) + 1
+    }
+
     /// Returns the schedule of snapshots with which the group starts. It determines the first snapshot, but a vote can
     /// move the later ones; see [`Self::snapshots_at`].
     pub const fn snapshots(&self) -> Snapshots {
-        Snapshots::every(self.snapshot_interval)
+        Snapshots::every(self.snapshot_interval).counted_from(self.height())
     }
 
     /// Returns the schedule of snapshots that applies at the block with this section.
@@ -137,10 +169,10 @@ impl Genesis {
 pub struct GenesisSnapshot {
     /// The hash of the snapshot, as `althing state convert` and `althing state export` print it.
     pub hash: B256,
-    /// The number of the source chain's last block, if it had blocks. It has no effect on the group.
+    /// The number of the source chain's last block, if it had blocks. The genesis block has the next number.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source_block: Option<u64>,
-    /// The hash of that block.
+    /// The hash of that block, which is the parent hash of the genesis block.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source_block_hash: Option<B256>,
 }
@@ -247,8 +279,8 @@ pub enum EvmHash {
 /// The ways in which a group's EVM may follow FISCO instead of Ethereum. All are off by default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EvmOptions {
-    /// Whether contracts behave as on FISCO: `block.timestamp` counts milliseconds, and `selfdestruct` ends a contract of any
-    /// age. Headers always use seconds.
+    /// Whether contracts behave as on FISCO: `block.timestamp` counts milliseconds, `selfdestruct` ends a contract of any
+    /// age, and a new contract starts with nonce 0. Headers always use seconds.
     pub fisco_semantics: bool,
     /// Whether the privacy system contracts at 0x5003 to 0x5005 are enabled.
     pub privacy_contracts: bool,

@@ -191,7 +191,7 @@ fn remove_presumed_checkpoints(layout: &Layout, namespace: &Namespace, group: &G
     let files = read_files(layout, namespace)?;
     for (path, text) in &files {
         let is_presumed = FileKind::of(path) == Some(FileKind::Checkpoint)
-            && CheckpointFile::parse(text).is_ok_and(|it| it == presumed_checkpoint(genesis.hash))
+            && CheckpointFile::parse(text).is_ok_and(|it| it == presumed_checkpoint(&genesis))
             && !files.contains_key(&format!("{path}-origin"));
         if is_presumed {
             durable::remove(&layout.namespace(namespace).join(path))?;

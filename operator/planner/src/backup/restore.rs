@@ -9,8 +9,8 @@
 //!   because the manifest of a group that had blocks can arrive at any later time.
 
 use althing_crds::v1alpha1::GroupSpec;
+use althing_types::CheckpointFile;
 use althing_types::recovery::parse_recovery;
-use althing_types::{B256, CheckpointFile};
 
 use crate::genesis::GenesisDocument;
 use crate::health::status::ObjectRef;
@@ -36,10 +36,10 @@ pub const THIS_IS_A_COPY: &str = "this is a copy of another namespace, so nothin
 
 /// Returns the checkpoint file of a group that may have had blocks, although none is known. Its height also keeps a copy
 /// of a volume from before the first block from voting.
-pub fn presumed_checkpoint(genesis: B256) -> CheckpointFile {
+pub fn presumed_checkpoint(document: &GenesisDocument) -> CheckpointFile {
     CheckpointFile {
-        seen_height: 1,
-        ..CheckpointFile::new(genesis)
+        seen_height: document.genesis.first_sealed(),
+        ..CheckpointFile::new(document.hash)
     }
 }
 

@@ -355,7 +355,7 @@ fn is_abandoned(ctx: &Context<'_>, group: &GroupName) -> bool {
         .filter(|it| Some(it.genesis) == hash);
     ctx.observed.groups.ended.contains(group)
         && files.all(|it| it.checkpoint.is_none() && it.seen_height == 0)
-        && reports_on(ctx, group).iter().all(|(_, report)| report.height == 0)
+        && reports_on(ctx, group).iter().all(|(_, report)| !report.has_blocks())
 }
 
 /// Returns the groups that local nodes run, or are declared to run.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use alloy_primitives::U512;
 use althing_execution::genesis_snapshot::{
-    Entry, KeyRows, Options, Reader, RecordError, TableSchema, Writer, frozen_count, managers, name_version,
+    Entry, KeyRows, Options, Reader, RecordError, SourceIds, TableSchema, Writer, frozen_count, managers, name_version,
 };
 use althing_types::{Address, B256, Bytes, Genesis, U256};
 
@@ -49,7 +49,10 @@ impl Snapshot {
         description: &mut Vec<String>,
     ) -> Self {
         description.extend(accounts.iter().map(|account| format!("for the snapshot: {account:?}")));
-        let mut entries = vec![Entry::Options(Options::of(genesis))];
+        let mut entries = vec![
+            Entry::Options(Options::of(genesis)),
+            Entry::Source(SourceIds::Evm(genesis.evm_chain_id)),
+        ];
         entries.extend(accounts.into_iter().flat_map(account_entries));
         entries.extend(records(choices, scope, genesis).expect("the drawn tables and names are valid"));
         let is_consistent = !choices.one_in(2);
@@ -176,6 +179,7 @@ fn change(choices: &mut Choices<'_>, scope: &Scope, entry: &mut Entry) {
         Entry::ContractWriters { contract, .. } => *contract = scope.address(choices),
         Entry::TableWriters { table, .. } => TABLES[1].clone_into(table),
         Entry::Options(options) => options.fisco_semantics ^= true,
-        Entry::Source(ids) => ids.evm ^= 1,
+        Entry::Source(ids) => *ids = SourceIds::Evm(1),
+        Entry::SourceBlock { number, .. } => *number ^= 1,
     }
 }

@@ -3,13 +3,12 @@
 use alloy_primitives::hex;
 use alloy_sol_types::SolCall;
 use althing_execution::genesis_snapshot::{
-    Entry, FileError, Gate, LOADER, Options, Progress, Reader, Writer, export_account, export_slot, missing_chunks,
-    run_constructor,
+    Entry, FileError, Gate, LOADER, Options, Progress, Reader, SourceIds, SourceState, Writer, export_account,
+    export_slot, missing_chunks, run_constructor,
 };
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    CONSENSUS, ChainIds, ExecutionError, GOVERNANCE, InvalidReason, PERMISSION, Rules, execute_block, genesis_changes,
-    status,
+    CONSENSUS, ExecutionError, GOVERNANCE, InvalidReason, PERMISSION, Rules, execute_block, genesis_changes, status,
 };
 use althing_governance::abi::Lists::addAccountsCall;
 use althing_types::genesis::{AccountText, Committee, GenesisSnapshot, Seat};
@@ -79,6 +78,17 @@ impl Loading {
             file,
             hash,
         }
+    }
+
+    /// Names the last block of the source in the genesis.
+    fn continuing(mut self, source_block: Option<u64>, source_block_hash: Option<B256>) -> Self {
+        self.genesis.snapshot = Some(GenesisSnapshot {
+            hash: self.hash,
+            source_block,
+            source_block_hash,
+        });
+        self.rules = Rules::of_genesis(&self.genesis, suite()).unwrap();
+        self
     }
 
     /// Returns the input of the transaction of each chunk.
@@ -224,38 +234,102 @@ fn snapshot_of_a_group_with_other_options_is_refused() {
 }
 
 #[test]
-fn group_must_differ_from_the_source_in_the_ids_of_both_transaction_formats() {
-    let own = ChainIds::of(&genesis(&[]));
-    let check = |evm: u64, chain: u64, group: u32| {
-        let source = ChainIds {
-            evm: own.evm + evm,
-            chain: own.chain + chain,
-            group: (own.group.get() + group).try_into().unwrap(),
-        };
-        let loading = Loading::of(&[Entry::Options(Options::of(&genesis(&[]))), Entry::Source(source)]);
-        let reader = Reader::open(&loading.file[..], loading.hash).unwrap();
-        let checked = reader
-            .check_ids(&loading.genesis, |id| id.get() == own.group.get() + 1)
-            .map_err(|error| error.to_string());
-        // A ledger that moves keeps its ids, so the group itself accepts every source.
-        loading.finish();
-        checked
+fn group_itself_refuses_a_snapshot_that_descends_from_its_fisco_ids() {
+    let [evm, fisco] = SourceIds::of(&genesis(&[]));
+    let mut group = Loading::of(&[Entry::Source(fisco)]);
+    let refusal = group.block(&[chunk(1, &group.calls()[0])]).unwrap_err().to_string();
+    assert!(refusal.contains(&format!("also has {fisco}")), "{refusal}");
+
+    // A later export passes the ids on, so that a second move cannot return to them.
+    let other = SourceIds::Fisco {
+        chain: 77,
+        group: 3_u32.try_into().unwrap(),
     };
-    assert_eq!([check(1, 1, 0), check(1, 0, 1)], [Ok(()), Ok(())]);
-    assert!(
-        check(1, 0, 2).unwrap_err().contains("also has the chainId"),
-        "the source is of another consortium"
-    );
-    let same_evm = check(0, 1, 1).unwrap_err();
-    assert!(
-        same_evm.contains("evmChainId") && !same_evm.contains("groupId"),
-        "{same_evm}"
-    );
-    let same_pair = check(1, 0, 0).unwrap_err();
-    assert!(
-        same_pair.contains("groupId") && !same_pair.contains("the evmChainId"),
-        "{same_pair}"
-    );
+    let sources = [evm, other].map(Entry::Source);
+    let exported = export(&Loading::of(&sources).finish());
+    assert!(sources.iter().all(|it| exported.contains(it)), "{exported:?}");
+}
+
+#[test]
+fn sender_of_a_snapshot_refuses_ids_under_which_old_transactions_could_be_valid() {
+    // Returns the refusals while the source may run, and once it is stopped. Only group 9 is of the own consortium.
+    let refusals = |sources: &[SourceIds], genesis: &Genesis| {
+        let mut entries = vec![Entry::Options(Options::of(genesis))];
+        entries.extend(sources.iter().copied().map(Entry::Source));
+        let loading = Loading::in_group(&entries, genesis.clone());
+        let reader = Reader::open(&loading.file[..], loading.hash).unwrap();
+        [SourceState::MayRun(&|id| id.get() == 9), SourceState::Stopped]
+            .map(|state| reader.check_ids(genesis, state).err().map(|it| it.to_string()))
+    };
+    let own = Genesis::with_defaults(1, 1_u32.try_into().unwrap(), genesis(&[]).sealers).unwrap();
+    let mut of_fisco = own.clone();
+    of_fisco.evm_options.fisco_semantics = true;
+    let with_chosen_id = Genesis {
+        evm_chain_id: 1337,
+        ..own.clone()
+    };
+    let fisco = |chain, group: u32| SourceIds::Fisco {
+        chain,
+        group: group.try_into().unwrap(),
+    };
+    for (sources, genesis, expected) in [
+        (vec![SourceIds::Evm(1337), fisco(2, 1)], &own, [None, None]),
+        (vec![fisco(1, 9)], &own, [None, None]),
+        (vec![fisco(1, 2), fisco(1, 9)], &own, [None, None]),
+        (vec![fisco(1, 2)], &own, [Some("also has the chainId 1,"), None]),
+        (vec![fisco(1, 1), fisco(1, 9)], &own, [Some("with the groupId 1"); 2]),
+        (
+            vec![SourceIds::Evm(1337)],
+            &with_chosen_id,
+            [Some("also has the evmChainId 1337"), None],
+        ),
+        (vec![fisco(2, 1)], &of_fisco, [None, None]),
+        (vec![], &own, [None, None]),
+        (
+            vec![],
+            &with_chosen_id,
+            [Some("may also have the evmChainId 1337"), None],
+        ),
+        (vec![], &of_fisco, [Some("--fisco-chain-id"); 2]),
+    ] {
+        for (found, expected) in refusals(&sources, genesis).into_iter().zip(expected) {
+            assert_eq!(found.is_some(), expected.is_some(), "{sources:?}: {found:?}");
+            assert!(
+                found.iter().zip(expected).all(|(text, words)| text.contains(words)),
+                "{found:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn snapshot_that_records_its_block_is_loaded_only_by_a_group_that_continues_it() {
+    let hash = B256::repeat_byte(5);
+    let entries = [Entry::SourceBlock { number: 7, hash }];
+    Loading::of(&entries).continuing(Some(7), Some(hash)).finish();
+    for (number, hash) in [
+        (None, None),
+        (Some(6), Some(hash)),
+        (Some(7), None),
+        (Some(7), Some(B256::ZERO)),
+    ] {
+        let mut group = Loading::of(&entries).continuing(number, hash);
+        let refusal = group.block(&[chunk(1, &group.calls()[0])]).unwrap_err().to_string();
+        assert!(refusal.contains("declare a new Group with sourceBlock: 7"), "{refusal}");
+    }
+}
+
+#[test]
+fn group_that_continues_a_chain_refuses_a_transaction_without_a_chain_id() {
+    for (source_block, chain_id, expected) in [
+        (Some(7), None, Err(InvalidReason::Unprotected)),
+        (Some(7), Some(ids().evm), Ok(())),
+        (None, None, Ok(())),
+    ] {
+        let mut group = Loading::of(&[Entry::Options(Options::of(&genesis(&[])))]).continuing(source_block, None);
+        group.block(&[chunk(1, &group.calls()[0])]).unwrap();
+        assert_eq!(group.block(&[legacy(sender(3), chain_id, place(1), 0)]), expected);
+    }
 }
 
 #[test]

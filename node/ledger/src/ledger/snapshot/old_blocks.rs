@@ -96,6 +96,7 @@ impl Ledger {
         let Some(first) = blocks.last().map(|old| old.block.height()) else {
             return Ok(());
         };
+        let first = self.inner.recorded_oldest(first);
         let batch = rows(blocks, &self.inner.salt, self.inner.indexed_blocks()?.as_ref());
         let written = self.inner.write_oldest(batch, |oldest, _| {
             oldest.header = oldest.header.min(first);

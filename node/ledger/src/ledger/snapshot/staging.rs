@@ -92,7 +92,7 @@ impl Staging {
     }
 
     /// Stores blocks that accompany the snapshot. The ledger needs every block from
-    /// [`althing_types::Snapshots::first_block`] up to the snapshot's height.
+    /// [`althing_types::Genesis::first_needed_with`] up to the snapshot's height.
     pub fn put_blocks(&self, blocks: Vec<OldBlock>) -> Result<(), LedgerError> {
         let batch = rows(blocks, &self.origin.inner.salt, None);
         self.storage.write(batch).during(DURING)
@@ -135,22 +135,27 @@ impl Staging {
         if next.hash(origin.hash) != header.section.next_sealers {
             return Err(self.wrong("its block names other sealers than its changes of sealers"));
         }
-        let zero = self.origin.header(0)?.map(|zero| zero.hash).unwrap_or_default();
+        let genesis_height = origin.genesis.height();
+        let genesis_hash = self
+            .origin
+            .header(genesis_height)?
+            .map(|it| it.hash)
+            .unwrap_or_default();
         for (column, key) in [
             (Column::Meta, keys::FORMAT),
             (Column::Meta, keys::IDENTITY),
             (Column::Meta, keys::GENESIS),
             (Column::Meta, keys::TOPIC_SALT),
-            (Column::Headers, &keys::height(0)[..]),
-            (Column::Bodies, &keys::height(0)[..]),
-            (Column::BlockHashes, zero.as_slice()),
+            (Column::Headers, &keys::height(genesis_height)[..]),
+            (Column::Bodies, &keys::height(genesis_height)[..]),
+            (Column::BlockHashes, genesis_hash.as_slice()),
         ] {
             if let Some(value) = origin.storage.get(column, key).during(DURING)? {
                 batch.put(column, key, value);
             }
         }
         let initial = records::encode_sealers(&origin.genesis.sealers);
-        batch.put(Column::Meta, keys::sealers(1), initial);
+        batch.put(Column::Meta, keys::sealers(origin.genesis.first_sealed()), initial);
         for ProvenSealers { first, sealers, proof } in changes {
             batch.put(Column::Meta, keys::sealers(*first), records::encode_sealers(sealers));
             batch.put(Column::Meta, proof_key(*first), proof.clone());
@@ -168,6 +173,7 @@ impl Staging {
         batch.put(Column::Meta, keys::HEAD, alloy_rlp::encode(head));
         let pending = [&keys::height(self.height)[..], state.as_slice()].concat();
         batch.put(Column::Meta, keys::STATE_HASH, pending);
+        let first = origin.recorded_oldest(first);
         let oldest = Oldest {
             header: first,
             body: first,

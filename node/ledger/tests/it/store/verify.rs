@@ -5,7 +5,8 @@ use std::sync::Arc;
 use althing_ledger::Ledger;
 use althing_ledger::storage::{Batch, Column, Entries, Entry, InMemory, Storage, StorageError};
 use althing_ledger::store::{Comparison, StoreReader, Verdict};
-use althing_types::genesis::StateKind;
+use althing_types::B256;
+use althing_types::genesis::{GenesisSnapshot, SOURCE_BLOCKS, StateKind};
 
 use super::machine::{Machine, Process, Setting, reference};
 use super::support::suite;
@@ -33,6 +34,19 @@ fn store_is_intact_also_after_a_move() {
             assert_eq!((verdict.height, verdict.is_partial), (50, false));
         }
     }
+}
+
+#[test]
+fn store_of_a_ledger_that_continues_another_chain_is_intact() {
+    let mut machine = Machine::new(&Arc::default(), StateKind::Storage);
+    machine.genesis.snapshot = Some(GenesisSnapshot {
+        hash: B256::repeat_byte(1),
+        source_block: Some(*SOURCE_BLOCKS.end()),
+        source_block_hash: Some(B256::repeat_byte(2)),
+    });
+    let last = machine.genesis.height() + 50;
+    let verdict = verify(&machine.at(Setting::Store, last));
+    assert_eq!((verdict.findings, verdict.height), (vec![], last));
 }
 
 #[test]

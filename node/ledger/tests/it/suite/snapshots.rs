@@ -7,7 +7,7 @@ use alloy_primitives::keccak256;
 use althing_ledger::storage::{Batch, Column, InMemory, Storage};
 use althing_ledger::{Ledger, LedgerError, OldBlock, OpenOptions, ProvenSealers, Staging};
 use althing_types::genesis::StateKind;
-use althing_types::{Bytes, ChangeSet, SealerSet, Snapshots, StateReader, U256};
+use althing_types::{Bytes, ChangeSet, SealerSet, StateReader, U256};
 
 use super::roots::in_memory;
 use super::support::{Content, commit, contract, genesis_changes, node, pay, suite};
@@ -67,7 +67,7 @@ fn join(source: &Ledger, base: u64, chunks: &[Bytes]) -> Result<Ledger, LedgerEr
     for hash in staging.named_values(&[]).collect::<Result<Vec<_>, _>>()? {
         staging.put_values(&[hash], &[source.state_latest().code(&hash).unwrap()])?;
     }
-    staging.put_blocks(old_blocks(source, Snapshots::first_block(base), base))?;
+    staging.put_blocks(old_blocks(source, source.genesis().first_needed_with(base), base))?;
     if staging.needs_trie() {
         assert!(staging.build_trie(&InMemory::new(), &NEVER)?);
     }
@@ -80,7 +80,7 @@ fn join(source: &Ledger, base: u64, chunks: &[Bytes]) -> Result<Ledger, LedgerEr
     staging.finish(
         committing.section.snapshot.unwrap().state,
         &[change],
-        Snapshots::first_block(base),
+        source.genesis().first_needed_with(base),
     )?;
     let changes = genesis_changes();
     let options = OpenOptions::default();

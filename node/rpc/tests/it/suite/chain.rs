@@ -110,6 +110,7 @@ impl MemoryGroup {
         append(&mut chain, vec![legacy(0), dynamic_fee(1, None), access_list(2)]);
         append(&mut chain, vec![dynamic_fee(3, Some(REVERTS)), access_list(4)]);
         let info = GroupInfo {
+            genesis_height: 0,
             group: group_id(id),
             chain_id: 20_260,
             evm_chain_id: CHAIN_ID - 1 + u64::from(id),

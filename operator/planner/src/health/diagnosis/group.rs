@@ -165,7 +165,8 @@ impl GroupCheck<'_> {
         let Liveness { live, possible, .. } = &self.liveness;
         let is_short = !self.group.sealers.is_empty() && *possible < self.quorum;
         // Partners count as possible voters while no local sealer votes, as in a new group that waits for one of them.
-        let cannot_start = self.height == 0 && live.len() < self.quorum && !self.silent.is_empty();
+        let is_new = !self.members.iter().any(|(_, it)| it.has_blocks());
+        let cannot_start = is_new && live.len() < self.quorum && !self.silent.is_empty();
         let live = if is_short { *possible } else { live.len() };
         // A sealer that the group is said to wait for must not be counted as live too.
         let live = live.min(self.group.sealers.len().saturating_sub(self.silent.len()));

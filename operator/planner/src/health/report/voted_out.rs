@@ -17,6 +17,8 @@ impl StatusContext<'_> {
         let manifests = self.ctx.manifests;
         let before = self.last_details(&ObjectRef::Group(group.clone()));
         let spec = manifests.groups.get(group).map(|group| &group.spec);
+        let source_block = spec.and_then(|it| it.genesis.snapshot.as_ref()?.source_block);
+        let genesis_height = source_block.map_or(0, |last| last.unsigned_abs() + 1);
         // A node that has lost its ledger reports the founders until it has met a peer.
         let is_genesis = self
             .ctx
@@ -24,7 +26,7 @@ impl StatusContext<'_> {
             .answers
             .chains
             .get(group)
-            .is_some_and(|chain| chain.now.height == 0);
+            .is_some_and(|chain| chain.now.height == genesis_height);
         let removed = self.outcomes.node_ids.iter().filter(|(node, id)| {
             let is_member = |details: &StatusDetails| details.sealers.contains(id) || details.observers.contains(id);
             let is_declared = spec.and_then(|spec| spec.agreed_role(node.as_str())) == Some(MemberRole::Free);

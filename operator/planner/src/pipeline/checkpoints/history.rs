@@ -40,7 +40,7 @@ impl History {
     ) -> Self {
         let restore = ctx.observed.keys.restore.as_ref();
         let is_declared_new = restore.is_some_and(|it| it.new_groups.contains(&group.group.name));
-        let presumed = presumed_checkpoint(group.genesis.hash);
+        let presumed = presumed_checkpoint(&group.genesis);
         let has_presumed_file = ctx.observed.folders.checkpoints.values().any(|it| *it == presumed);
         if claims.count_for(ctx, node) {
             Self::Known
@@ -88,7 +88,7 @@ impl<'a> BlockClaims<'a> {
         let observed = ctx.observed;
         let id = group.group.id;
         let genesis = group.genesis.hash;
-        let has_block = |report: &GroupStatus| report.height > 0 && report.genesis_hash == Some(genesis);
+        let has_block = |report: &GroupStatus| report.has_blocks() && report.genesis_hash == Some(genesis);
         let reports = observed.answers.reports.iter().map(|(node, it)| (node, &it.groups));
         let reporting = reports
             .filter(|(_, groups)| groups.get(&id).is_some_and(has_block))
@@ -102,7 +102,9 @@ impl<'a> BlockClaims<'a> {
             .folders
             .checkpoints
             .iter()
-            .filter(|(at, file)| file.genesis == genesis && (**file != presumed_checkpoint(genesis) || has_origin(at)))
+            .filter(|(at, file)| {
+                file.genesis == genesis && (**file != presumed_checkpoint(&group.genesis) || has_origin(at))
+            })
             .map(|(at, _)| &at.node);
         // On one machine, the record shows only that a node has run the group. It matters once every folder with the
         // group is gone, and with them the checkpoint files.

@@ -124,7 +124,7 @@ impl<'a> GroupCheckpoints<'a> {
             origin = origin.or_else(|| member.pending_pin(ctx).map(|_| Origin::OwnAgency));
             member.needs_write(ctx, &file, origin)
         } else {
-            if history == History::Known && file == presumed_checkpoint(file.genesis) {
+            if history == History::Known && file == presumed_checkpoint(&self.group.genesis) {
                 // The file alone would not show that a block was reported.
                 origin = origin.or(Some(Origin::OwnAgency));
             }
@@ -137,7 +137,7 @@ impl<'a> GroupCheckpoints<'a> {
     /// `spec.local.checkpoint`, the node's report, its own agency, other local agencies, and external agencies.
     fn next_file(&self, node: &NodeName, member: &Member<'_>, history: History) -> (CheckpointFile, Option<Origin>) {
         let first = match history {
-            History::Presumed => presumed_checkpoint(self.group.genesis.hash),
+            History::Presumed => presumed_checkpoint(&self.group.genesis),
             _ => CheckpointFile::new(self.group.genesis.hash),
         };
         let mut file = member.kept.cloned().unwrap_or(first);
