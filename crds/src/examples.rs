@@ -145,6 +145,7 @@ pub fn group() -> Group {
         evm_hash: crate::v1alpha1::EvmHash::Keccak256,
         fisco_semantics: false,
         privacy_contracts: false,
+        extensions: vec![],
         permissions: None,
         accounts: vec![],
         committee: Some(GenesisCommittee {

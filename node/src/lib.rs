@@ -14,6 +14,7 @@
 //!
 //! - `program` parses the arguments, and `app` starts and stops the node. `commands` has the subcommands that do one
 //!   job and exit, and the read-only node of a rehearsal. `release` lists the protocols and formats that the program supports.
+//! - [`extension`] is the interface for a user's own system contracts, which a `main` of its own passes to [`program::main`].
 //! - `files` reads the node's configuration, keys and certificates.
 //! - `supervisor` starts and stops groups, reloads changed files, and reopens groups after a temporary fault.
 //! - `group` runs one group's replica. Its documentation describes the threads.
@@ -51,6 +52,8 @@ pub mod relay;
 pub mod release;
 pub mod supervisor;
 mod tls;
+
+pub use althing_execution::extension;
 
 /// The version of this program.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

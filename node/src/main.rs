@@ -2,11 +2,12 @@
 
 use std::process::ExitCode;
 
-// glibc's allocator keeps freed memory in the arena of the thread that allocated it. Large responses and RocksDB's
-// cache move from thread to thread, so their peaks would add up until the node exceeds its memory limit.
+use althing_node::program::{self, Allocator};
+use althing_node::release::Release;
+
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: Allocator = Allocator;
 
 fn main() -> ExitCode {
-    althing_node::program::main(althing_node::release::Release::THIS)
+    program::main(Release::THIS)
 }

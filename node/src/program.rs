@@ -10,6 +10,11 @@ use althing_rpc::ServeError;
 use althing_types::config::{PORTS_VARIABLE, Ports};
 use althing_types::pod_identity;
 use clap::{Parser, Subcommand};
+/// The memory allocator that every build of the node must set as its `#[global_allocator]`.
+///
+/// glibc's allocator keeps freed memory in the arena of the thread that allocated it. Large responses and RocksDB's
+/// cache move from thread to thread, so their peaks would add up until the node exceeds its memory limit.
+pub use mimalloc::MiMalloc as Allocator;
 
 use crate::admin::AdminError;
 use crate::commands::backup;
@@ -20,6 +25,10 @@ use crate::os::one_line::one_line;
 use crate::os::telemetry;
 use crate::release::Release;
 use crate::{VERSION, app};
+
+// A panic in an extension, or in one group, must not end the process (ADR 0120).
+#[cfg(panic = "abort")]
+compile_error!("althing-node must be built with panic = \"unwind\"");
 
 /// The ledger node of Althing.
 #[derive(Debug, Parser)]
@@ -37,7 +46,7 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Mode {
-    /// Print the peer protocols, ledger formats, protocol versions and storage engines that this program supports
+    /// Print the peer protocols, ledger formats, protocol versions, extensions and storage engines that this program supports
     Supports,
     /// Check the node's external databases against the certified headers instead of running it; `althing store verify` starts this
     VerifyStore(verify::Options),
@@ -67,6 +76,7 @@ pub fn main(release: Release) -> ExitCode {
 
 /// Runs the selected mode, and returns whether its result is positive.
 fn run(arguments: &Arguments) -> anyhow::Result<bool> {
+    Release::running().check_extensions()?;
     pod_identity::check(std::env::var(pod_identity::UID_VARIABLE).ok(), std::fs::read_to_string)?;
     match &arguments.mode {
         Some(Mode::Supports) => writeln!(std::io::stdout(), "{}", Release::running())

@@ -110,6 +110,50 @@ spec:
                     x-kubernetes-list-map-keys:
                     - agency
                     x-kubernetes-list-type: map
+                  extensions:
+                    description: |-
+                      The desired extensions: system contracts that the nodes' image adds. A change passes only when every sealer has that
+                      version. Requires a committee.
+                    items:
+                      description: The version that an extension should have.
+                      properties:
+                        address:
+                          description: "The address at which contracts call the extension: `\"0x5001\"`, or from `\"0x5007\"` to `\"0xffff\"`. It never changes."
+                          maxLength: 6
+                          minLength: 6
+                          pattern: ^0x[0-9a-f]{4}$
+                          type: string
+                        change:
+                          description: |-
+                            The number of this change: the count of votes that have changed this extension, plus one. The first change has the
+                            number 1.
+                          format: int64
+                          maximum: 9007199254740991.0
+                          minimum: 1.0
+                          type: integer
+                        name:
+                          description: The extension's name, as `althing-node supports` prints it.
+                          maxLength: 32
+                          minLength: 1
+                          pattern: ^[a-z][-a-z0-9]*$
+                          type: string
+                        version:
+                          description: The desired version; 0 switches the extension off, and keeps its storage.
+                          format: int32
+                          maximum: 2147483647.0
+                          minimum: 0.0
+                          type: integer
+                      required:
+                      - address
+                      - change
+                      - name
+                      - version
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
                   members:
                     description: >-
                       The desired roles of nodes. Use an entry to add a node to the group, change its
@@ -585,6 +629,38 @@ spec:
                     - Keccak256
                     - SM3
                     type: string
+                  extensions:
+                    description: |-
+                      The extensions that are switched on from block 0: system contracts that the nodes' image adds. The image of every
+                      member must have them. Use `spec.agreed.extensions` for later changes.
+                    items:
+                      description: An extension that is switched on from block 0.
+                      properties:
+                        address:
+                          description: "The address at which contracts call the extension: `\"0x5001\"`, or from `\"0x5007\"` to `\"0xffff\"`."
+                          maxLength: 6
+                          minLength: 6
+                          pattern: ^0x[0-9a-f]{4}$
+                          type: string
+                        name:
+                          description: The extension's name, as `althing-node supports` prints it.
+                          maxLength: 32
+                          minLength: 1
+                          pattern: ^[a-z][-a-z0-9]*$
+                          type: string
+                        version:
+                          description: The extension's version.
+                          format: int32
+                          maximum: 2147483647.0
+                          minimum: 1.0
+                          type: integer
+                      required:
+                      - address
+                      - name
+                      - version
+                      type: object
+                    maxItems: 16
+                    type: array
                   fiscoSemantics:
                     description: |-
                       Makes contracts behave as on FISCO BCOS 2.x: `block.timestamp` counts milliseconds, `selfdestruct` ends a contract of
@@ -1351,7 +1427,7 @@ spec:
             self.metadata.name.size() <= 40 &&
             self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
         - message: "spec.genesis is immutable as a whole: it is recorded; only its own hash (status.genesisHash) may be added. To correct a group that never started, see docs/spec/manifests.md 3"
-          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && (has(self.spec.genesis.fiscoSemantics) && self.spec.genesis.fiscoSemantics) == (has(oldSelf.spec.genesis.fiscoSemantics) && oldSelf.spec.genesis.fiscoSemantics) && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.snapshotInterval) == has(oldSelf.spec.genesis.snapshotInterval) && (!has(self.spec.genesis.snapshotInterval) || self.spec.genesis.snapshotInterval == oldSelf.spec.genesis.snapshotInterval) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.snapshot) == has(oldSelf.spec.genesis.snapshot) && (!has(self.spec.genesis.snapshot) || self.spec.genesis.snapshot == oldSelf.spec.genesis.snapshot) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) && (!has(self.spec.genesis.permissions) || self.spec.genesis.permissions == oldSelf.spec.genesis.permissions) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
+          rule: "!has(oldSelf.status) || !has(oldSelf.status.genesisHash) || (has(oldSelf.status.conditions) && oldSelf.status.conditions.exists(c, c.reason == 'GenesisRecordDiffers')) || self.spec.genesis == oldSelf.spec.genesis || (!has(oldSelf.spec.genesis.hash) && has(self.spec.genesis.hash) && self.spec.genesis.hash == oldSelf.status.genesisHash && self.spec.genesis.timestamp == oldSelf.spec.genesis.timestamp && self.spec.genesis.sealers == oldSelf.spec.genesis.sealers && self.spec.genesis.consensus == oldSelf.spec.genesis.consensus && self.spec.genesis.state == oldSelf.spec.genesis.state && self.spec.genesis.gasLimit == oldSelf.spec.genesis.gasLimit && self.spec.genesis.blockBytes == oldSelf.spec.genesis.blockBytes && self.spec.genesis.evmHash == oldSelf.spec.genesis.evmHash && (has(self.spec.genesis.fiscoSemantics) && self.spec.genesis.fiscoSemantics) == (has(oldSelf.spec.genesis.fiscoSemantics) && oldSelf.spec.genesis.fiscoSemantics) && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) && has(self.spec.genesis.extensions) == has(oldSelf.spec.genesis.extensions) && (!has(self.spec.genesis.extensions) || self.spec.genesis.extensions == oldSelf.spec.genesis.extensions) && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) && has(self.spec.genesis.snapshotInterval) == has(oldSelf.spec.genesis.snapshotInterval) && (!has(self.spec.genesis.snapshotInterval) || self.spec.genesis.snapshotInterval == oldSelf.spec.genesis.snapshotInterval) && has(self.spec.genesis.evmChainId) == has(oldSelf.spec.genesis.evmChainId) && (!has(self.spec.genesis.evmChainId) || self.spec.genesis.evmChainId == oldSelf.spec.genesis.evmChainId) && has(self.spec.genesis.accounts) == has(oldSelf.spec.genesis.accounts) && (!has(self.spec.genesis.accounts) || self.spec.genesis.accounts == oldSelf.spec.genesis.accounts) && has(self.spec.genesis.snapshot) == has(oldSelf.spec.genesis.snapshot) && (!has(self.spec.genesis.snapshot) || self.spec.genesis.snapshot == oldSelf.spec.genesis.snapshot) && has(self.spec.genesis.committee) == has(oldSelf.spec.genesis.committee) && (!has(self.spec.genesis.committee) || self.spec.genesis.committee == oldSelf.spec.genesis.committee) && has(self.spec.genesis.permissions) == has(oldSelf.spec.genesis.permissions) && (!has(self.spec.genesis.permissions) || self.spec.genesis.permissions == oldSelf.spec.genesis.permissions) && has(self.spec.genesis.predeploys) == has(oldSelf.spec.genesis.predeploys) && (!has(self.spec.genesis.predeploys) || self.spec.genesis.predeploys == oldSelf.spec.genesis.predeploys))"
     served: true
     storage: true
     subresources:

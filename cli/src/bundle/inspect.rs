@@ -222,6 +222,13 @@ fn of_group(name: &str, group: &Group) -> ObjectReport {
             report.add_detail("option", option);
         }
     }
+    for extension in &spec.genesis.extensions {
+        let text = format!(
+            "{}, version {} at {}",
+            extension.name, extension.version, extension.address
+        );
+        report.add_detail("extension", &text);
+    }
     for (permission, entries) in althing_planner::permissions::of_genesis(spec.genesis.permissions.as_ref()) {
         report.add_detail("permission", &format!("{permission}: [{}]", entries.join(", ")));
     }

@@ -186,7 +186,7 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
         write(builder, &args.out, &folder).with_context(|| format!("the state of Group {}", member.name))?;
     summary.frozen_accounts = frozen_accounts;
     output::line_to_stderr(&format!(
-        "The snapshot has no transaction after block {block}, and no blocks or events. It also lacks the group's settings, and the lists of \
+        "The snapshot has no transaction after block {block}, and no blocks or events. It also lacks the group's settings, its list of extensions, and the lists of \
          accounts that may deploy, register names, or write to tables that do not exist.\nGive the new Group a committee and permissions. \
          Without them, any account can read it and decide its votes."
     ));

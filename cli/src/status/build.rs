@@ -222,6 +222,12 @@ impl Observation {
             genesis_height: self.by_height(id).first().map_or(0, |(_, group)| group.genesis_height),
             had_archive_node: self.group_status(id).is_some_and(|it| it.details.had_archive_node),
             raised: chain.and_then(RaisedVersion::of),
+            extensions: chain.map_or_default(|chain| {
+                let active = chain.governance.extensions().active();
+                active
+                    .map(|it| format!("{}, version {} at {}", it.name, it.version, it.address))
+                    .collect()
+            }),
             forked: false,
             stalled: false,
             silent: vec![],

@@ -270,6 +270,9 @@ pub struct GroupState {
     /// of its genesis, or if no node supplied the governance state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub raised: Option<RaisedVersion>,
+    /// A description of each extension that is switched on, such as `counter, version 1 at 0x5001`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub extensions: Vec<String>,
     /// Whether the Group's status records that the group has had an archive node.
     #[serde(skip)]
     pub had_archive_node: bool,

@@ -485,6 +485,9 @@ pub fn group_tables(statuses: &[NamespaceStatus], width: usize, paint: Painter) 
         if let Some(raised) = group.raised {
             notes += &format!("group {id}: {raised}\n");
         }
+        for extension in &group.extensions {
+            notes += &format!("group {id}: extension {extension}\n");
+        }
         if let Some(progress) = status.loading(group.id) {
             notes += &(wrap(&format!("group {id}: {progress}"), width).join("\n") + "\n");
         }

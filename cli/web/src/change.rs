@@ -54,6 +54,20 @@ pub(crate) fn title(cx: &Context, request: &ChangeRequest) -> String {
             )
         }
         ChangeRequest::Config(key, value) => t!(cx, "{key} is set to {value}", "{key} 设为 {value}"),
+        ChangeRequest::Extension(it) if it.is_on() => t!(
+            cx,
+            "Version {version} of the extension {name} runs at {address}",
+            "在 {address} 启用扩展 {name} 的版本 {version}",
+            version = it.version,
+            name = it.name,
+            address = it.address
+        ),
+        ChangeRequest::Extension(it) => t!(
+            cx,
+            "The extension {name} is switched off",
+            "停用扩展 {name}",
+            name = it.name
+        ),
         ChangeRequest::Operator(it, true) => t!(cx, "{it} becomes an operator", "{it} 成为运维账户", it = named(it)),
         ChangeRequest::Operator(it, false) => t!(
             cx,

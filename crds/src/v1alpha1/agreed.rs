@@ -6,6 +6,7 @@ use kube_derive::KubeSchema;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::extension::AgreedExtension;
 use super::permissions::AgreedPermission;
 
 /// The desired on-chain configuration of a group, for which the agencies of this namespace vote.
@@ -32,6 +33,12 @@ pub struct Agreed {
     #[schemars(length(max = 3))]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["permission".to_string()]))]
     pub permissions: Vec<AgreedPermission>,
+    /// The desired extensions: system contracts that the nodes' image adds. A change passes only when every sealer has that
+    /// version. Requires a committee.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    #[x_kube(merge_strategy = ListMerge::Map(vec!["name".to_string()]))]
+    pub extensions: Vec<AgreedExtension>,
     /// Lists of changes that pass or fail as a whole, whereas each entry of the other fields is a vote of its own.
     /// Commands such as `althing expel` and `althing vote` write this field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

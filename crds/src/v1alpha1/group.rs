@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::agency::SignedRequests;
 use super::agreed::{Agreed, MemberRole};
 use super::common::Attestation;
+use super::extension::GenesisExtension;
 use super::genesis_account::GenesisAccount;
 use super::node::ServiceType;
 use super::permissions::{GenesisPermissions, PermissionStatus};
@@ -30,6 +31,8 @@ const GENESIS_IS_IMMUTABLE: &str = "!has(oldSelf.status) || !has(oldSelf.status.
     == (has(oldSelf.spec.genesis.fiscoSemantics) && oldSelf.spec.genesis.fiscoSemantics) \
     && (has(self.spec.genesis.privacyContracts) && self.spec.genesis.privacyContracts) \
     == (has(oldSelf.spec.genesis.privacyContracts) && oldSelf.spec.genesis.privacyContracts) \
+    && has(self.spec.genesis.extensions) == has(oldSelf.spec.genesis.extensions) \
+    && (!has(self.spec.genesis.extensions) || self.spec.genesis.extensions == oldSelf.spec.genesis.extensions) \
     && has(self.spec.genesis.protocolVersion) == has(oldSelf.spec.genesis.protocolVersion) \
     && (!has(self.spec.genesis.protocolVersion) || self.spec.genesis.protocolVersion == oldSelf.spec.genesis.protocolVersion) \
     && has(self.spec.genesis.snapshotInterval) == has(oldSelf.spec.genesis.snapshotInterval) \
@@ -206,6 +209,11 @@ pub struct GroupGenesis {
     /// Adds the system contracts for Paillier addition, group signatures and ring signatures. They are not audited.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub privacy_contracts: bool,
+    /// The extensions that are switched on from block 0: system contracts that the nodes' image adds. The image of every
+    /// member must have them. Use `spec.agreed.extensions` for later changes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub extensions: Vec<GenesisExtension>,
     /// The initial committee: the agencies that vote on changes to the group. Without a committee, any account may
     /// propose changes, as in FISCO BCOS.
     #[serde(default, skip_serializing_if = "Option::is_none")]

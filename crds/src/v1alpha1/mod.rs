@@ -16,6 +16,7 @@ mod common;
 mod console;
 mod consortium;
 mod encryption;
+mod extension;
 mod genesis_account;
 mod group;
 mod hsm;
@@ -51,6 +52,7 @@ pub use consortium::{
     KeyConfirmation, ManagedRegistrar, REGISTRAR_MOVE_STEPS, Registrar, Revocations, Trust,
 };
 pub use encryption::{KeyProvider, NodeEncryption, VaultAuth, VaultKey, VaultKubernetesAuth};
+pub use extension::{AgreedExtension, GenesisExtension};
 pub use genesis_account::GenesisAccount;
 pub use group::{
     AgencyRequests, ChangeStatus, ConsensusType, EvmHash, GenesisAttestation, GenesisCommittee, GenesisConsensus,

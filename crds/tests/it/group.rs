@@ -51,6 +51,10 @@ fn changes() -> Vec<(&'static str, Value)> {
         ("/spec/genesis/evmHash", json!("SM3")),
         ("/spec/genesis/fiscoSemantics", json!(true)),
         ("/spec/genesis/privacyContracts", json!(true)),
+        (
+            "/spec/genesis/extensions",
+            json!([{"name": "counter", "version": 1, "address": "0x5001"}]),
+        ),
         ("/spec/genesis/snapshot", json!({"hash": format!("0x{:064}", 1)})),
         (
             "/spec/genesis/accounts",

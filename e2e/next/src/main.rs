@@ -34,7 +34,7 @@ fn main() -> ExitCode {
         since: VERSION,
         step: list_versions,
     };
-    let revisions = this.versions.0.iter().copied().chain([revision]);
+    let revisions = this.versions.revisions.iter().copied().chain([revision]);
     let with_bugs = revisions.map(|revision| Revision {
         hooks: Some(&PlantedBugs { is_quiet: false }),
         ..revision
@@ -42,7 +42,10 @@ fn main() -> ExitCode {
     althing_node::program::main(Release {
         peer_protocols: *this.peer_protocols.start()..=this.peer_protocols.end() + 1,
         migrations: [MIGRATIONS, &[migration]].concat().leak(),
-        versions: Versions(with_bugs.collect::<Vec<_>>().leak()),
+        versions: Versions {
+            revisions: with_bugs.collect::<Vec<_>>().leak(),
+            ..this.versions
+        },
     })
 }
 

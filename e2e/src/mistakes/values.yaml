@@ -59,8 +59,10 @@ around:
     "agreed.proposals[]": {members: [{node: node-4, role: Observer, change: 1}]}
     "agreed.proposals[].committee[]": {agency: agency-a, weight: 1, change: 1}
     "agreed.proposals[].permissions[]": {permission: Deploy, allow: [everybody], change: 1}
+    "agreed.extensions[]": {name: counter, version: 1, address: "0x5001", change: 1}
     "agreed.systemConfig[]": {key: tx_count_limit, value: "900", change: 1}
     "genesis.accounts[]": {address: "0xc0dec0dec0dec0dec0dec0dec0dec0dec0dec0de", balance: "1000", code: "0x00"}
+    "genesis.extensions[]": {name: counter, version: 1, address: "0x5001"}
     genesis.committee: {seats: [{agency: agency-a}]}
     genesis.snapshot: {hash: "0x2222222222222222222222222222222222222222222222222222222222222222"}
     genesis.permissions: {read: [everybody], send: [everybody], deploy: [everybody]}
@@ -285,6 +287,10 @@ values:
     "agreed.proposals[].permissions[].change": {usual: 1, large: 99}
     "agreed.proposals[].permissions[].permission": {usual: Deploy, wrong: moons}
     "agreed.proposals[].title": {wrong: routine maintenance, others: expel agency-b}
+    "agreed.extensions[].address": {usual: "0x6000", wrong: "0x5002"}
+    "agreed.extensions[].change": {usual: 1, large: 99}
+    "agreed.extensions[].name": {wrong: moons}
+    "agreed.extensions[].version": {usual: 2, small: 0, large: 2147483647}
     "agreed.systemConfig[].change": {usual: 1, large: 99}
     "agreed.systemConfig[].key": {usual: tx_gas_limit, wrong: moons}
     "agreed.systemConfig[].value": {usual: "800", small: "0", large: "99999999999999999999", wrong: many}
@@ -312,6 +318,9 @@ values:
     genesis.permissions.read: {usual: [everybody], wrong: [somebody]}
     genesis.permissions.send: {usual: [everybody], wrong: [certificate/agency-a/sdk]}
     genesis.predeploys: {usual: [Multicall3], wrong: [moons]}
+    "genesis.extensions[].address": {wrong: "0x5002"}
+    "genesis.extensions[].name": {wrong: moons}
+    "genesis.extensions[].version": {large: 2147483647}
     genesis.privacyContracts: {usual: true}
     genesis.protocolVersion: {usual: 1, large: 65535}
     genesis.sealers: {usual: [node-0], wrong: [nobody], others: [node-0, node-b]}

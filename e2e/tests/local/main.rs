@@ -22,6 +22,7 @@ mod decisions;
 mod documents;
 mod encryption;
 mod explorer;
+mod extensions;
 mod faults;
 mod faulty_transactions;
 mod genesis;

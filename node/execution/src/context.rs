@@ -1,6 +1,7 @@
 //! The block environment, fixed before any transaction executes.
 
 use althing_governance::SystemConfig;
+use althing_types::extension::Extensions;
 use althing_types::{Address, Genesis, GroupId, HashFn, NodeId};
 
 use crate::ResourceLimits;
@@ -108,7 +109,7 @@ pub struct BlockContext {
 }
 
 impl BlockContext {
-    /// Returns the system configuration that applies to this block.
+    /// Returns the system configuration that applies to this block, as contracts can read it: without extensions.
     pub(crate) const fn in_force(&self, protocol_version: u32) -> SystemConfig {
         SystemConfig {
             transactions: self.limits.transactions,
@@ -117,6 +118,7 @@ impl BlockContext {
             heartbeat_ms: self.limits.heartbeat_ms,
             snapshot_interval: self.limits.snapshot_interval,
             protocol_version,
+            extensions: Extensions::NONE,
         }
     }
 

@@ -65,7 +65,7 @@ pub(crate) fn machine<'a>(
             rules.evm_hash(),
             rules.version(),
             rules.state(),
-            system::system_addresses(rules.version(), rules.options()).collect(),
+            rules.system_addresses().collect(),
             block.limits.resources,
         ));
     context.chain.ends_contracts = rules.options().fisco_semantics;

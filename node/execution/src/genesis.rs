@@ -44,6 +44,13 @@ pub fn genesis_changes(genesis: &Genesis, hash: B256) -> ChangeSet {
     for address in crate::system::system_addresses(genesis.protocol_version, genesis.evm_options) {
         install(&mut changes, evm_hash, address, &STUB);
     }
+    for address in genesis.extensions.iter().map(|setting| setting.address.full()) {
+        install(&mut changes, evm_hash, address, &STUB);
+        if let (Some(Some(account)), Some(given)) = (changes.accounts.get_mut(&address), genesis.accounts.get(&address))
+        {
+            account.balance = given.balance;
+        }
+    }
     for predeploy in &genesis.predeploys {
         match predeploy {
             Predeploy::Multicall3 => install(&mut changes, evm_hash, MULTICALL3, &MULTICALL3_CODE),

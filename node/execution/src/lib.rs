@@ -18,7 +18,7 @@
 //! - `evm`, `frames`, `instructions`, `precompiles`, `delegation`, `self_destruct`, `host`, `evm_hash`: run one transaction.
 //! - `resources`, `work`, `prices`, `footprint`: the limits on work and memory.
 //! - `rights`, `denial`: permission checks.
-//! - `system`: the *system contracts*, which are built in and written in Rust.
+//! - `system`: the *system contracts*, which are built in and written in Rust. `extension` is the interface for users' own.
 //! - `tables`, `values`: the data types of FISCO's tables (ADR 0064).
 //! - `state`, `effects`, `executed`, `receipt`, `revert`: the block's state so far, and a transaction's results.
 //! - `call`, `transfers`, `recorder`, `replay`: read-only calls, simulations and traces.
@@ -51,6 +51,7 @@ mod effects;
 mod evm;
 mod evm_hash;
 mod executed;
+pub mod extension;
 mod footprint;
 mod frames;
 mod genesis;
@@ -108,4 +109,4 @@ pub use system::{
 };
 pub use transaction::{InvalidReason, check_stateless, intrinsic_gas};
 pub use values::VALUE_ACCOUNTS;
-pub use versions::{PROTOCOL_VERSION_MAX, Revision, UnknownProtocolVersion, Versions};
+pub use versions::{PROTOCOL_VERSION_MAX, Revision, UnknownProtocolVersion, Unsupported, Versions};

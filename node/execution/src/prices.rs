@@ -130,6 +130,11 @@ pub(crate) const fn hash_work(bytes: usize) -> u64 {
     words(bytes).saturating_mul(WORD_WORK - HASHED_WORD_GAS)
 }
 
+/// Returns the cost, as both gas and work (metered execution time), of passing `bytes` bytes to or from a system contract.
+pub(crate) const fn copy_work(bytes: usize) -> u64 {
+    words(bytes).saturating_mul(WORD_WORK)
+}
+
 /// Returns the work (metered execution time), in addition to gas, of analysing `bytes` bytes of initialisation code.
 pub(crate) const fn init_code_work(bytes: usize) -> u64 {
     words(bytes).saturating_mul(INIT_CODE_WORD_WORK)

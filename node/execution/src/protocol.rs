@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use althing_crypto::Suite;
+use althing_types::extension::Extensions;
 use althing_types::genesis::{EvmHash, EvmOptions, StateKind};
 use althing_types::{Address, B256, Genesis, HashFn, U256};
 use revm::context::{BlockEnv, CfgEnv};
@@ -17,13 +18,14 @@ use crate::BlockContext;
 use crate::evm_hash::hash_of;
 use crate::genesis_snapshot::Expected;
 use crate::hooks::Hooks;
-use crate::versions::{Revision, UnknownProtocolVersion, Versions};
+use crate::system::{self, ActiveExtension};
+use crate::versions::{Revision, UnknownProtocolVersion, Unsupported, Versions};
 
 /// The value of the `PREVRANDAO` opcode. It is constant, because the sealers share no randomness before a block exists,
 /// and the proposer must not choose it.
 const PREVRANDAO: B256 = B256::ZERO;
 
-/// The rules of execution under one protocol version.
+/// The rules of execution under one protocol version, with the extensions that a group has switched on.
 ///
 /// Version 1 is Ethereum's Osaka with these differences:
 /// - no transaction gas cap below the block's (EIP-7825 is lifted): work bounds transactions and blocks (ADR 0059);
@@ -43,28 +45,43 @@ pub struct Rules {
     options: EvmOptions,
     state: StateKind,
     snapshot: Option<Expected>,
+    extensions: Arc<[ActiveExtension]>,
 }
 
 impl Rules {
     /// Returns the rules with which a group starts. Fails if this release does not support the protocol version in the
-    /// genesis.
-    pub fn of_genesis(genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, UnknownProtocolVersion> {
+    /// genesis, or if that has an extension.
+    pub fn of_genesis(genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, Unsupported> {
         Self::among(Versions::RELEASED, genesis, suite)
     }
 
     /// Returns the rules with which a group starts, given a custom list of supported `versions`. Fails if that lacks
-    /// the protocol version in the genesis.
-    pub fn among(versions: Versions, genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, UnknownProtocolVersion> {
+    /// the protocol version or an extension of the genesis.
+    pub fn among(versions: Versions, genesis: &Genesis, suite: Arc<dyn Suite>) -> Result<Self, Unsupported> {
         let first = Self {
             versions,
             options: genesis.evm_options,
             snapshot: Expected::of(genesis),
             ..Self::of_version(1, suite, genesis.evm_hash)?.with_state(genesis.state)
         };
-        first.at(genesis.protocol_version)
+        first.under(genesis.protocol_version, &genesis.extensions)
     }
 
-    /// Returns this group's rules under another protocol version. Fails if that version is unsupported.
+    /// Returns this group's rules for a block with this protocol version and these extensions. Fails if the program
+    /// lacks one of them.
+    pub fn under(&self, version: u32, extensions: &Extensions) -> Result<Self, Unsupported> {
+        let rules = self.at(version)?;
+        let active = extensions.active().map(|setting| {
+            let extension = self.versions.extension(setting)?;
+            Ok(ActiveExtension::new(setting.address.full(), extension))
+        });
+        Ok(Self {
+            extensions: active.collect::<Result<_, Unsupported>>()?,
+            ..rules
+        })
+    }
+
+    /// Returns these rules under another protocol version, with the same extensions. Fails if that version is unsupported.
     pub fn at(&self, version: u32) -> Result<Self, UnknownProtocolVersion> {
         Ok(Self {
             version,
@@ -90,6 +107,7 @@ impl Rules {
             options: EvmOptions::default(),
             state: StateKind::Storage,
             snapshot: None,
+            extensions: Arc::default(),
         })
     }
 
@@ -178,11 +196,29 @@ impl Rules {
         all.iter().map(|(address, it)| (it.id().name().to_owned(), *address))
     }
 
+    /// Returns the extension that is switched on at `address`, if any.
+    pub(crate) fn extension(&self, address: &Address) -> Option<&ActiveExtension> {
+        self.extensions.iter().find(|it| it.address == *address)
+    }
+
+    pub(crate) fn extension_addresses(&self) -> impl Iterator<Item = Address> {
+        self.extensions.iter().map(|it| it.address)
+    }
+
+    /// Returns the addresses that have placeholder code: those of the system contracts, including the extensions.
+    pub(crate) fn system_addresses(&self) -> impl Iterator<Item = Address> {
+        system::system_addresses(self.version, self.options).chain(self.extension_addresses())
+    }
+
+    /// Returns whether `address` is an enabled system contract or extension.
+    pub(crate) fn is_system_contract(&self, address: &Address) -> bool {
+        system::is_contract(self.version, self.options, address) || self.extension(address).is_some()
+    }
+
     /// Returns whether `address` is a system contract or an Ethereum precompile. Such addresses are always warm
     /// (EIP-2929).
     pub(crate) fn is_precompile(&self, address: &Address) -> bool {
-        crate::system::is_contract(self.version, self.options, address)
-            || EthPrecompiles::new(self.revision.spec).contains(address)
+        self.is_system_contract(address) || EthPrecompiles::new(self.revision.spec).contains(address)
     }
 }
 

@@ -1,5 +1,5 @@
-//! Installs placeholder code (*stubs*) at the addresses of system contracts that a protocol upgrade adds. Solidity
-//! refuses to call an address that has no code.
+//! Installs placeholder code (*stubs*) at the addresses of system contracts that a protocol upgrade or a vote
+//! on an extension adds. Solidity refuses to call an address that has no code.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::genesis::STUB;
 use crate::system::later_addresses;
 
 /// A view of the parent's state in which every system contract has its placeholder code. It differs from that state
-/// only in the first block of a protocol version that adds contracts.
+/// only in the first block after such a contract was added.
 pub struct Stubbed<'a> {
     parent: &'a dyn StateReader,
     stubs: BTreeMap<Address, Account>,
@@ -22,7 +22,7 @@ impl<'a> Stubbed<'a> {
     /// unreadable.
     pub fn new(rules: &Rules, parent: &'a dyn StateReader) -> Result<Self, StateError> {
         let mut stubs = BTreeMap::new();
-        for address in later_addresses(rules.version(), rules.options()) {
+        for address in later_addresses(rules.version(), rules.options()).chain(rules.extension_addresses()) {
             // Every ledger has this code since block 0.
             let code_hash = code_hash(rules.evm_hash(), &STUB);
             let found = parent.account(&address)?;

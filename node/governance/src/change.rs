@@ -1,5 +1,6 @@
 //! Defines what a committee can vote on (a *subject*), and the values that it can request (spec/governance.md 1).
 
+use althing_types::extension::{ExtensionName, ExtensionSetting};
 use althing_types::permissions::{Grantees, Permission};
 use althing_types::{Address, NodeId};
 
@@ -28,12 +29,18 @@ pub enum Subject {
     Permission(Permission),
     /// Whether an access rule of a contract or a table is set.
     Access(AccessRule),
+    /// The version and the address of an extension.
+    Extension(ExtensionName),
 }
 
 impl Subject {
     /// Returns the subject of votes on the protocol version.
     pub(crate) fn protocol_version() -> Self {
         Self::Config(PROTOCOL_VERSION.to_owned())
+    }
+
+    pub(crate) const fn is_extension(&self) -> bool {
+        matches!(self, Self::Extension(_))
     }
 
     /// Returns whether this subject is a committee seat or the voting threshold. Changing either voids all open
@@ -53,6 +60,7 @@ impl Subject {
             Self::Account(account) => (5, account.to_vec()),
             Self::Permission(permission) => (6, vec![*permission as u8]),
             Self::Access(rule) => (7, rule.to_string().into_bytes()),
+            Self::Extension(name) => (8, name.as_str().into()),
         }
     }
 
@@ -66,6 +74,7 @@ impl Subject {
             5 => Some(Self::Account(Address::new(name.try_into().ok()?))),
             6 => Permission::from_number(u8::from_be_bytes(name.try_into().ok()?)).map(Self::Permission),
             7 => str::from_utf8(name).ok()?.parse().ok().map(Self::Access),
+            8 => str::from_utf8(name).ok()?.parse().ok().map(Self::Extension),
             _ => None,
         }
     }
@@ -85,6 +94,8 @@ pub enum Value {
     Flag(bool),
     /// The list of those who are granted a permission.
     Grantees(Grantees),
+    /// The setting of an extension, or `None` if the group has never had it.
+    Extension(Option<ExtensionSetting>),
 }
 
 impl Value {
@@ -96,6 +107,7 @@ impl Value {
             Self::Text(text) => text.as_bytes().to_vec(),
             Self::Flag(is) => vec![u8::from(*is)],
             Self::Grantees(grantees) => grantees.to_bytes(),
+            Self::Extension(setting) => setting.map_or_default(|setting| setting.to_string().into_bytes()),
         }
     }
 
@@ -111,6 +123,7 @@ impl Value {
             (Subject::Operator(_) | Subject::Account(_) | Subject::Access(_), [is @ (0 | 1)]) => {
                 Some(Self::Flag(*is == 1))
             }
+            (Subject::Extension(_), _) => Some(Self::Extension(Some(str::from_utf8(bytes).ok()?.parse().ok()?))),
             _ => None,
         }
     }
@@ -135,6 +148,8 @@ pub enum ChangeRequest {
     Permission(Permission, Grantees),
     /// Set (`true`) or clear an access rule of a contract or a table.
     Access(AccessRule, bool),
+    /// Switch an extension on, change its version, or switch it off.
+    Extension(ExtensionSetting),
 }
 
 impl ChangeRequest {
@@ -152,6 +167,9 @@ impl ChangeRequest {
                 Self::Permission(*permission, grantees.clone())
             }
             (Subject::Access(rule), Value::Flag(is_set)) => Self::Access(rule.clone(), *is_set),
+            (Subject::Extension(name), Value::Extension(Some(setting))) if setting.name == *name => {
+                Self::Extension(*setting)
+            }
             _ => return None,
         })
     }
@@ -167,6 +185,7 @@ impl ChangeRequest {
             Self::Frozen(account, _) => Subject::Account(*account),
             Self::Permission(permission, _) => Subject::Permission(*permission),
             Self::Access(rule, _) => Subject::Access(rule.clone()),
+            Self::Extension(setting) => Subject::Extension(setting.name),
         }
     }
 
@@ -178,6 +197,16 @@ impl ChangeRequest {
             Self::Config(_, text) => Value::Text(text.clone()),
             Self::Operator(_, is) | Self::Frozen(_, is) | Self::Access(_, is) => Value::Flag(*is),
             Self::Permission(_, grantees) => Value::Grantees(grantees.clone()),
+            Self::Extension(setting) => Value::Extension(Some(*setting)),
+        }
+    }
+
+    /// Returns whether the change needs more than votes: every sealer must also attest that its program supports it.
+    pub fn waits_for_sealers(&self) -> bool {
+        match self {
+            Self::Config(key, _) => key == PROTOCOL_VERSION,
+            Self::Extension(setting) => setting.is_on(),
+            _ => false,
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::ops::RangeInclusive;
 
 use althing_types::Genesis;
+use althing_types::extension::Extensions;
 use althing_types::genesis::SNAPSHOT_INTERVALS;
 use althing_types::ini_file::thousandths_text;
 use althing_types::text::shortened;
@@ -96,7 +97,7 @@ pub fn check_setting(key: &str, value: &str) -> Result<(), GovernanceRefusal> {
     }
 }
 
-/// The limits, timeouts and protocol version that apply to a block: the genesis values, unless a vote has changed them.
+/// The limits, timeouts, protocol version and extensions that apply to a block: the genesis values, unless a vote has changed them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SystemConfig {
     /// The maximum number of transactions in a block.
@@ -110,6 +111,7 @@ pub struct SystemConfig {
     /// The number of blocks that the group wants between two state snapshots.
     pub snapshot_interval: u64,
     pub protocol_version: u32,
+    pub extensions: Extensions,
 }
 
 impl From<&Genesis> for SystemConfig {
@@ -121,6 +123,7 @@ impl From<&Genesis> for SystemConfig {
             heartbeat_ms: genesis.consensus.heartbeat_ms.unwrap_or_default(),
             snapshot_interval: genesis.snapshot_interval,
             protocol_version: genesis.protocol_version,
+            extensions: genesis.extensions,
         }
     }
 }
@@ -153,6 +156,7 @@ impl Governance {
             heartbeat_ms: voted(HEARTBEAT).map_or(genesis.heartbeat_ms, |seconds| seconds.saturating_mul(1_000)),
             snapshot_interval: voted(SNAPSHOT_INTERVAL).unwrap_or(genesis.snapshot_interval),
             protocol_version: self.protocol_version().max(genesis.protocol_version),
+            extensions: self.extensions,
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use alloy_primitives::Bytes;
 use alloy_rlp::{Decodable, Encodable, RlpDecodable, RlpEncodable};
+use althing_types::extension::Extensions;
 use althing_types::recovery::RecoveredHeight;
 use althing_types::{Address, B256, FaultModel, NodeId};
 
@@ -35,6 +36,7 @@ pub enum DecodeError {
 
 /// The stored state.
 #[derive(RlpEncodable, RlpDecodable)]
+#[rlp(trailing)]
 struct Document {
     genesis: B256,
     /// The faults that the group's consensus tolerates: 0 for Byzantine faults, 1 for crashes.
@@ -67,6 +69,15 @@ struct Document {
     lease: Vec<LeaseRow>,
     /// The queue of accounts that wait for the node-restart lease.
     line: Vec<LeaseWaiterRow>,
+    /// Omitted if it would have only empty lists.
+    extensions: Option<ExtensionsRow>,
+}
+
+#[derive(Default, RlpEncodable, RlpDecodable)]
+struct ExtensionsRow {
+    settings: Vec<String>,
+    /// The proposal that the members' field `has_extension` is about, as a list of at most one element.
+    attested_proposal: Vec<B256>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -102,8 +113,10 @@ struct MemberRow {
     /// The time of the block that the member's last liveness attestation names, or 0 if it has none. No real block has
     /// the time 0.
     proof_ms: u64,
-    /// The protocol version in the member's last liveness attestation; omitted if it is 1.
+    /// The protocol version in the member's last liveness attestation; omitted if it is 1 and the last field.
     version: Option<u32>,
+    /// What that attestation says about the awaited extension: 1 if the member lacks it, and 2 if it has it.
+    has_extension: Option<u8>,
 }
 
 #[derive(RlpEncodable, RlpDecodable)]
@@ -206,11 +219,22 @@ struct LeaseRow {
 impl Governance {
     /// Encodes the state canonically, so that equal states have equal bytes. Pending events are not included.
     pub fn encode(&self) -> Vec<u8> {
-        let members = self.members.iter().map(|(node, role)| MemberRow {
-            node: *node.as_bytes(),
-            role: *role as u8,
-            proof_ms: self.proofs.get(node).map_or(0, |it| it.unix_ms),
-            version: self.proofs.get(node).map(|it| it.version).filter(|it| *it > 1),
+        let members = self.members.iter().map(|(node, role)| {
+            let proven = self.proofs.get(node);
+            let has_extension = proven.and_then(|it| it.has_extension);
+            MemberRow {
+                node: *node.as_bytes(),
+                role: *role as u8,
+                proof_ms: proven.map_or(0, |it| it.unix_ms),
+                version: proven
+                    .map(|it| it.version)
+                    .filter(|it| *it > 1 || has_extension.is_some()),
+                has_extension: has_extension.map(|has| 1 + u8::from(has)),
+            }
+        });
+        let extensions = (!self.extensions.is_empty() || self.attested_proposal.is_some()).then(|| ExtensionsRow {
+            settings: self.extensions.texts(),
+            attested_proposal: self.attested_proposal.into_iter().collect(),
         });
         let document = Document {
             fault_model: match self.fault_model {
@@ -238,6 +262,7 @@ impl Governance {
             recoveries: self.recoveries.clone(),
             access_changes: self.access_changes,
             voided: self.voided.iter().map(voided_row).collect(),
+            extensions,
         };
         let mut bytes = vec![LAYOUT];
         document.encode(&mut bytes);
@@ -288,9 +313,12 @@ impl Document {
             let node = NodeId::new(row.node);
             members.insert(node, role(row.role)?);
             if row.proof_ms != 0 {
-                let unix_ms = row.proof_ms;
-                let version = row.version.unwrap_or(1);
-                proofs.insert(node, Proven { unix_ms, version });
+                let proven = Proven {
+                    unix_ms: row.proof_ms,
+                    version: row.version.unwrap_or(1),
+                    has_extension: row.has_extension.map(|answer| answer == 2),
+                };
+                proofs.insert(node, proven);
             }
         }
         let counters = self.counters.into_iter();
@@ -308,6 +336,7 @@ impl Document {
             }
             counters.insert(subject, row.number);
         }
+        let extensions = self.extensions.unwrap_or_default();
         Ok(Governance {
             fault_model: match self.fault_model {
                 0 => FaultModel::Byzantine,
@@ -340,6 +369,8 @@ impl Document {
             operators,
             frozen,
             permissions,
+            extensions: Extensions::parse(&extensions.settings).map_err(|_| DecodeError::Form("an extension"))?,
+            attested_proposal: extensions.attested_proposal.first().copied(),
             sealers_changed_at: Some(self.sealers_changed_at).filter(|height| *height != 0),
             events: vec![],
         })

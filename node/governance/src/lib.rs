@@ -23,8 +23,8 @@
 //! - `change` defines what can be voted on, `proposal` the lists of changes, and `notation` their text form.
 //! - `validate` checks a proposal, `vote` counts its votes, and `open` stores it meanwhile. `seen` binds each call of a
 //!   seat to a recent block.
-//! - `membership`, `config`, `permissions` and `version` have the rules for roles, settings, permissions and the
-//!   protocol version.
+//! - `membership`, `config`, `permissions`, `version` and `extension` have the rules for roles, settings, permissions,
+//!   the protocol version and the users' own system contracts.
 //! - `access` defines the rules about single contracts and tables that votes can change.
 //! - `proof` records liveness attestations, and `lease` grants leases.
 //! - `recovery` restarts a group that has permanently lost its quorum.
@@ -37,6 +37,7 @@ mod change;
 mod config;
 mod encode;
 mod event;
+mod extension;
 pub mod fisco_abi;
 mod lease;
 mod limits;
@@ -64,6 +65,7 @@ pub use change::{Change, ChangeRequest, PROTOCOL_VERSION, Subject, Value};
 pub use config::{SNAPSHOT_INTERVAL, SystemConfig, check_setting, setting_names};
 pub use encode::DecodeError;
 pub use event::{Event, GovernanceOutcome, LapseReason};
+pub use extension::AwaitedExtension;
 pub use lease::{LEASE_MS_MAX, LeaseRequest, TURN_MS};
 pub use limits::GovernanceLimits;
 pub use membership::PendingChange;

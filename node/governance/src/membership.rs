@@ -244,11 +244,13 @@ impl Governance {
         if sealers.is_empty() {
             return Err(BlockedReason::LastSealer);
         }
+        // Only an attestation shows that a new sealer has the group's extensions, so `force` cannot skip it then.
+        let needs_attestation = !change.force || self.extensions.active().next().is_some();
+        if next == Role::Sealer && needs_attestation && !live.contains(&change.node) {
+            return Err(BlockedReason::NotLive(change.node));
+        }
         if change.force {
             return Ok(next);
-        }
-        if next == Role::Sealer && !live.contains(&change.node) {
-            return Err(BlockedReason::NotLive(change.node));
         }
         // Counted in the new set, which must commit the next block. A failed sealer can therefore be removed.
         let live = live.iter().filter(|node| sealers.contains(node)).count();

@@ -7,6 +7,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use althing_types::Address;
+use althing_types::extension::{ExtensionError, ExtensionSetting};
 use althing_types::permissions::{Grantees, PermissionError};
 
 use crate::{AccessRuleError, Change, ChangeRequest, Role, Subject, Value};
@@ -15,8 +16,8 @@ use crate::{AccessRuleError, Change, ChangeRequest, Role, Subject, Value};
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeSyntaxError {
     #[error(
-        "a change is its number, then node, seat, threshold, configuration, operator, frozen, permission or access, then \
-         the subject's name and the new value, as in \"1 operator 0x… false\""
+        "a change is its number, then node, seat, threshold, configuration, operator, frozen, permission, access or \
+         extension, then the subject's name and the new value, as in \"1 operator 0x… false\""
     )]
     Form,
     #[error("a nodeID has 128 hex digits")]
@@ -27,6 +28,8 @@ pub enum ChangeSyntaxError {
     Permission(#[from] PermissionError),
     #[error(transparent)]
     Rule(#[from] AccessRuleError),
+    #[error(transparent)]
+    Extension(#[from] ExtensionError),
 }
 
 impl fmt::Display for Subject {
@@ -40,6 +43,7 @@ impl fmt::Display for Subject {
             Self::Account(account) => write!(f, "frozen {account:#x}"),
             Self::Permission(permission) => write!(f, "permission {permission}"),
             Self::Access(rule) => write!(f, "access {rule}"),
+            Self::Extension(name) => write!(f, "extension {name}"),
         }
     }
 }
@@ -61,6 +65,7 @@ impl fmt::Display for Change {
             Value::Text(text) => f.write_str(&word(&text)),
             Value::Flag(flag) => write!(f, "{flag}"),
             Value::Grantees(grantees) => write!(f, "{grantees}"),
+            Value::Extension(setting) => setting.map_or(Ok(()), |it| write!(f, "{} {}", it.version, it.address)),
         }?;
         if self.force { f.write_str(" force") } else { Ok(()) }
     }
@@ -92,6 +97,11 @@ impl FromStr for Change {
                 ChangeRequest::Permission(permission, Grantees::parse(permission, entries)?)
             }
             ["access", rule, flag] => ChangeRequest::Access(rule.parse()?, parse(flag)?),
+            ["extension", name, version, address] => ChangeRequest::Extension(ExtensionSetting {
+                name: name.parse()?,
+                version: parse(version)?,
+                address: address.parse()?,
+            }),
             _ => return Err(ChangeSyntaxError::Form),
         };
         Ok(Self {

@@ -42,6 +42,8 @@ pub enum ProposalError {
     Force,
     #[error("protocol_version must be the only change of its proposal, because it also waits for every sealer")]
     Version,
+    #[error("an extension must be the only change of its proposal, because it also waits for every sealer")]
+    Extension,
     /// The text of the change at this position, counted from 1, is malformed.
     #[error("change {position} of the proposal is malformed: {error}")]
     Malformed {
@@ -94,6 +96,9 @@ impl Proposal {
         }
         if subjects.len() > 1 && subjects.contains(&Subject::protocol_version()) {
             return Err(ProposalError::Version);
+        }
+        if subjects.len() > 1 && subjects.iter().any(Subject::is_extension) {
+            return Err(ProposalError::Extension);
         }
         let is_wrongly_forced = |change: &Change| change.force && !matches!(change.request, ChangeRequest::Role(..));
         if changes.iter().any(is_wrongly_forced) {

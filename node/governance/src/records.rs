@@ -88,6 +88,8 @@ pub(crate) struct Proven {
     pub(crate) unix_ms: u64,
     /// The newest protocol version that the member supported when it attested.
     pub(crate) version: u32,
+    /// Whether the member has the extension of `Governance::attested_proposal`, or `None` if it has not said.
+    pub(crate) has_extension: Option<bool>,
 }
 
 /// A value of the system configuration that a vote has set.

@@ -1,5 +1,6 @@
 //! The errors of governance calls, and the FISCO error codes that correspond to them.
 
+use althing_types::extension::ExtensionError;
 use althing_types::{Address, B256, NodeId};
 
 use crate::Proposal;
@@ -161,6 +162,12 @@ pub enum GovernanceRefusal {
     /// An account with a contract's code cannot join the governance committee, because it cannot send transactions.
     #[error("{0} has a contract's code, so it could never vote; give the seat to an account without code")]
     ContractCannotHaveSeat(Address),
+    /// The extension does not fit beside the group's other extensions and contracts.
+    #[error(transparent)]
+    Extension(#[from] ExtensionError),
+    /// A liveness attestation does not cover the extensions in force.
+    #[error("the liveness attestation is for other extensions than the group has")]
+    OtherExtensions,
     /// A quorum-recovery document was refused.
     #[error(transparent)]
     Recovery(#[from] RecoveryRefusal),
@@ -208,6 +215,8 @@ impl GovernanceRefusal {
             | Self::NodeNeeded(_)
             | Self::PauseRequired(_)
             | Self::SeatCannotBeFrozen(_)
+            | Self::Extension(_)
+            | Self::OtherExtensions
             | Self::Recovery(_) => -50_000,
         }
     }

@@ -85,7 +85,11 @@ mod tests {
     #[test]
     fn state_is_charged_for_proofs() {
         let mut state = empty_state();
-        let proven = crate::records::Proven { unix_ms: 1, version: 1 };
+        let proven = crate::records::Proven {
+            unix_ms: 1,
+            version: 1,
+            has_extension: None,
+        };
         state.proofs = (0..100)
             .map(|n| (althing_types::NodeId::new([n; 64]), proven))
             .collect();

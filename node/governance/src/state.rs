@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use althing_types::extension::Extensions;
 use althing_types::genesis::PROTOCOL_VERSION_DEFAULT;
 use althing_types::permissions::Permissions;
 use althing_types::recovery::RecoveredHeight;
@@ -11,7 +12,8 @@ use crate::change::PROTOCOL_VERSION;
 use crate::open::{Scope, StoredProposal};
 use crate::records::{ApprovedChange, LapsedChange, Lease, LeaseWaiter, Proven};
 use crate::{
-    BlockTime, ChangeRequest, Event, GovernanceRefusal, LapseReason, PassedProposal, Role, Setting, Subject, Value,
+    BlockTime, ChangeRequest, Event, GovernanceRefusal, LapseReason, PassedProposal, ProposalId, Role, Setting,
+    Subject, Value,
 };
 
 /// A group's membership and pending decisions after a given block.
@@ -57,6 +59,9 @@ pub struct Governance {
     pub(crate) operators: BTreeMap<Address, u64>,
     pub(crate) frozen: BTreeSet<Address>,
     pub(crate) permissions: Permissions,
+    pub(crate) extensions: Extensions,
+    /// The proposal of an extension that was awaited when the latest liveness attestation arrived.
+    pub(crate) attested_proposal: Option<ProposalId>,
     /// The height of the last block that changed the sealer set, with effect from the following block.
     pub(crate) sealers_changed_at: Option<u64>,
     /// Events since the last [`Self::take_events`]; not part of the state.
@@ -98,6 +103,8 @@ impl Governance {
             operators: BTreeMap::new(),
             frozen: BTreeSet::new(),
             permissions: genesis.permissions.clone(),
+            extensions: genesis.extensions,
+            attested_proposal: None,
             sealers_changed_at: None,
             events: vec![],
         }
@@ -231,12 +238,16 @@ impl Governance {
         self.lease.as_ref()
     }
 
-    /// Returns whether members should send liveness attestations, because a role change, a node-restart lease or a
-    /// protocol upgrade is pending.
+    /// Returns whether members should send liveness attestations, because a role change, a node-restart lease, a
+    /// protocol upgrade or an extension is pending.
     pub fn needs_proofs(&self) -> bool {
         // A queue for the lease counts too: the blocks with the attestations advance the time that expires an unused
         // reservation.
-        !self.approved.is_empty() || self.lease.is_some() || !self.line.is_empty() || self.agreed_version().is_some()
+        !self.approved.is_empty()
+            || self.lease.is_some()
+            || !self.line.is_empty()
+            || self.agreed_version().is_some()
+            || self.agreed_extension().is_some()
     }
 
     /// Returns the value that `subject` will have once its approved change is applied, or its current value if none is
@@ -278,6 +289,7 @@ impl Governance {
             Subject::Account(account) => Value::Flag(self.frozen.contains(account)),
             Subject::Access(_) => Value::Flag(false),
             Subject::Permission(permission) => Value::Grantees(self.permissions.get(*permission).clone()),
+            Subject::Extension(name) => Value::Extension(self.extensions.get(name)),
         }
     }
 

@@ -122,7 +122,10 @@ impl<'a> Combined<'a> {
         // Without a committee any one vote passes, so the first account to ask could take over the group or a contract,
         // or lift a restriction.
         let needs_committee = match request {
-            ChangeRequest::Weight(..) | ChangeRequest::Threshold(_) | ChangeRequest::Permission(..) => true,
+            ChangeRequest::Weight(..)
+            | ChangeRequest::Threshold(_)
+            | ChangeRequest::Permission(..)
+            | ChangeRequest::Extension(_) => true,
             ChangeRequest::Access(rule, _) => rule.contract().is_some(),
             _ => false,
         };
@@ -139,6 +142,7 @@ impl<'a> Combined<'a> {
                 accepted: "50 to 99",
             }),
             ChangeRequest::Config(key, value) if key == PROTOCOL_VERSION => self.before.check_version(value),
+            ChangeRequest::Extension(setting) => self.before.check_extension(*setting),
             ChangeRequest::Operator(account, true) if self.after.seats.contains_key(account) => {
                 Err(GovernanceRefusal::SeatCannotBeOperator(*account))
             }

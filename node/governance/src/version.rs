@@ -45,11 +45,16 @@ impl Governance {
     }
 
     /// Returns whether the chain has a valid liveness attestation of `node` that states `version` and is recent enough
-    /// for any pending upgrade, so that another would add nothing.
+    /// for any pending upgrade or extension, so that another would add nothing.
     pub fn has_current_proof(&self, node: &NodeId, version: u32, now: BlockTime) -> bool {
         let since_ms = self.agreed_version().map_or(0, |(_, since_ms)| since_ms);
         let proven = self.proofs.get(node);
-        self.is_proven(node, now) && proven.is_some_and(|it| it.version == version && it.unix_ms >= since_ms)
+        let has_answered = self
+            .agreed_extension()
+            .is_none_or(|agreed| self.answer_of(node, &agreed).is_some());
+        has_answered
+            && self.is_proven(node, now)
+            && proven.is_some_and(|it| it.version == version && it.unix_ms >= since_ms)
     }
 
     /// Returns the protocol version that has enough votes, if any, and the time of the deciding vote. Sealers must
@@ -63,18 +68,11 @@ impl Governance {
     /// vote. There is at most one, because a seat has one vote on the version.
     fn agreed_upgrade(&self) -> Option<(&StoredProposal, u32, u64)> {
         let subject = Subject::protocol_version();
-        let needed = self.required_weight();
         self.proposals.iter().find_map(|stored| {
             let Value::Text(text) = stored.only_value(&subject)? else {
                 return None;
             };
-            let mut votes: Vec<_> = stored.votes.iter().collect();
-            votes.sort_by_key(|(_, at)| at.height);
-            let mut weight = 0;
-            let (_, deciding) = votes.into_iter().find(|(account, _)| {
-                weight += u64::from(self.seats.get(*account).copied().unwrap_or(0));
-                weight >= needed
-            })?;
+            let deciding = self.deciding_vote(stored)?;
             Some((stored, text.parse().ok()?, deciding.unix_ms))
         })
     }

@@ -43,9 +43,9 @@ impl Governance {
         let is_version = proposal
             .subjects()
             .any(|subject| subject == Subject::protocol_version());
-        // A protocol version does not pass with its votes, but with the last of the sealers' attestations that follow
-        // them.
-        let is_deciding = !is_version && self.is_deciding(&id, account);
+        // A protocol version or an extension does not pass with its votes, but with the last of the sealers' attestations
+        // that follow them.
+        let is_deciding = !proposal.requests().any(ChangeRequest::waits_for_sealers) && self.is_deciding(&id, account);
         // A deciding vote is never stored, so it needs no room.
         if !is_deciding {
             self.check_capacity(&account, &stored)?;
@@ -181,6 +181,19 @@ impl Governance {
         self.weight_of(&voters) >= self.required_weight()
     }
 
+    /// Returns the block of the vote that gave an open proposal enough weight, or `None` if it has too little.
+    pub(crate) fn deciding_vote(&self, stored: &StoredProposal) -> Option<BlockTime> {
+        let needed = self.required_weight();
+        let mut votes: Vec<_> = stored.votes.iter().collect();
+        votes.sort_by_key(|(_, at)| at.height);
+        let mut weight = 0;
+        let (_, deciding) = votes.into_iter().find(|(account, _)| {
+            weight += u64::from(self.seats.get(*account).copied().unwrap_or(0));
+            weight >= needed
+        })?;
+        Some(*deciding)
+    }
+
     /// Checks that a vote for `new` keeps `account` within its own limits. Nothing that other accounts do counts
     /// against them.
     fn check_capacity(&self, account: &Address, new: &StoredProposal) -> Result<(), GovernanceRefusal> {
@@ -264,6 +277,9 @@ impl Governance {
             ChangeRequest::Frozen(account, true) => drop(self.frozen.insert(*account)),
             ChangeRequest::Frozen(account, false) => drop(self.frozen.remove(account)),
             ChangeRequest::Permission(permission, grantees) => self.permissions.set(*permission, grantees.clone()),
+            ChangeRequest::Extension(setting) => {
+                self.extensions = self.extensions.with(*setting).unwrap_or(self.extensions)
+            }
             // Roles change in steps, and the system contract that received the vote stores an access rule itself.
             ChangeRequest::Role(..) | ChangeRequest::Access(..) => {}
         }

@@ -67,8 +67,8 @@ pub(crate) struct Context {
     pub(crate) sync: Queue<SyncEvent>,
     pub(crate) gossip: Queue<GossipEvent>,
     pub(crate) host: Arc<dyn Host>,
-    /// The newest protocol version that this program supports.
-    pub(crate) newest_version: u32,
+    /// The protocol versions and extensions that this program supports.
+    pub(crate) versions: althing_execution::Versions,
 
     /// The latest status of the consensus, published by the consensus task.
     pub(crate) consensus: Latest<ConsensusStatus>,

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use althing_execution::UnknownProtocolVersion;
+use althing_execution::Unsupported;
 use althing_ledger::LedgerError;
 use althing_ledger::OpenError;
 use althing_ledger::storage::StorageError;
@@ -106,9 +106,12 @@ impl From<VoteLogError> for HaltReason {
     }
 }
 
-impl From<UnknownProtocolVersion> for HaltReason {
-    fn from(error: UnknownProtocolVersion) -> Self {
-        Self::new(HaltCause::ProtocolVersion, error)
+impl From<Unsupported> for HaltReason {
+    fn from(error: Unsupported) -> Self {
+        match error {
+            Unsupported::ProtocolVersion(_) => Self::new(HaltCause::ProtocolVersion, error),
+            Unsupported::Extension(_) => Self::new(HaltCause::Extension, error),
+        }
     }
 }
 

@@ -1,5 +1,5 @@
 //! Submits *liveness attestations*: signed transactions which state that this node is running, is in sync and may vote,
-//! and which protocol versions it supports. They are sent while a pending change on the chain requires them
+//! and which protocol versions and extensions it supports. They are sent while a pending change on the chain requires them
 //! (spec/ledger.md 4).
 //!
 //! A node that abstains from voting (spec/ledger.md 3) sends no attestation. A change that relied on it could cost the
@@ -13,10 +13,11 @@
 use std::sync::Arc;
 
 use althing_consensus::{ConsensusStatus, Settings};
-use althing_crypto::SignError;
 use althing_execution::{GOVERNANCE, alive_call, alive_digest, governance};
 use althing_governance::{BlockTime, PROOF_BLOCKS, Role};
+use althing_types::extension::Extensions;
 use althing_types::{B256, Bytes};
+use anyhow::Context as _;
 use tracing::{debug, warn};
 
 use crate::context::Context;
@@ -141,7 +142,7 @@ impl Liveness {
             .filter(|found| found.needs_proofs() && found.role(&self.context.own) != Role::Free);
         let pending_change = match wanted {
             None => PendingChange::Nothing,
-            Some(found) if found.has_current_proof(&self.context.own, self.context.newest_version, now) => {
+            Some(found) if found.has_current_proof(&self.context.own, self.context.versions.newest(), now) => {
                 PendingChange::Proven
             }
             Some(_) => PendingChange::Unproven,
@@ -175,7 +176,21 @@ impl Liveness {
         }
     }
 
-    fn proof(&self, height: u64, block: B256) -> Result<Bytes, SignError> {
+    /// Returns the extensions that an attestation covers: those in force, with the awaited one if this program has it.
+    fn attested_extensions(&self) -> anyhow::Result<Extensions> {
+        let state = governance(&self.context.ledger.state_latest())?.context("there is no governance state")?;
+        let has_all = |list: &Extensions| list.active().all(|it| self.context.versions.extension(it).is_ok());
+        anyhow::ensure!(
+            has_all(state.extensions()),
+            "this program lacks an extension of the group"
+        );
+        Ok(state
+            .next_extensions()
+            .filter(has_all)
+            .unwrap_or_else(|| *state.extensions()))
+    }
+
+    fn proof(&self, height: u64, block: B256) -> anyhow::Result<Bytes> {
         let genesis = self.context.ledger.genesis_hash();
         let digest = alive_digest(
             self.context.suite.hash_fn(),
@@ -183,14 +198,15 @@ impl Liveness {
             &self.context.own,
             height,
             &block,
-            self.context.newest_version,
+            self.context.versions.newest(),
+            &self.attested_extensions()?,
         );
         let signature = self.context.key.try_sign(digest.as_slice())?;
         Ok(alive_call(
             &self.context.own,
             height,
             block,
-            self.context.newest_version,
+            self.context.versions.newest(),
             &signature,
         ))
     }

@@ -149,6 +149,9 @@ impl Plan {
         // The shortest step is below a round trip of many runs, and the longest is above the round timeout.
         let step_ms = random.choose([100, 500, 1_000, 1_000, 1_000, 2_000, 2_000, 2_000, 2_000, 5_000]);
         consensus.step_ms = if has(Feature::Aura) { step_ms } else { None };
+        if has(Feature::Extension) && random.per_mille(300) {
+            self.genesis.extensions = althing_program_generator::extension::switched_on();
+        }
         if has(Feature::Trie) {
             self.genesis.state = StateKind::Mpt;
         }
@@ -307,6 +310,7 @@ const fn chance_of(feature: Feature) -> u64 {
         | Feature::Programs
         | Feature::Leases
         | Feature::ProtocolUpgrade
+        | Feature::Extension
         | Feature::Replacements => 300,
         Feature::Snapshots | Feature::MembershipChanges | Feature::CommitteeChanges | Feature::Checkpoints => 500,
     }

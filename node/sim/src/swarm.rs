@@ -43,6 +43,8 @@ pub enum Feature {
     Leases,
     /// Nodes get a newer program, and the committee raises the protocol version.
     ProtocolUpgrade,
+    /// The group has an extension, which clients call. The genesis names it, or nodes get a program with it and the committee votes.
+    Extension,
     /// The committee signs a recovery. Only faults cause this.
     Recovery,
     /// One connected node is never admitted.

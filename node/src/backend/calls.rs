@@ -5,12 +5,13 @@ use althing_execution as evm;
 use althing_rpc::backend::{BackendError, CallContext, CallFailure, CallOutcome, EstimateOutcome};
 use althing_types::Bytes;
 use althing_types::call::{AccessListOutcome, CallRequest};
+use althing_types::extension::Extensions;
 
 use super::reads;
 use crate::group::Group;
 
-pub(super) fn rules(group: &Group, version: u32) -> Result<evm::Rules, BackendError> {
-    let rules = group.assembler().genesis_rules().at(version);
+pub(super) fn rules(group: &Group, version: u32, extensions: &Extensions) -> Result<evm::Rules, BackendError> {
+    let rules = group.assembler().genesis_rules().under(version, extensions);
     rules.map_err(|error| BackendError::Unsupported(error.to_string()))
 }
 
@@ -44,7 +45,7 @@ pub(super) fn with_state<T>(
     } else {
         header.section.protocol_version
     };
-    let rules = rules(group, version)?;
+    let rules = rules(group, version, &config.extensions)?;
     let state = evm::Stubbed::new(&rules, &state).map_err(reads::state_error)?;
     let context = evm::CallContext {
         rules: &rules,

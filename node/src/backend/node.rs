@@ -211,6 +211,7 @@ impl NodeBackend for NodeRpc {
         NodeStatus {
             version: VERSION.to_owned(),
             protocol_version: crate::release::Release::running().versions.newest(),
+            extensions: crate::release::Release::running().extension_versions(),
             node_id: Some(self.inputs.network.node_id()),
             started_at: self.inputs.started_at,
             tls: TlsStatus {

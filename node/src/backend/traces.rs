@@ -35,7 +35,7 @@ pub(super) fn block(
     // transaction gets.
     let config = assembler.active_config().of_state(&state).map_err(reads::state_error)?;
     let section = &stored.block.section;
-    let rules = calls::rules(group, section.protocol_version)?;
+    let rules = calls::rules(group, section.protocol_version, &config.extensions)?;
     let state = evm::Stubbed::new(&rules, &state).map_err(reads::state_error)?;
     let context = assembler.context(height, section.unix_ms, section.proposer().as_ref(), &config);
     let (first, count) = only.map_or((0, usize::MAX), |index| (index, index + 1));

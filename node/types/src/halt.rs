@@ -28,6 +28,8 @@ pub enum HaltCause {
     Format,
     /// The next block has a protocol version that this program does not support. The data are intact.
     ProtocolVersion,
+    /// The group uses an extension that this program does not have. The data are intact.
+    Extension,
     /// The group's configuration files are invalid.
     Configuration,
     /// The chain in the ledger or external database contradicts the trusted checkpoint, or the installed document that
@@ -55,6 +57,7 @@ impl HaltCause {
             Self::KeyUnavailable => "key_unavailable",
             Self::Format => "format",
             Self::ProtocolVersion => "protocol_version",
+            Self::Extension => "extension",
             Self::Configuration => "configuration",
             Self::Checkpoint => "checkpoint",
             Self::Divergence => "divergence",

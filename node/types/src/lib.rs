@@ -15,7 +15,7 @@
 //!   `permissions` and `recovery` (restarting a group that has lost its quorum).
 //! - History: `snapshot`, `checkpoint` and `available_range` (the old blocks that a node still has).
 //! - Configuration: `genesis` and `config`, which are built on `ini_file`. `backup`, `encryption` and `store` (external
-//!   databases) have the file names and status of those features.
+//!   databases) have the file names and status of those features. `extension` names the users' own system contracts.
 //! - The client interface: `call`, `query`, `events`, `status`, `halt`, `rpc_code`, `access` and `tokens` (whose certificates and tokens
 //!   a node accepts).
 //! - Traffic: `lane` (the two connections between peers), `bucket` (rate limiting) and `log_quota` (limits on log lines).
@@ -38,6 +38,7 @@ pub mod codec;
 pub mod config;
 pub mod encryption;
 pub mod events;
+pub mod extension;
 pub mod fault_model;
 pub mod fisco;
 pub mod genesis;

@@ -22,6 +22,9 @@ pub struct NodeStatus {
     pub version: String,
     /// The newest protocol version that the program can execute, or 0 if it reports none.
     pub protocol_version: u32,
+    /// The versions that the program has of each extension, by name.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub extensions: BTreeMap<String, Vec<u32>>,
     /// The node's identity, if it reports one.
     pub node_id: Option<NodeId>,
     /// The time at which the node started, in seconds since 1970.

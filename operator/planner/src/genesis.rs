@@ -161,6 +161,7 @@ pub fn make(spec: &GroupGenesis, inputs: &GenesisInputs<'_>) -> Outcome<Genesis>
             fisco_semantics: spec.fisco_semantics,
             privacy_contracts: spec.privacy_contracts,
         },
+        extensions: crate::extensions::of_genesis(&spec.extensions)?,
         gas_limit: number("spec.genesis.gasLimit", spec.gas_limit)?,
         block_bytes: number("spec.genesis.blockBytes", spec.block_bytes)?,
         committee: committee(spec, inputs)?,

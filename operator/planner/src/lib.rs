@@ -45,6 +45,7 @@ pub mod clients;
 pub mod disk;
 pub mod edge;
 pub mod exchange;
+mod extensions;
 pub mod genesis;
 pub mod governance;
 pub mod health;

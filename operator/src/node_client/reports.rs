@@ -152,6 +152,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
     let NodeStatus {
         version,
         protocol_version,
+        extensions,
         node_id: _,
         started_at: _,
         tls,
@@ -197,6 +198,7 @@ fn is_equivalent_report(old: &NodeStatus, new: &NodeStatus) -> bool {
         (it.error.clone(), it.missing_height, it.last_good.is_some(), is_late)
     };
     (&old.version, &old.protocol_version, &old.tls) == (version, protocol_version, tls)
+        && old.extensions == *extensions
         && old.access_digest == *access_digest
         && old.stores == *stores
         && is_equal_by(&old.backups, backups, |old, new| health(old) == health(new))

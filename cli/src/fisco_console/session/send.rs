@@ -271,6 +271,7 @@ impl Session {
             | ChangeRequest::Operator(..)
             | ChangeRequest::Permission(..)
             | ChangeRequest::Access(..)
+            | ChangeRequest::Extension(_)
             | ChangeRequest::Frozen(..) => "",
         };
         // `vote` refuses a key that no manifest names.
@@ -311,6 +312,7 @@ impl Session {
             | ChangeRequest::Operator(..)
             | ChangeRequest::Permission(..)
             | ChangeRequest::Access(..)
+            | ChangeRequest::Extension(_)
             | ChangeRequest::Frozen(..) => self.names().request(request),
         };
         Some(match before {

@@ -4,7 +4,7 @@
 use althing_cli::status::{Approval, GroupState};
 use althing_governance::fisco_abi::DEPLOY_TABLE;
 use althing_governance::{AccessRule, ChangeRequest, Governance};
-use althing_planner::governance::{Deployment, Effect, Majority, SealerTolerance};
+use althing_planner::governance::{AwaitedReason, Deployment, Effect, Majority, SealerTolerance};
 use althing_types::permissions::Grantee;
 use maud::{Markup, html};
 
@@ -51,13 +51,18 @@ impl Consequences {
         }
         for sealer in &approval.awaited {
             let node = &sealer.name;
-            let text = match sealer.supports {
-                Some(newest) => t!(
+            let text = match &sealer.reason {
+                AwaitedReason::OldVersion { supports: newest } => t!(
                     cx,
                     "It waits for an upgrade of {node}, which supports only up to {newest}.",
                     "等待 {node} 升级：它最高只支持 {newest}。"
                 ),
-                None => t!(
+                AwaitedReason::LacksExtension { extension, version } => t!(
+                    cx,
+                    "It waits for {node}, whose program lacks version {version} of the extension {extension}.",
+                    "等待 {node}：它的程序缺少扩展 {extension} 的版本 {version}。"
+                ),
+                AwaitedReason::NoAttestation => t!(
                     cx,
                     "It waits for a liveness attestation of {node}.",
                     "等待 {node} 的在线证明。"
@@ -179,7 +184,9 @@ pub(super) fn severity(effect: &Effect) -> Tone {
             Deployment::Opens => Tone::Bad,
             Deployment::Closes => Tone::Warning,
         },
-        Effect::Frozen { is_frozen: true, .. } | Effect::Access { .. } | Effect::Version => Tone::Warning,
+        Effect::Frozen { is_frozen: true, .. } | Effect::Access { .. } | Effect::Version | Effect::Extension { .. } => {
+            Tone::Warning
+        }
         _ => Tone::Info,
     }
 }
@@ -265,6 +272,10 @@ fn in_chinese(cx: &Context, effect: &Effect) -> String {
         Effect::Version => {
             "所有共识节点的程序都支持该版本后才会通过。此变更无法撤销，运行旧程序的观察节点将停止。".to_owned()
         }
+        Effect::Extension { is_on: true } => {
+            "所有共识节点的程序都包含该版本后才会通过。缺少该版本的观察节点将停止。".to_owned()
+        }
+        Effect::Extension { is_on: false } => "对该扩展的调用将失败，其存储仍会保留。".to_owned(),
         Effect::Setting { key, voted: Some(old) } => format!("取代此前投票为 {key} 设定的 {old}。"),
         Effect::Setting { key, voted: None } => format!("取代创世配置中 {key} 的值。"),
     }

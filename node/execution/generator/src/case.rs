@@ -117,8 +117,10 @@ impl Case<'_> {
             let built = built.map_err(|failure| failure.during(format_args!("block {number}")))?;
             let block = context.block;
             group.commit(&block, &built.transactions, &built.executed)?;
-            // A node stops when a vote selects a protocol version that it does not know.
-            if group.governance.protocol_version() != group.rules.version() {
+            // A node stops when a vote selects a protocol version or an extension that it does not know.
+            if group.governance.protocol_version() != group.rules.version()
+                || *group.governance.extensions() != start.genesis.extensions
+            {
                 break;
             }
         }

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use althing_crypto::Suite;
 use althing_execution::memory::MemoryState;
 use althing_execution::{
-    BlockContext, BlockLimits, ChainIds, ExecutedBlock, RandomId, RandomIds, Rules, beneficiary, changed_governance,
-    genesis_changes,
+    BlockContext, BlockLimits, ChainIds, ExecutedBlock, RandomId, RandomIds, Rules, Versions, beneficiary,
+    changed_governance, genesis_changes,
 };
 use althing_governance::{Governance, SystemConfig};
 use althing_ledger::storage::InMemory;
@@ -24,6 +24,11 @@ use crate::failure::{Checked, Failure, require};
 const WORK_MAX: u64 = 1_000_000;
 /// The same limit for a group with the privacy contracts, one of which needs more for a single call.
 const WORK_MAX_WITH_PRIVACY: u64 = 3_000_000;
+
+const VERSIONS: Versions = Versions {
+    extensions: &[crate::extension::TALLY],
+    ..Versions::RELEASED
+};
 
 pub(crate) struct Group {
     pub(crate) genesis_hash: B256,
@@ -56,7 +61,7 @@ impl Group {
         state.set_block(0, ledger.head().hash, genesis.timestamp_ms);
         Ok(Self {
             genesis_hash,
-            rules: Rules::of_genesis(genesis, suite.clone()).map_err(Failure::fatal)?,
+            rules: Rules::among(VERSIONS, genesis, suite.clone()).map_err(Failure::fatal)?,
             ledger,
             state,
             used: RandomIds::after(0),

@@ -14,6 +14,7 @@
 //! - `group`: a group with one node, whose ledger is in memory.
 //! - `check`: the rules that every transaction and block must keep.
 //! - `case`: draws a case block by block, and applies the checks.
+//! - `extension`: the extension that some of the groups have.
 //! - `given_calls`: applies the checks to calls that are not drawn.
 //! - `failure`, `shrink`: report a broken rule, and simplify the case that broke it.
 //! - `specification`: records transactions for the comparison with Ethereum's executable specification.
@@ -24,6 +25,7 @@ mod case;
 mod check;
 mod choices;
 mod draw;
+pub mod extension;
 mod failure;
 mod given_calls;
 mod group;

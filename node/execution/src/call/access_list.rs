@@ -79,7 +79,7 @@ fn touched(
             .collect();
         // The storage of system contracts is left out of the list.
         if account.is_created()
-            || crate::system::is_contract(context.rules.version(), context.rules.options(), address)
+            || context.rules.is_system_contract(address)
             || (slots.is_empty() && warm_anyway(address))
         {
             continue;

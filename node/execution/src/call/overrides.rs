@@ -11,7 +11,6 @@ use revm::context::BlockEnv;
 use super::CallError;
 use crate::Rules;
 use crate::evm_hash::code_hash;
-use crate::system::system_addresses;
 
 /// Replaces the fields of `block` that `overrides` sets.
 pub(super) fn override_block(block: &mut BlockEnv, overrides: &BlockOverrides, ticks_per_second: u64) {
@@ -30,7 +29,7 @@ pub(super) fn check(overrides: &StateOverrides, rules: &Rules) -> Result<(), Cal
         let overridden = overrides.get(address);
         overridden.is_some_and(|it| !matches!(it.storage, StorageOverride::Keep))
     };
-    let found = system_addresses(rules.version(), rules.options()).find(has_new_storage);
+    let found = rules.system_addresses().find(has_new_storage);
     found.map_or(Ok(()), |address| Err(CallError::SystemOverride(address)))
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use alloy_rlp::{RlpDecodable, RlpEncodable};
 use althing_governance::fisco_abi::{CNS, CRUD, DAG_TRANSFER, LIFE_CYCLE, PARALLEL_CONFIG, PERMISSION, TABLE_FACTORY};
 use althing_types::codec::TRANSACTION_BYTES_MAX;
+use althing_types::extension::{ExtensionAddress, Extensions};
 use althing_types::genesis::{AccountFault, EvmHash, GoverningAccounts, SOURCE_BLOCKS, check_address, check_nonce};
 use althing_types::{Address, B256, Bytes, Genesis, GroupId, U256};
 
@@ -20,7 +21,14 @@ const _: () = assert!(ROW_BYTES_MAX + 4 * PAGE_BYTES <= ENTRY_BYTES_MAX);
 
 /// The system contracts whose slots a snapshot copies unchanged. The others have the committee, the members and the
 /// permissions, which only the genesis and votes may set.
-pub(super) const COPIED_CONTRACTS: [Address; 5] = [TABLE_FACTORY, CNS, LIFE_CYCLE, PARALLEL_CONFIG, DAG_TRANSFER];
+const COPIED_CONTRACTS: [Address; 5] = [TABLE_FACTORY, CNS, LIFE_CYCLE, PARALLEL_CONFIG, DAG_TRANSFER];
+
+/// Returns whether a snapshot can have slots of the reserved `address`, which it has without their account. Those at an
+/// extension's address are the storage of whichever extension the new group puts there.
+pub(super) fn is_copied_contract(address: &Address) -> bool {
+    COPIED_CONTRACTS.contains(address)
+        || (ExtensionAddress::of(address).is_some() && check_address(address, true).is_err())
+}
 
 /// One part of a state. The entries of a snapshot give the same state in any order.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -99,6 +107,7 @@ pub(crate) struct Expected {
     options: Options,
     has_committee: bool,
     governing: Arc<GoverningAccounts>,
+    extensions: Arc<Extensions>,
 }
 
 impl Expected {
@@ -112,6 +121,7 @@ impl Expected {
             options: Options::of(genesis),
             has_committee: !genesis.committee.seats.is_empty(),
             governing: Arc::new(GoverningAccounts::of(genesis)),
+            extensions: Arc::new(genesis.extensions),
         })
     }
 
@@ -151,6 +161,9 @@ impl Expected {
             }
             Entry::ContractWriters { .. } | Entry::TableWriters { .. } if !self.has_committee => Err(format!(
                 "the snapshot has {entry}, which only a committee can protect; declare a new Group with spec.genesis.committee"
+            )),
+            Entry::Account { address, code, .. } if !code.is_empty() && self.extensions.at(address).is_some() => Err(format!(
+                "the snapshot has code at {entry}, which is the address of an extension; declare a new Group with another address for it"
             )),
             Entry::Account { address, code, .. } if !code.is_empty() => self.governing.check_code_at(address).map_err(|fault| {
                 format!(
@@ -293,7 +306,7 @@ impl Entry {
                 checked.map_err(|fault| EntryError::Account(*address, fault))?;
                 check_size(code)
             }
-            Self::Slot { address, .. } if COPIED_CONTRACTS.contains(address) => Ok(()),
+            Self::Slot { address, .. } if is_copied_contract(address) => Ok(()),
             Self::Slot { address, .. } => {
                 check_address(address, true).map_err(|fault| EntryError::Account(*address, fault))
             }
@@ -337,7 +350,7 @@ impl Entry {
     /// Returns the account that must also be in the snapshot, for its slots and its writers.
     pub fn required_account(&self) -> Option<Address> {
         match self {
-            Self::Slot { address, .. } if !COPIED_CONTRACTS.contains(address) => Some(*address),
+            Self::Slot { address, .. } if !is_copied_contract(address) => Some(*address),
             Self::ContractWriters { contract, .. } => Some(*contract),
             _ => None,
         }

@@ -1,21 +1,27 @@
 //! Converts the accounts and slots of a group to the entries of a genesis snapshot.
 //!
-//! The committee, the members, the settings and the group's permissions are left out, because the new genesis sets them.
+//! The committee, the members, the settings, the list of extensions and the group's permissions are left out, because the new genesis sets them.
 
 use althing_governance::fisco_abi::{CRUD, DEPLOY_TABLE};
+use althing_types::extension::ExtensionAddress;
 use althing_types::genesis::check_address;
 use althing_types::state::EMPTY_CODE_HASH;
 use althing_types::{Account, Address, Bytes, StateError, StateReader, U256};
 
-use super::entry::{COPIED_CONTRACTS, Entry};
+use super::entry::{Entry, is_copied_contract};
 use super::progress::LOADER;
 use super::source::SourceIds;
+use crate::genesis::STUB;
 use crate::system::WriterList;
 use crate::tables::page::Page;
 
 /// Returns the entries for an account of `state`: the account, and its list of writers. An account at a reserved address has none.
 pub fn export_account(state: &dyn StateReader, address: Address, account: &Account) -> Result<Vec<Entry>, StateError> {
-    let has_code = account.code_hash != EMPTY_CODE_HASH;
+    let mut has_code = account.code_hash != EMPTY_CODE_HASH;
+    // The placeholder code of an extension would keep the new group from switching it on at the same address.
+    if has_code && ExtensionAddress::of(&address).is_some() {
+        has_code = state.code(&account.code_hash)?[..] != STUB;
+    }
     if check_address(&address, has_code || account.nonce != 0).is_err() {
         return Ok(Vec::new());
     }
@@ -48,7 +54,7 @@ pub fn export_slot(
         return Ok(Vec::from_iter(SourceIds::of_slot(slot).map(Entry::Source)));
     }
     if address != CRUD {
-        let is_copied = COPIED_CONTRACTS.contains(&address) || check_address(&address, true).is_ok();
+        let is_copied = is_copied_contract(&address) || check_address(&address, true).is_ok();
         return Ok(Vec::from_iter(is_copied.then_some(Entry::Slot {
             address,
             slot,

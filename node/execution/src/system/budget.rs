@@ -12,6 +12,8 @@ pub(super) enum ContractError {
     Exception(String),
     /// The state could not be read, which is a fault of this node.
     State(StateError),
+    /// An extension has panicked. That need not happen on every node, so it must never become a result.
+    Bug(String),
 }
 
 impl From<StateError> for ContractError {

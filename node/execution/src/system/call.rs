@@ -116,11 +116,6 @@ impl<'a> Call<'_, 'a> {
         self.suite.verify_node(node.as_bytes(), digest, signature).is_ok()
     }
 
-    /// Hashes `bytes` with the consortium's hash function, which may differ from the one that the EVM uses.
-    pub(super) fn hash(&self, bytes: &[u8]) -> B256 {
-        (self.suite.hash_fn())(bytes)
-    }
-
     /// Returns whether the running transaction is the first of its block and calls the governance contract directly.
     pub(super) fn is_first_call_of_block(&self) -> bool {
         // A system contract makes no calls, so a transaction to it has no other frame.

@@ -1,4 +1,4 @@
-//! Routes the EVM's calls to system contracts, table handles and Ethereum's precompiles, and converts their results for
+//! Routes the EVM's calls to system contracts, extensions, table handles and Ethereum's precompiles, and converts their results for
 //! revm.
 
 use alloy_primitives::map::{AddressMap, AddressSet};
@@ -12,6 +12,7 @@ use revm::primitives::hardfork::SpecId;
 use super::budget::{Budget, ContractError};
 use super::call::{Call, Contract, Reply};
 use super::contracts;
+use super::extension_call::ActiveExtension;
 use super::selectors::canonical;
 use crate::evm_hash::error_output;
 use crate::host::Host;
@@ -22,6 +23,12 @@ use crate::{Rules, precompiles, prices};
 const EXCEPTION_WORK: u64 = 600;
 /// The work (metered execution time) counted for calling a system contract that the group's genesis does not enable.
 const REFUSAL_WORK: u64 = 500;
+
+/// The code that serves a call.
+enum Callee<'a> {
+    BuiltIn(&'static Contract),
+    Extension(&'a ActiveExtension),
+}
 
 /// The provider of all built-in contracts for revm: Ethereum's precompiles and the system contracts.
 pub(crate) struct Contracts {
@@ -41,6 +48,7 @@ impl Contracts {
         let ethereum = EthPrecompiles::new(rules.spec());
         let mut addresses = ethereum.warm_addresses().clone();
         addresses.extend(contracts::contracts(rules.version(), rules.options()).map(|contract| contract.address));
+        addresses.extend(rules.extension_addresses());
         Self {
             ethereum,
             addresses,
@@ -53,7 +61,7 @@ impl Contracts {
 
     fn call(
         &self,
-        contract: &Contract,
+        callee: Callee<'_>,
         context: &mut Host<'_>,
         inputs: &CallInputs,
         budget: &mut Budget,
@@ -63,8 +71,12 @@ impl Contracts {
             return Err(ContractError::Halt(InstructionResult::PrecompileError));
         }
         // Charge before copying the input, so that a call without gas cannot make a node copy megabytes.
-        budget.charge(prices::WORD_WORK.saturating_mul(inputs.input.len().div_ceil(32) as u64))?;
+        budget.charge(prices::copy_work(inputs.input.len()))?;
         let input = inputs.input.bytes(context);
+        let contract = match callee {
+            Callee::BuiltIn(contract) => contract,
+            Callee::Extension(extension) => return extension.call(context, inputs, &input, budget),
+        };
         let input = &*canonical(&input);
         budget.charge((contract.gas)(input))?;
         let mut call = Call {
@@ -99,9 +111,12 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
         let handle = context.chain.handles.get(&inputs.bytecode_address);
         let of_handle = handle.map(|_| Ok(&contracts::handles::CONTRACT));
         let listed = contracts::find(context.chain.version, self.rules.options(), &inputs.bytecode_address);
-        let contract = match listed.or(of_handle) {
+        let callee = match listed.or(of_handle) {
+            None if let Some(extension) = self.rules.extension(&inputs.bytecode_address) => {
+                Callee::Extension(extension)
+            }
             None => return precompiles::run(&mut self.ethereum, context, inputs),
-            Some(Ok(contract)) => contract,
+            Some(Ok(contract)) => Callee::BuiltIn(contract),
             Some(Err(refusal)) => {
                 context.chain.meter.count(REFUSAL_WORK);
                 let output = error_output(refusal, context.chain.hash);
@@ -110,7 +125,7 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
             }
         };
         let mut budget = Budget::new(inputs.gas_limit, context.chain.meter.left());
-        let outcome = self.call(contract, context, inputs, &mut budget);
+        let outcome = self.call(callee, context, inputs, &mut budget);
         context.chain.meter.count(budget.work_used);
         crate::footprint::settle(context);
         let mut gas = Gas::new(inputs.gas_limit);
@@ -131,6 +146,10 @@ impl<'a> PrecompileProvider<Host<'a>> for Contracts {
                     context.chain.revert_status = status::PRECOMPILED_ERROR;
                 }
                 (InstructionResult::Revert, error_output(&message, context.chain.hash))
+            }
+            Err(ContractError::Bug(message)) => {
+                context.error = Err(ContextError::Custom(message));
+                (InstructionResult::FatalExternalError, Bytes::new())
             }
             Err(ContractError::State(error)) => {
                 context.error = Err(ContextError::Db(error.into()));

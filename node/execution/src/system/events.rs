@@ -81,9 +81,10 @@ pub(super) fn log(event: &Event, hash: HashFn) -> Log {
     }
 }
 
-fn data<E: SolEvent>(hash: HashFn, event: &E) -> LogData {
+/// Encodes an event, with `hash` of its signature as the first topic unless it is anonymous.
+pub(super) fn data<E: SolEvent>(hash: HashFn, event: &E) -> LogData {
     let mut data = event.encode_log_data();
-    if let Some(first) = data.topics_mut().first_mut() {
+    if let Some(first) = data.topics_mut().first_mut().filter(|_| !E::ANONYMOUS) {
         *first = hash(E::SIGNATURE.as_bytes());
     }
     data

@@ -7,6 +7,7 @@
 //! revm ─▶ dispatch ─▶ contracts/ ─▶ call: block, signer, storage words
 //!                                ├▶ governance_state: the governance state
 //!                                └▶ user_table ─▶ rows: byte values
+//!            └─────▶ extension_call ─▶ a user's extension
 //! rights ─▶ checks ─▶ storage slots that those contracts wrote
 //! ```
 //!
@@ -25,6 +26,7 @@ mod codes;
 mod contracts;
 mod dispatch;
 mod events;
+mod extension_call;
 mod governance_layout;
 mod governance_state;
 mod managers;
@@ -49,6 +51,7 @@ pub(crate) use contracts::cns::{NAME_BYTES, version_slot};
 pub(crate) use contracts::parallel_config::Declaration;
 pub(crate) use contracts::{NEWEST_WITH_CONTRACT, is_contract, is_refused, later_addresses};
 pub(crate) use dispatch::Contracts;
+pub(crate) use extension_call::ActiveExtension;
 pub(crate) use governance_state::genesis_storage;
 pub(crate) use managers::{FROZEN_COUNT, MANAGERS_MAX, manager_words};
 pub(crate) use permits::imported_code_slot;
@@ -61,6 +64,7 @@ pub(crate) use user_table::creator_slot;
 pub use addresses::{CHAIN_GOVERNANCE, CONSENSUS, CRYPTO, GOVERNANCE, LIFE_CYCLE, PERMISSION, SYSTEM_CONFIG};
 pub use contracts::governance::{alive_call, alive_digest};
 pub use contracts::{system_addresses, system_functions};
+pub use extension_call::{Context, Extension, Failure};
 pub use governance_layout::{GovernanceStateError, changed_governance, governance, governance_from_slots};
 pub use recovery::{check_recovery, recovery_signers};
 pub use recovery_transaction::{calls_recover, carried_recovery, recover_call};

@@ -7,6 +7,7 @@
 use althing_governance::{
     BlockedReason, ChangeSyntaxError, GovernanceLimits, GovernanceRefusal, LapseReason, ProposalError, RecoveryRefusal,
 };
+use althing_types::extension::ExtensionError;
 
 pub(super) fn of_refusal(refusal: &GovernanceRefusal) -> String {
     use GovernanceRefusal as Refusal;
@@ -38,6 +39,8 @@ pub(super) fn of_refusal(refusal: &GovernanceRefusal) -> String {
         Refusal::SeatCannotBeOperator(_) | Refusal::SeatCannotBeFrozen(_) => "HasSeat".into(),
         Refusal::OperatorCannotHaveSeat(_) => "IsOperator".into(),
         Refusal::FrozenCannotHaveSeat(_) => "IsFrozen".into(),
+        Refusal::Extension(error) => of_extension(*error).into(),
+        Refusal::OtherExtensions => "OtherExtensions".into(),
         Refusal::Recovery(refusal) => of_recovery(refusal),
     }
 }
@@ -58,6 +61,7 @@ pub(super) fn of_proposal(error: &ProposalError) -> String {
         ProposalError::Repeated(_) => "RepeatedSubject".into(),
         ProposalError::Force => "InvalidForce".into(),
         ProposalError::Version => "VersionNotAlone".into(),
+        ProposalError::Extension => "ExtensionNotAlone".into(),
         ProposalError::Malformed { position, error } => {
             let reason = match error {
                 ChangeSyntaxError::Form => "InvalidChange",
@@ -65,9 +69,19 @@ pub(super) fn of_proposal(error: &ProposalError) -> String {
                 ChangeSyntaxError::Role => "InvalidRole",
                 ChangeSyntaxError::Permission(_) => "InvalidPermission",
                 ChangeSyntaxError::Rule(_) => "InvalidRule",
+                ChangeSyntaxError::Extension(error) => of_extension(*error),
             };
             with_position(reason.into(), Some(*position))
         }
+    }
+}
+
+const fn of_extension(error: ExtensionError) -> &'static str {
+    match error {
+        ExtensionError::Form | ExtensionError::Name | ExtensionError::Address => "InvalidExtension",
+        ExtensionError::AddressTaken | ExtensionError::AddressHasCode => "AddressTaken",
+        ExtensionError::Moved => "ExtensionMoved",
+        ExtensionError::TooMany => "TooManyExtensions",
     }
 }
 

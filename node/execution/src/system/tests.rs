@@ -43,6 +43,7 @@ fn output(version: u32, to: Address, input: &[u8]) -> Option<Vec<u8>> {
         heartbeat_ms: 0,
         snapshot_interval: 10_000,
         protocol_version: version,
+        extensions: genesis.extensions,
     };
     let context = CallContext {
         rules: &rules,

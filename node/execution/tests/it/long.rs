@@ -145,7 +145,15 @@ fn attest(chain: &mut Chain, numbers: std::ops::Range<usize>) {
     let height = chain.height;
     let calls = numbers.map(|number| {
         let node = nth_node(number);
-        let digest = alive_digest(suite().hash_fn(), &GENESIS, &node, height, &BLOCK, 1);
+        let digest = alive_digest(
+            suite().hash_fn(),
+            &GENESIS,
+            &node,
+            height,
+            &BLOCK,
+            1,
+            &althing_types::extension::Extensions::NONE,
+        );
         let signature = node_key(&word(number as u64 + 1)).sign(&digest);
         (
             sender(1),

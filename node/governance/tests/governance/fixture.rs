@@ -120,6 +120,7 @@ impl Fixture {
                 height: self.now.height - 1,
                 unix_ms: self.now.unix_ms,
                 version: 1,
+                extensions: althing_types::extension::Extensions::NONE,
             };
             self.group.alive(self.now, &proof).unwrap();
         }

@@ -160,6 +160,7 @@ impl Model {
                         height: now.height - 1,
                         unix_ms: now.unix_ms,
                         version: 1,
+                        extensions: althing_types::extension::Extensions::NONE,
                     };
                     if self.fixture.group.alive(now, &proof).is_ok() {
                         self.proved.retain(|(node, _)| *node != proof.node);

@@ -6,6 +6,7 @@ mod access;
 mod accounts;
 mod encoding;
 mod expulsions;
+mod extensions;
 mod fixture;
 mod histories;
 mod leases;

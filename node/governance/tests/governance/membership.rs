@@ -131,6 +131,7 @@ fn proof_counts_from_block_time_and_older_one_is_ignored() {
             height: fixture.now.height - 1,
             unix_ms: fixture.now.unix_ms - ago_ms,
             version: 1,
+            extensions: althing_types::extension::Extensions::NONE,
         };
         fixture.group.alive(fixture.now, &proof).unwrap();
         fixture.group.live(fixture.now).len()
@@ -151,6 +152,7 @@ fn a_proof_is_about_a_late_block_and_by_a_member() {
         height,
         unix_ms: 1,
         version: 1,
+        extensions: althing_types::extension::Extensions::NONE,
     };
     for height in [1_000 - 257, 1_000, 1_001] {
         let refused = fixture.group.alive(fixture.now, &proof(1, height)).unwrap_err();

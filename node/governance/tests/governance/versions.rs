@@ -32,6 +32,7 @@ fn prove(fixture: &mut Fixture, nodes: impl IntoIterator<Item = u8>, version: u3
             height: held.height,
             unix_ms: held.unix_ms,
             version,
+            extensions: althing_types::extension::Extensions::NONE,
         };
         fixture.group.alive(fixture.now, &proof).unwrap();
     }
@@ -88,6 +89,7 @@ fn sealer_that_goes_back_or_falls_silent_holds_the_version() {
             height: held.height,
             unix_ms: held.unix_ms,
             version,
+            extensions: althing_types::extension::Extensions::NONE,
         };
         fixture.group.alive(fixture.now, &replayed).unwrap();
     }
@@ -127,6 +129,7 @@ fn old_observer_holds_nothing_back_and_cannot_become_sealer() {
         height: fixture.now.height - 1,
         unix_ms: fixture.now.unix_ms,
         version: 1,
+        extensions: althing_types::extension::Extensions::NONE,
     };
     assert!(fixture.group.alive(fixture.now, &old).is_err());
     assert_eq!(fixture.role(5), Role::Observer);

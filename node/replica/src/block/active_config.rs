@@ -1,5 +1,5 @@
-//! Caches the settings that the committee can change by vote: the system configuration (block limits, timeouts and
-//! protocol version) and the clients that may read the group.
+//! Caches the settings that the committee can change by vote: the system configuration (block limits, timeouts,
+//! protocol version and extensions) and the clients that may read the group.
 //!
 //! Like the sealers, both are determined by the state after the latest block. They are read when the group is opened
 //! and updated after every block.
@@ -91,6 +91,7 @@ impl ActiveConfig {
                 heartbeat_ms = config.heartbeat_ms,
                 snapshot_interval = config.snapshot_interval,
                 protocol_version = config.protocol_version,
+                extensions = ?config.extensions,
                 "the system configuration has changed"
             );
             self.next.store(Arc::new(config));

@@ -105,7 +105,7 @@ impl Assembler {
     ///
     /// # Errors
     ///
-    /// Fails if the ledger cannot be read, or if the group needs a protocol version that is not in `versions`.
+    /// Fails if the ledger cannot be read, or if the group needs a protocol version or an extension that is not in `versions`.
     pub fn new(ledger: &Ledger, versions: Versions, clock: Arc<dyn Clock>) -> Result<Self, HaltReason> {
         let suite = Arc::clone(ledger.suite());
         let genesis = ledger.genesis();
@@ -127,7 +127,7 @@ impl Assembler {
         Self { parallelism, ..self }
     }
 
-    /// Returns the execution rules that apply to block 1. [`Rules::at`] gives the rules of a later protocol version.
+    /// Returns the execution rules that apply to block 1. [`Rules::under`] gives the rules of a later block.
     pub const fn genesis_rules(&self) -> &Rules {
         &self.genesis_rules
     }
@@ -137,9 +137,10 @@ impl Assembler {
     ///
     /// # Errors
     ///
-    /// Fails if this program does not support the group's current protocol version. The group must then halt.
+    /// Fails if this program does not support the group's current protocol version and extensions. The group must then halt.
     pub fn rules_after(&self, head: u64) -> Result<Rules, HaltReason> {
-        let rules = self.genesis_rules.at(self.active_config.config().protocol_version);
+        let config = self.active_config.config();
+        let rules = self.genesis_rules.under(config.protocol_version, &config.extensions);
         rules.map_err(|error| HaltReason::from(error).context(&format!("this node stops before block {}", head + 1)))
     }
 

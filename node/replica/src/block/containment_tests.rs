@@ -52,7 +52,15 @@ fn fixture_with(hooks: &'static dyn Hooks, clock: Arc<dyn Clock>) -> Fixture {
         hooks: Some(hooks),
         ..Revision::FIRST
     };
-    fixture.assembler = Assembler::new(&fixture.ledger, Versions(vec![revision].leak()), clock).unwrap();
+    fixture.assembler = Assembler::new(
+        &fixture.ledger,
+        Versions {
+            revisions: vec![revision].leak(),
+            ..Versions::RELEASED
+        },
+        clock,
+    )
+    .unwrap();
     fixture
 }
 

@@ -169,7 +169,7 @@ fn connect(
         halt: Halt::new(id, metrics.clone()),
         metrics: metrics.clone(),
         clock: Arc::clone(&env.clock),
-        newest_version: env.versions.newest(),
+        versions: env.versions,
         host,
     };
     context.local_settings.warn_of_votes(ledger, &context.active_config);

@@ -150,10 +150,10 @@ impl Writer {
             .publish(&mut std::iter::once(GroupEvent::Committed { height, hash }));
         context.sync.send(SyncEvent::Committed);
         context.driver.send(DriverEvent::Written { height, transactions });
-        // Halt on an unsupported version now, not at the next block: in an idle group the node would look healthy until
+        // Halt on an unsupported version or extension now, not at the next block: in an idle group the node would look healthy until
         // then.
         if let Err(why) = context.assembler.rules_after(height) {
-            context.fail(why.context("the committee has raised the protocol version"));
+            context.fail(why.context("a vote of the committee has passed"));
         }
         true
     }

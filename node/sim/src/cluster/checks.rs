@@ -170,6 +170,24 @@ impl Cluster {
                 "it raises the protocol version above that of a sealer's program",
             )?;
         }
+        if !block.governance.extensions().is_empty() && block.carried_recovery().is_none() {
+            let has_it = |id: &NodeId| {
+                (0..self.nodes.len()).any(|n| self.has_extension(n) && self.plan.ids[self.nodes[n].identity] == *id)
+            };
+            // A recovery may have appointed any member.
+            let is_old =
+                |id: &NodeId| !parent.governance.extensions().is_empty() && parent.governance.sealers().contains(id);
+            require(
+                block
+                    .governance
+                    .sealers()
+                    .as_slice()
+                    .iter()
+                    .all(|id| has_it(id) || is_old(id)),
+                "governance",
+                "it switches on an extension that a sealer lacks, or adds such a sealer",
+            )?;
+        }
 
         let author = block.block.section.proposer().and_then(|id| self.plan.identity(&id));
         let Some(author) = author.filter(|author| self.nodes[*author].is_honest()) else {
@@ -226,6 +244,10 @@ impl Cluster {
         }
         if block.block.section.protocol_version > parent.block.section.protocol_version {
             self.reached.features.insert(Feature::ProtocolUpgrade);
+        }
+        let mut logs = block.receipts.iter().flat_map(|it| &it.receipt.logs);
+        if logs.any(|log| log.address == althing_program_generator::extension::ADDRESS) {
+            self.reached.features.insert(Feature::Extension);
         }
     }
 
@@ -450,6 +472,7 @@ impl Cluster {
         };
         drop(disk);
         let lacks_version = reason.cause == HaltCause::ProtocolVersion && !node.is_upgraded;
+        let lacks_extension = reason.cause == HaltCause::Extension && !self.has_extension(n);
         let is_fenced = reason.cause == HaltCause::Fenced && node.successor.is_some();
         // With recoveries, a true ledger and a true checkpoint can be of different branches.
         let may_differ =
@@ -467,7 +490,7 @@ impl Cluster {
         self.judge(
             format_args!("node {n} has halted"),
             require(
-                fault.is_some() || lacks_version || is_fenced || is_refused,
+                fault.is_some() || lacks_version || lacks_extension || is_fenced || is_refused,
                 "containment",
                 reason,
             ),

@@ -1,4 +1,4 @@
-//! The committee, which changes members, the snapshot interval and the protocol version by votes on the chain.
+//! The committee, which changes members, the snapshot interval, the protocol version and the extension by votes on the chain.
 
 use althing_governance::{
     Change, ChangeRequest, Governance, PROTOCOL_VERSION, Proposal, Role, SNAPSHOT_INTERVAL, Subject,
@@ -24,6 +24,12 @@ impl Cluster {
         if self.phase == Phase::Faults && self.plan.has(Feature::ProtocolUpgrade) {
             self.vote(
                 ChangeRequest::Config(PROTOCOL_VERSION.to_owned(), NEXT_RELEASE.newest().to_string()),
+                false,
+            );
+        }
+        if self.phase == Phase::Faults && self.plan.has(Feature::Extension) {
+            self.vote(
+                ChangeRequest::Extension(althing_program_generator::extension::setting()),
                 false,
             );
         }

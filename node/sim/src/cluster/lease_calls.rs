@@ -73,7 +73,8 @@ impl Cluster {
         let (mut genesis, mut height, mut block) = (head.governance.genesis(), head.height(), head.hash);
         let mut version = head.governance.protocol_version();
         let mut added_version = 0;
-        match self.random.below(7) {
+        let mut extensions = *head.governance.extensions();
+        match self.random.below(8) {
             0 => key = crypto.foreign_key(0),
             1 => {
                 key = crypto.foreign_key(0);
@@ -83,6 +84,7 @@ impl Cluster {
             3 => height = self.random.near(height),
             4 => block = B256::ZERO,
             5 => version -= 1,
+            6 if !extensions.is_empty() => extensions = Default::default(),
             _ => added_version = 1,
         }
         let signature = key.sign(&alive_digest(
@@ -92,6 +94,7 @@ impl Cluster {
             height,
             &block,
             version,
+            &extensions,
         ));
         let input = alive_call(&node, height, block, version + added_version, &signature);
         let transaction = self.sign(n, CLIENT, TxKind::Call(GOVERNANCE), input);

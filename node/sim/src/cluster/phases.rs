@@ -48,6 +48,7 @@ impl Cluster {
                     | Feature::CommitteeChanges
                     | Feature::Leases
                     | Feature::ProtocolUpgrade
+                    | Feature::Extension
                     | Feature::Recovery
                     | Feature::Documents
                     | Feature::Replacements
@@ -128,7 +129,7 @@ impl Cluster {
                 self.clock.after(self.random.below(duration_ms), Event::LeaseCall);
             }
         }
-        if is_first && self.plan.has(Feature::ProtocolUpgrade) {
+        if is_first && (self.plan.has(Feature::ProtocolUpgrade) || self.plan.has(Feature::Extension)) {
             for node in 0..self.nodes.len() {
                 self.clock.after(self.random.below(duration_ms), Event::Upgrade(node));
             }

@@ -6,6 +6,7 @@ use althing_execution::{PROTOCOL_VERSION_MAX, Revision, Versions};
 use althing_ledger::store::Monitor;
 use althing_ledger::vote_log::VoteLogError;
 use althing_ledger::{Cipher, Engines, OpenOptions};
+use althing_program_generator::extension::TALLY;
 use althing_replica::StoreSpec;
 use althing_replica::env::{Clock, Environment};
 use althing_replica::task::{NextPoll, TaskKind};
@@ -30,15 +31,18 @@ const FIRST: Revision = Revision {
     hooks: Some(&PlantedBugs { is_quiet: true }),
     ..Revision::FIRST
 };
-/// The protocol versions of an invented later release.
-pub(super) const NEXT_RELEASE: Versions = Versions(&[
-    FIRST,
-    Revision {
-        since: PROTOCOL_VERSION_MAX + 1,
-        code_bytes_max: 64,
-        ..FIRST
-    },
-]);
+/// The protocol versions and the extension of an invented later release.
+pub(super) const NEXT_RELEASE: Versions = Versions {
+    extensions: &[TALLY],
+    revisions: &[
+        FIRST,
+        Revision {
+            since: PROTOCOL_VERSION_MAX + 1,
+            code_bytes_max: 64,
+            ..FIRST
+        },
+    ],
+};
 /// The number of polls within which all tasks of a stopping replica must end.
 const STOP_POLLS_MAX: usize = 10_000;
 
@@ -68,6 +72,11 @@ impl Cluster {
         self.check_opened(n);
         self.apply_effects(n);
         self.clock.after(self.random.below(300), Event::UpdateLinks);
+    }
+
+    /// Returns whether the program of node `n` has the extension. Every program does if the genesis names it.
+    pub(super) fn has_extension(&self, n: usize) -> bool {
+        self.nodes[n].is_upgraded || !self.plan.genesis.extensions.is_empty()
     }
 
     /// The engines with which a node reads and writes a disk.
@@ -105,7 +114,10 @@ impl Cluster {
             versions: if node.is_upgraded {
                 NEXT_RELEASE
             } else {
-                Versions(&[FIRST])
+                Versions {
+                    revisions: &[FIRST],
+                    extensions: if self.has_extension(n) { &[TALLY] } else { &[] },
+                }
             },
             workers: None,
             verifiers: None,

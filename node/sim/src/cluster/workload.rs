@@ -3,9 +3,10 @@
 use alloy_consensus::{SignableTransaction, Signed, TxEip1559, TxEnvelope};
 use alloy_eips::eip2718::Encodable2718;
 use alloy_primitives::{Signature, TxKind, hex};
+use alloy_sol_types::SolCall;
 use althing_crypto::Signer;
 use althing_execution::fisco_signature;
-use althing_program_generator::{Action, Choices, Scope, bytes_of_seed};
+use althing_program_generator::{Action, Choices, Scope, bytes_of_seed, extension};
 use althing_replica::txpool::Origin;
 use althing_replication::WAITING_REPORTED;
 use althing_types::{Address, Bytes, FiscoRequest, U256};
@@ -61,6 +62,9 @@ impl Cluster {
         } else if is_wanted(Feature::Programs) && self.random.per_mille(600) {
             self.reached.features.insert(Feature::Programs);
             (0..self.random.between(1, 3)).map(|_| self.program(n)).collect()
+        } else if self.plan.has(Feature::Extension) && self.random.per_mille(300) {
+            let call = extension::Tally::addCall::new((U256::from(self.random.below(4)), U256::ONE));
+            vec![self.sign(n, CLIENT, TxKind::Call(extension::ADDRESS), call.abi_encode().into())]
         } else if self.contracts.len() < 8 && self.random.per_mille(200) {
             // The longer contracts exceed the limit of the next protocol version, so the version decides their result.
             let padding = vec![0; self.random.index(96)];

@@ -111,8 +111,8 @@ pub(crate) struct Tally {
     epoch_since: u64,
     /// The last approval for each node that has not reached its role.
     approved: BTreeMap<NodeId, Approval>,
-    /// The time since which a protocol version has a majority.
-    version_agreed_ms: Option<u64>,
+    /// The time since which each of the [`delayed`] subjects has a majority.
+    agreed_ms: [Option<u64>; 2],
     attestations: Attestations,
 }
 
@@ -182,8 +182,17 @@ impl Tallies {
     }
 }
 
-fn version() -> Subject {
-    Subject::Config(PROTOCOL_VERSION.to_owned())
+/// Returns the subjects whose changes pass later than their votes, when all sealers have attested their support.
+fn delayed() -> [Subject; 2] {
+    let extension = althing_program_generator::extension::setting().name;
+    [
+        Subject::Config(PROTOCOL_VERSION.to_owned()),
+        Subject::Extension(extension),
+    ]
+}
+
+fn is_delayed(scope: &[Subject]) -> bool {
+    matches!(scope, [subject] if delayed().contains(subject))
 }
 
 /// Returns the time that contracts see, which has whole seconds.
@@ -220,7 +229,7 @@ impl Tally {
         self.begin_block(parent, block);
         // A later call of the block may replace an approval that has just had an effect, or withdraw a vote for the version.
         let mut approvals = Vec::from_iter(self.approved.clone());
-        let mut version_agreed_ms = self.version_agreed_ms;
+        let mut agreed_ms = self.agreed_ms;
         let mut accepted = Vec::new();
         let mut refused = 0;
         let signed = block
@@ -237,8 +246,8 @@ impl Tally {
                 Some(call) if is_accepted => {
                     check_seen(history, block, call.seen)?;
                     self.apply(now, *sender, call)?;
-                    self.note_version_majority(now);
-                    version_agreed_ms = version_agreed_ms.or(self.version_agreed_ms);
+                    self.note_majorities(now);
+                    agreed_ms = std::array::from_fn(|index| agreed_ms[index].or(self.agreed_ms[index]));
                     approvals.extend(self.approved.clone());
                     accepted.push((*sender, &call.action));
                 }
@@ -264,12 +273,15 @@ impl Tally {
         if block.carried_recovery().is_none() {
             self.check_roles(plan, &transition, &approvals)?;
         }
-        // A protocol version passes later than its votes, when all sealers have attested it.
-        if after.protocol_version() != before.protocol_version() {
-            self.check_version(&transition, version_agreed_ms)?;
-            let request = ChangeRequest::Config(PROTOCOL_VERSION.to_owned(), after.protocol_version().to_string());
-            self.pass(now, &Proposal::single(before.next_change(request)));
-            self.note_version_majority(now);
+        for (subject, agreed_ms) in delayed().iter().zip(agreed_ms) {
+            let value = after.value(subject);
+            if value != before.value(subject)
+                && let Some(request) = ChangeRequest::of(subject, &value)
+            {
+                self.check_support(&transition, &request, agreed_ms)?;
+                self.pass(now, &Proposal::single(before.next_change(request)));
+                self.note_majorities(now);
+            }
         }
         self.approved.retain(|node, it| after.role(node) != it.to);
         self.attestations.discard(|node| after.role(node) == Role::Free);
@@ -284,20 +296,20 @@ impl Tally {
         (sender, call): (Address, &Call),
         reason: &str,
     ) -> Verdict {
-        let is_version = match &call.action {
-            Action::Vote(proposal) => proposal.subjects().eq([version()]),
+        let may_have_passed = match &call.action {
+            Action::Vote(proposal) => is_delayed(&Vec::from_iter(proposal.subjects())),
             Action::Withdraw(id, _) => self
                 .votes
                 .iter()
-                .any(|((scope, _), it)| it.id == *id && *scope == [version()]),
+                .any(|((scope, _), it)| it.id == *id && is_delayed(scope)),
             Action::WithdrawAll => false,
             Action::Advance(_) | Action::AskLease(_) | Action::ReturnLease(..) => return Ok(()),
         };
         let is_judged = AUTHORISATION_REASONS.contains(&reason.split(' ').next().unwrap_or_default());
-        // A version may have passed earlier in this block, which the tally learns only at its end.
+        // A version or the extension may have passed earlier in this block, which the tally learns only at its end.
         require(
             !is_judged
-                || is_version
+                || may_have_passed
                 || check_seen(history, block, call.seen).is_err()
                 || self.clone().apply(time_of(block), sender, call).is_err(),
             NAME,
@@ -326,12 +338,14 @@ impl Tally {
                 .retain(|node, it| it.to == Role::Free && !sealers.contains(node));
             self.attestations.discard(|_| true);
         }
-        self.note_version_majority(now);
+        self.note_majorities(now);
     }
 
-    fn note_version_majority(&mut self, now: BlockTime) {
-        let since_ms = self.version_agreed_ms.unwrap_or(now.unix_ms);
-        self.version_agreed_ms = self.has_majority_for_version().then_some(since_ms);
+    fn note_majorities(&mut self, now: BlockTime) {
+        for (index, subject) in delayed().into_iter().enumerate() {
+            let since_ms = self.agreed_ms[index].unwrap_or(now.unix_ms);
+            self.agreed_ms[index] = self.has_majority_for(subject).then_some(since_ms);
+        }
     }
 
     /// Requires that each node whose role has changed has moved towards an approved one, and that enough sealers were live.
@@ -361,18 +375,26 @@ impl Tally {
         Ok(())
     }
 
-    /// Requires that a new protocol version has had a majority, and that every sealer has attested it since.
-    fn check_version(&self, block: &Transition<'_>, agreed_ms: Option<u64>) -> Verdict {
-        let version = block.after.protocol_version();
+    /// Requires that a new protocol version or extension has had a majority, and that every sealer has attested it since.
+    fn check_support(&self, block: &Transition<'_>, request: &ChangeRequest, agreed_ms: Option<u64>) -> Verdict {
+        let is_extension = matches!(request, ChangeRequest::Extension(_));
+        let version = if is_extension {
+            0
+        } else {
+            block.after.protocol_version()
+        };
         let (before, after) = (block.before.sealers(), block.after.sealers());
         let mut lasting = before.as_slice().iter().filter(|it| after.contains(it));
         require(
             agreed_ms.is_some_and(|since_ms| {
-                lasting
-                    .all(|it| self.attestations.supports(it, block.now, version, since_ms) && block.down() != Some(*it))
+                lasting.all(|it| {
+                    self.attestations
+                        .supports(it, block.now, version, is_extension, since_ms)
+                        && block.down() != Some(*it)
+                })
             }),
             NAME,
-            "it changes the protocol version without a majority, or without a later attestation of each sealer",
+            "it changes the protocol version or the extension without a majority, or without a later attestation of each sealer",
         )
     }
 
@@ -387,8 +409,9 @@ impl Tally {
         self.is_majority(agreeing.map(|((_, account), _)| *account))
     }
 
-    fn has_majority_for_version(&self) -> bool {
-        let mut votes = self.votes.iter().filter(|((scope, _), _)| *scope == [version()]);
+    fn has_majority_for(&self, subject: Subject) -> bool {
+        let alone = [subject];
+        let mut votes = self.votes.iter().filter(|((scope, _), _)| *scope == alone);
         votes.any(|(_, vote)| self.has_majority(&vote.proposal))
     }
 
@@ -420,10 +443,10 @@ impl Tally {
                     proposal: proposal.clone(),
                     at: now,
                 };
-                let is_version = key.0 == [version()];
+                let waits = is_delayed(&key.0);
                 self.withdrawn.remove(&key);
                 self.votes.insert(key, vote);
-                if !is_version && self.has_majority(proposal) {
+                if !waits && self.has_majority(proposal) {
                     self.pass(now, proposal);
                 }
             }

@@ -13,6 +13,7 @@ use super::{
     Accounts, Committee, ConsensusConfig, ConsensusKind, Cryptography, EvmHash, EvmOptions, FORMAT_VERSION, Genesis,
     GenesisAccount, GenesisError, GenesisSnapshot, Predeploy, SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, limits,
 };
+use crate::extension::Extensions;
 use crate::permissions::{Grantees, PermissionError, Permissions};
 use crate::{Address, B256, GroupId, HashFn, NodeId, SealerSet};
 
@@ -34,6 +35,8 @@ struct Document {
     cryptography: Cryptography,
     evm_chain_id: u64,
     evm_hash: EvmHash,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    extensions: Vec<String>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     fisco_semantics: bool,
     format_version: u32,
@@ -207,6 +210,7 @@ impl From<&Genesis> for Document {
             cryptography: genesis.cryptography,
             evm_chain_id: genesis.evm_chain_id,
             evm_hash: genesis.evm_hash,
+            extensions: genesis.extensions.texts(),
             format_version: FORMAT_VERSION,
             gas_limit: genesis.gas_limit,
             group_id: genesis.group_id,
@@ -262,6 +266,8 @@ impl Document {
                 fisco_semantics: self.fisco_semantics,
                 privacy_contracts: self.privacy_contracts,
             },
+            extensions: Extensions::parse(&self.extensions)
+                .map_err(|error| GenesisError::Document(format!("has a wrong extension: {error}")))?,
             gas_limit: self.gas_limit,
             block_bytes: self.block_bytes,
             accounts: self.accounts,

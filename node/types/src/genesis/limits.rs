@@ -108,7 +108,22 @@ pub(super) fn check(source: &str, genesis: &Genesis) -> Result<(), GenesisError>
         ));
     }
     check_accounts(genesis).map_err(|error| GenesisError::Accounts(source.to_owned(), error))?;
+    check_extensions(source, genesis)?;
     check_committee(source, genesis)
+}
+
+fn check_extensions(source: &str, genesis: &Genesis) -> Result<(), GenesisError> {
+    for setting in genesis.extensions.iter() {
+        if !setting.is_on() {
+            return Err(rule(source, "extensions", setting, "a version from 1"));
+        }
+        let account = genesis.accounts.get(&setting.address.full());
+        if account.is_some_and(|account| !account.code.is_empty()) {
+            let accepted = "an address at which the genesis has no contract";
+            return Err(rule(source, "extensions", setting, accepted));
+        }
+    }
+    Ok(())
 }
 
 fn check_steps(source: &str, consensus: &ConsensusConfig) -> Result<(), GenesisError> {

@@ -27,6 +27,7 @@ use std::collections::BTreeSet;
 use alloy_primitives::address;
 use serde::{Deserialize, Serialize};
 
+use crate::extension::Extensions;
 use crate::permissions::Permissions;
 use crate::{Address, B256, BLOCK_LIMIT_BLOCKS, FaultModel, GroupId, SealerSet, Section, Snapshots, Steps};
 
@@ -73,6 +74,8 @@ pub struct Genesis {
     /// The hash function that the EVM uses for its hash opcode, contract addresses and code hashes.
     pub evm_hash: EvmHash,
     pub evm_options: EvmOptions,
+    /// The users' own system contracts that are switched on from block 0.
+    pub extensions: Extensions,
     /// The maximum gas of one transaction.
     pub gas_limit: u64,
     /// The maximum total size of a block's transactions, in bytes.
@@ -152,6 +155,7 @@ impl Genesis {
             evm_chain_id: default_evm_chain_id(chain_id, group_id)?,
             evm_hash: EvmHash::Keccak256,
             evm_options: EvmOptions::default(),
+            extensions: Extensions::NONE,
             gas_limit: GAS_LIMIT_DEFAULT,
             block_bytes: BLOCK_BYTES_DEFAULT,
             committee: Committee::default(),

@@ -9,6 +9,7 @@ use super::{
     EvmHash, EvmOptions, GAS_LIMIT_DEFAULT, Genesis, GenesisSnapshot, PROTOCOL_VERSION_DEFAULT, Predeploy,
     SNAPSHOT_INTERVAL_DEFAULT, Seat, StateKind, TIMEOUT_MS_DEFAULT, TRANSACTIONS_DEFAULT, default_evm_chain_id,
 };
+use crate::extension::{ExtensionSetting, Extensions};
 use crate::ini_file::syntax::{boolean, choice, number, thousandths};
 use crate::ini_file::{IniError, IniFile, SectionReader};
 use crate::permissions::{Grantees, Permission, Permissions};
@@ -57,7 +58,9 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
     let gas_limit = read_gas_limit(file.section(&["tx"])?)?;
     let (group_id, timestamp_ms) = read_group(file.section(&["group"])?)?;
     let (chain_id, cryptography, protocol_version) = read_chain(file.section(&["chain"])?)?;
-    let (evm_chain_id, evm_hash, evm_options) = read_evm(file.section(&["evm"])?, chain_id, group_id)?;
+    let mut evm = file.section(&["evm"])?;
+    let extensions = read_extensions(file_name, &mut evm)?;
+    let (evm_chain_id, evm_hash, evm_options) = read_evm(evm, chain_id, group_id)?;
     let (block_bytes, heartbeat_ms) = read_block(file.section(&["block"])?)?;
     let committee = read_committee(file_name, file.section(&["committee"])?)?;
     let accounts = read_accounts(file_name, file.section(&["accounts"])?)?;
@@ -82,6 +85,7 @@ pub fn parse_genesis(file_name: &str, text: &str) -> Result<Genesis, GenesisErro
         evm_chain_id,
         evm_hash,
         evm_options,
+        extensions,
         gas_limit,
         block_bytes,
         accounts,
@@ -189,6 +193,16 @@ fn read_chain(mut section: SectionReader) -> Result<(u64, Cryptography, u32), In
     )?;
     section.finish()?;
     Ok((id, cryptography, version))
+}
+
+fn read_extensions(file: &str, section: &mut SectionReader) -> Result<Extensions, GenesisError> {
+    let accepted = "a name, a version and an address, such as counter 1 0x5001 (docs/guides/extensions.md)";
+    let settings: Vec<ExtensionSetting> = section.list("extension", accepted, |text| text.parse().ok())?;
+    settings.into_iter().try_fold(Extensions::NONE, |all, setting| {
+        let added = all.with(setting).ok().filter(|_| all.get(&setting.name).is_none());
+        let accepted = "at most 16 extensions, with different names and different addresses";
+        added.ok_or_else(|| rule(file, "extensions", setting, accepted))
+    })
 }
 
 fn read_evm(mut section: SectionReader, chain_id: u64, group: GroupId) -> Result<(u64, EvmHash, EvmOptions), IniError> {

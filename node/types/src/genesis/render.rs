@@ -29,6 +29,9 @@ pub fn render_genesis(genesis: &Genesis) -> String {
     if genesis.evm_options.privacy_contracts {
         ini.plain("privacy_contracts", true);
     }
+    for (index, setting) in genesis.extensions.iter().enumerate() {
+        ini.plain(&format!("extension.{index}"), setting);
+    }
     ini.section("block").plain("bytes", genesis.block_bytes);
     if let Some(heartbeat_ms) = genesis.consensus.heartbeat_ms {
         ini.plain("heartbeat_ms", heartbeat_ms);

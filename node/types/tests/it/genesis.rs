@@ -83,6 +83,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
             snapshot_interval: if words.5 { 10_000 } else { words.3 / 8 },
             evm_chain_id: numbers.3,
             evm_hash: if words.2 { EvmHash::Sm3 } else { EvmHash::Keccak256 },
+            extensions: Default::default(),
             evm_options: EvmOptions {
                 fisco_semantics: words.6[0],
                 privacy_contracts: words.6[1],
@@ -328,5 +329,36 @@ fn section_of_permissions_needs_all_three_keys() {
     ] {
         let error = parse(keys).unwrap_err().to_string();
         assert!(error.contains("read") && error.contains("everybody, nobody"), "{error}");
+    }
+}
+
+#[test]
+fn extensions_survive_both_forms_and_must_be_distinct() {
+    let sealer = NodeId::new([1; 64]);
+    let parse = |lines: &str| {
+        parse_genesis(
+            "genesis",
+            &format!("[consensus]\nnode.0={sealer}\n[group]\nid=1\n[evm]\n{lines}"),
+        )
+    };
+    let genesis = parse("extension.0=b 2 0x5001\nextension.1=a 1 0x8888\n").unwrap();
+    assert_eq!(genesis.extensions.texts(), ["a 1 0x8888", "b 2 0x5001"]);
+    assert_eq!(parse_genesis("genesis", &render_genesis(&genesis)).unwrap(), genesis);
+    assert_eq!(parse_canonical(&canonical_document(&genesis)).unwrap(), genesis);
+    let contract = r#"[{"address":"0x0000000000000000000000000000000000008888","code":"0x00"}]"#;
+    for (lines, accepted) in [
+        ("extension.0=a 0 0x5001\n", "a version from 1"),
+        ("extension.0=a 1 0x5001\nextension.1=a 2 0x5001\n", "different names"),
+        (
+            "extension.0=a 1 0x5001\nextension.1=b 1 0x5001\n",
+            "different addresses",
+        ),
+        (
+            &format!("extension.0=a 1 0x8888\n[accounts]\nlist={contract}\n"),
+            "no contract",
+        ),
+    ] {
+        let error = parse(lines).unwrap_err().to_string();
+        assert!(error.contains(accepted), "{error}");
     }
 }

@@ -2,7 +2,7 @@
 //! passed. This is the inverse of `entry`: it turns nodeIDs and accounts into the names of manifests.
 
 use althing_crds::v1alpha1::{
-    Agreed, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, AgreedSetting, MemberRole,
+    Agreed, AgreedExtension, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, AgreedSetting, MemberRole,
 };
 use althing_governance::{Change, ChangeRequest, Governance, PassedProposal, Proposal, Role, Subject};
 use althing_types::permissions::Permission;
@@ -31,7 +31,7 @@ pub fn with_proposal(agreed: &Agreed, proposal: &Proposal, state: &Governance, n
             Some(Written::Member(member)) => list.members.push(member),
             Some(Written::Seat(seat)) => list.committee.push(seat),
             Some(Written::Permission(permission)) => list.permissions.push(permission),
-            Some(Written::Setting(_)) | None => list.other_changes.push(change.to_string()),
+            Some(Written::Setting(_) | Written::Extension(_)) | None => list.other_changes.push(change.to_string()),
         }
     }
     list.members.sort_by(|one, other| one.node.cmp(&other.node));
@@ -53,6 +53,7 @@ pub fn without_proposal(agreed: &Agreed, proposal: &Proposal, state: &Governance
             Some(Written::Seat(old)) => agreed.committee.retain(|it| it.agency != old.agency),
             Some(Written::Permission(old)) => agreed.permissions.retain(|it| it.permission != old.permission),
             Some(Written::Setting(old)) => agreed.system_config.retain(|it| it.key != old.key),
+            Some(Written::Extension(old)) => agreed.extensions.retain(|it| it.name != old.name),
             None => {}
         }
     }
@@ -184,6 +185,7 @@ enum Written {
     Seat(AgreedSeat),
     Permission(AgreedPermission),
     Setting(AgreedSetting),
+    Extension(AgreedExtension),
 }
 
 impl Written {
@@ -220,6 +222,12 @@ impl Written {
                 value: value.clone(),
                 change: number,
             }),
+            ChangeRequest::Extension(setting) => Self::Extension(AgreedExtension {
+                name: setting.name.to_string(),
+                version: i32::try_from(setting.version).ok()?,
+                address: setting.address.to_string(),
+                change: number,
+            }),
             _ => return None,
         })
     }
@@ -234,6 +242,7 @@ fn set_entry(agreed: &mut Agreed, change: &Change, names: Names<'_>) -> bool {
             one.permission == other.permission
         }),
         Some(Written::Setting(new)) => replace(&mut agreed.system_config, new, |one, other| one.key == other.key),
+        Some(Written::Extension(new)) => replace(&mut agreed.extensions, new, |one, other| one.name == other.name),
         None => return false,
     }
     true

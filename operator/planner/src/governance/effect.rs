@@ -52,6 +52,10 @@ pub enum Effect {
     },
     /// The protocol version rises.
     Version,
+    /// An extension is switched on or gets another version, or else is switched off.
+    Extension {
+        is_on: bool,
+    },
     /// A system configuration value changes. `voted` is the value set by an earlier vote, or `None` if the genesis
     /// value is in force.
     Setting {
@@ -162,6 +166,7 @@ impl Effect {
                 rule: rule.clone(),
                 is_set: *is_set,
             },
+            ChangeRequest::Extension(setting) => Self::Extension { is_on: setting.is_on() },
             ChangeRequest::Config(key, _) if key == PROTOCOL_VERSION => Self::Version,
             ChangeRequest::Config(key, _) => Self::Setting {
                 key: key.clone(),
@@ -255,6 +260,10 @@ impl Effect {
             Self::Version => String::from(
                 "passes once every sealer's program supports it; cannot be undone, and observers with older programs stop",
             ),
+            Self::Extension { is_on: true } => {
+                "passes once every sealer's program has this version; observers without it stop".to_owned()
+            }
+            Self::Extension { is_on: false } => "calls to the extension fail, and its storage is kept".to_owned(),
             Self::Setting {
                 key,
                 voted: Some(value),

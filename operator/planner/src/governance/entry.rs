@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use althing_crds::v1alpha1::{
-    Agreed, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, MemberRole, SignedRequests,
+    Agreed, AgreedExtension, AgreedMember, AgreedPermission, AgreedProposal, AgreedSeat, MemberRole, SignedRequests,
 };
 use althing_governance::{Change, ChangeRequest, ChangeSyntaxError, Governance, Role};
 use althing_types::{Address, NodeId};
@@ -101,7 +101,12 @@ pub fn entries(
         entry(field, request, setting.change, false)
     });
     let permissions = agreed.permissions.iter().map(|it| permission_entry(PATH, it, accounts));
-    let singles = members.chain(seats).chain(settings).chain(permissions);
+    let extensions = agreed.extensions.iter().map(|it| extension_entry(PATH, it));
+    let singles = members
+        .chain(seats)
+        .chain(settings)
+        .chain(permissions)
+        .chain(extensions);
     let lists = agreed.proposals.iter().enumerate();
     let lists = lists.map(|(index, list)| entries_of_proposal(index, list, nodes, accounts));
     let mut resolved = vec![];
@@ -180,6 +185,17 @@ fn seat_entry(path: &str, seat: &AgreedSeat, accounts: &BTreeMap<AgencyName, Add
         found: seat.weight,
     })?;
     entry(field, ChangeRequest::Weight(*account, weight), seat.change, false)
+}
+
+fn extension_entry(path: &str, declared: &AgreedExtension) -> Result<Entry, Unresolved> {
+    let field = format!("{path}.extensions[{}]", declared.name);
+    match crate::extensions::setting(&declared.name, declared.version, &declared.address) {
+        Ok(setting) => entry(field, ChangeRequest::Extension(setting), declared.change, false),
+        Err(error) => Err(Unresolved::Syntax {
+            field,
+            error: error.into(),
+        }),
+    }
 }
 
 fn permission_entry(

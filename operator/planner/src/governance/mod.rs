@@ -26,6 +26,7 @@
 
 pub mod adopt;
 mod approval;
+mod awaited;
 mod change;
 mod decision;
 mod declared;
@@ -38,13 +39,13 @@ pub mod rpc;
 mod standing;
 pub mod tolerance;
 mod transaction;
-mod version;
 mod view;
 mod votes;
 mod witnesses;
 mod wording;
 
 pub use approval::{AgencyRequest, Votable, votable};
+pub use awaited::{AwaitedReason, AwaitedSealer, awaited_sealers};
 pub use change::{Change, Stage};
 pub use decision::{AgencyRole, Decision, DecisionError, Directory, TitleError, check_title};
 pub use effect::{Deployment, Effect, Majority, SealerTolerance};
@@ -52,7 +53,6 @@ pub use entry::{Entry, Unresolved, entries, requested_entries};
 pub use names::{Names, UnverifiedKey, account_of, role_text};
 pub use standing::{PartialMember, partial_members};
 pub use transaction::{Call, GovernanceTransaction, RETURNING, by_account, sign_transactions};
-pub use version::{AwaitedSealer, awaited_sealers};
 pub use view::{ChainView, ResponseError, keep_newest, sources};
 pub use votes::{VotePlan, Voter, VotingContext, lost_quorum, needs_manual_vote, plan_votes};
 pub use witnesses::Witnesses;

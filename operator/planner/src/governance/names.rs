@@ -104,6 +104,7 @@ impl<'a> Names<'a> {
             Subject::Seat(account) => self.agency(account),
             Subject::Threshold => "threshold".to_owned(),
             Subject::Config(key) => key.clone(),
+            Subject::Extension(name) => format!("extension {name}"),
             Subject::Operator(account) => format!("operator {}", self.agency(account)),
             Subject::Account(account) => format!("frozen {}", self.agency(account)),
             Subject::Permission(permission) => format!("permission {permission}"),
@@ -183,6 +184,10 @@ impl<'a> Names<'a> {
             Value::Text(text) => text.clone(),
             Value::Flag(true) => "Yes".to_owned(),
             Value::Flag(false) => "No".to_owned(),
+            Value::Extension(Some(setting)) if setting.is_on() => {
+                format!("version {} at {}", setting.version, setting.address)
+            }
+            Value::Extension(_) => "off".to_owned(),
             Value::Grantees(grantees) => match grantees.entries().len() {
                 0..=ENTRIES_SHOWN => self.grantees(grantees),
                 count => format!("{count} entries"),
@@ -284,6 +289,7 @@ impl<'a> Names<'a> {
             ChangeRequest::Frozen(..)
             | ChangeRequest::Access(AccessRule::Frozen { .. }, _)
             | ChangeRequest::Threshold(_)
+            | ChangeRequest::Extension(_)
             | ChangeRequest::Config(..) => None,
         };
         key.into_iter().collect()

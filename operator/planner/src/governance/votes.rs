@@ -218,7 +218,7 @@ impl<'a> Comparison<'a> {
         self.changes.insert(id, changes.collect());
     }
 
-    /// Explains why a protocol upgrade with enough votes has not passed yet. Returns `None` for any other proposal.
+    /// Explains why a protocol upgrade or an extension with enough votes has not passed yet. Returns `None` for any other proposal.
     fn awaited(&self, proposal: &Proposal) -> Option<String> {
         let sealers = awaited_sealers(self.chain, proposal.requests().next()?, self.names())?;
         Some(if sealers.is_empty() {

@@ -24,6 +24,17 @@ pub(super) fn status_text(names: Names<'_>, value: &Value) -> String {
 /// lacking while one is under a restart lease, the text names that lease and its holder.
 pub fn obstacle(state: &Governance, pending: &PendingChange, names: Names<'_>) -> Option<String> {
     let reason = pending.blocked_by?;
+    let needed: Vec<_> = state
+        .extensions()
+        .active()
+        .map(|it| format!("{} {}", it.name, it.version))
+        .collect();
+    if matches!(reason, BlockedReason::NotLive(_)) && !needed.is_empty() {
+        return Some(format!(
+            "{reason}; to send one, its program needs the extensions {}",
+            needed.join(", ")
+        ));
+    }
     let lease = state.lease().filter(|lease| {
         matches!(reason, BlockedReason::Quorum { .. })
             && lease.granted

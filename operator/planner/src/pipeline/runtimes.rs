@@ -269,8 +269,9 @@ impl Outcomes {
         let waits_for = |cause: &NotReadyCause, group: Option<&Group>| {
             // The partners' hashes and checkpoints arrive through running nodes.
             let is_new = is_new && !matches!(cause.reason, Reason::GenesisUnconfirmed | Reason::CheckpointDisputed);
-            // A group with a later protocol version is itself waiting for the node's report.
-            let needs_report = group.is_some_and(|it| it.spec.genesis.protocol_version > Some(1));
+            // A group with a later protocol version or an extension is itself waiting for the node's report.
+            let needs_report = group
+                .is_some_and(|it| it.spec.genesis.protocol_version > Some(1) || !it.spec.genesis.extensions.is_empty());
             !needs_report && (is_new || group.is_some_and(|it| is_recent(it, ctx.now)))
         };
         if let Some((cause, _)) = left_out

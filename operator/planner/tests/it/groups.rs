@@ -197,11 +197,34 @@ fn later_protocol_version_is_recorded_when_members_report_it() {
 }
 
 #[test]
+fn genesis_with_an_extension_is_recorded_when_members_report_that_version() {
+    let mut edge = MemoryEdge::default();
+    let extensions = json!([{"name": "counter", "version": 2, "address": "0x5001"}]);
+    let all = with_group_8(&sample(), &json!({"extensions": extensions, "sealers": ["node-5"]}));
+    edge.protocol_versions.insert(node("node-5"), 1);
+    edge.extensions.insert("counter".to_owned(), vec![1]);
+    let (_, plan) = edge.converge(&all, "trade", now());
+    let waits = condition(&plan, "Group/group-8", ConditionType::Ready);
+    assert!(
+        waits.message.contains("that the program of Node node-5 has"),
+        "{waits:?}"
+    );
+    assert!(!edge.observed.groups.genesis.contains_key("group-8"));
+    edge.extensions.insert("counter".to_owned(), vec![1, 2]);
+    edge.converge(&all, "trade", now());
+    assert!(edge.observed.groups.genesis.contains_key("group-8"));
+}
+
+#[test]
 fn a_group_is_not_recorded_when_no_node_could_run_it() {
     let (all, mut edge) = running();
     edge.protocol_versions.insert(node("node-0"), 1);
     for (genesis, field) in [
         (json!({"protocolVersion": 2}), "spec.genesis.protocolVersion"),
+        (
+            json!({"extensions": [{"name": "a", "version": 1, "address": "0x5002"}]}),
+            "spec.genesis.extensions[a]",
+        ),
         (
             json!({"consensus": {"type": "Aura", "stepDuration": "0s"}}),
             "spec.genesis.consensus.stepDuration",

@@ -48,6 +48,8 @@ pub(crate) struct MemoryEdge {
     pub stores: BTreeMap<NodeName, BTreeMap<althing_types::GroupId, althing_types::store::StoreStatus>>,
     pub signer_problems: BTreeMap<NodeName, String>,
     pub protocol_versions: BTreeMap<NodeName, u32>,
+    /// The extensions that every node with a report has.
+    pub extensions: BTreeMap<String, Vec<u32>>,
 }
 
 /// A pod of its own.
@@ -242,6 +244,7 @@ impl Observe for MemoryEdge {
             report.stores = self.stores.get(node).cloned().unwrap_or_default();
             report.signer_problem = self.signer_problems.get(node).cloned();
             report.protocol_version = self.protocol_versions.get(node).copied().unwrap_or_default();
+            report.extensions.clone_from(&self.extensions);
         }
         let mut observed = self.observed.clone().with_reports(reports);
         observed.answers.unanswered.retain(|_| self.expects_reports);

@@ -200,7 +200,7 @@ fn changes(choices: &mut Choices<'_>, scope: &Scope) -> String {
 fn change(choices: &mut Choices<'_>, scope: &Scope) -> String {
     let number = choices.mostly(&[1, 1, 1, 1, 2], &[0, u64::MAX]);
     let flag = !choices.one_in(3);
-    let request = match choices.index(9) {
+    let request = match choices.index(10) {
         0 => {
             let node = text(choices, scope, Parameter::Node);
             let role = choices.mostly(&["free", "observer", "sealer"], &["2"]);
@@ -223,6 +223,14 @@ fn change(choices: &mut Choices<'_>, scope: &Scope) -> String {
         6 => {
             let permission = text(choices, scope, Parameter::PermissionName);
             format!("permission {permission} {}", grantees(choices, scope))
+        }
+        7 => {
+            let name = choices.mostly(&["tally"], &["other", "Tally"]);
+            let version = choices.mostly(&[1, 0, 2], &[u64::MAX]);
+            format!(
+                "extension {name} {version} {}",
+                choices.mostly(&["0x5001"], &["0x5002", "0xffff"])
+            )
         }
         _ => format!("access {} {flag}", access_rule(choices, scope)),
     };
@@ -269,6 +277,7 @@ fn attestation(choices: &mut Choices<'_>, scope: &Scope) -> Input {
         scope.height,
         &scope.block_hash,
         version,
+        &choices.pick(&[Default::default(), crate::extension::switched_on()]),
     );
     let call = alive_call(&node, scope.height, scope.block_hash, version, &key.sign(&digest));
     Input::described(call.into(), format!("alive, signed by {node}, for version {version}"))

@@ -278,6 +278,12 @@ const INTERFACES: &[Interface] = {
             ("userTransfer", &[Key, Key, UINT]),
             ("userBalance", &[Key]),
         ]),
+        (Receiver::Contract(crate::extension::ADDRESS), &[Focus::Tables, Focus::Access], &[
+            ("add", &[UINT, UINT]),
+            ("addCarelessly", &[UINT, UINT]),
+            ("addAndRevert", &[UINT, UINT]),
+            ("sumOf", &[UINT]),
+        ]),
         (Receiver::Contract(CRYPTO), &[], &[
             ("sm3", &[Data]),
             ("keccak256Hash", &[Data]),
@@ -311,7 +317,9 @@ mod tests {
         let listed: BTreeSet<_> = functions(Focus::Everything)
             .map(|function| (address(&function), function.signature()))
             .collect();
+        let of_extension = crate::extension::TALLY.functions.iter();
         let existing: BTreeSet<_> = althing_execution::system_functions()
+            .chain(of_extension.map(|signature| (crate::extension::ADDRESS, *signature)))
             .map(|(address, signature)| (address, signature.to_owned()))
             .collect();
         let differing: Vec<_> = existing.symmetric_difference(&listed).collect();

@@ -39,6 +39,9 @@ impl Start {
         if focus != Focus::Ethereum {
             genesis.evm_options.fisco_semantics = choices.one_in(3);
             genesis.evm_options.privacy_contracts = choices.one_in(2);
+            if choices.one_in(2) {
+                genesis.extensions = crate::extension::switched_on();
+            }
             if is_sm && choices.one_in(2) {
                 genesis.evm_hash = EvmHash::Sm3;
             }

@@ -121,7 +121,7 @@ fn reserved_address(choices: &mut Choices<'_>) -> Address {
         ..EvmOptions::default()
     };
     let addresses = system_addresses(PROTOCOL_VERSION_DEFAULT, options)
-        .chain([LOADER])
+        .chain([LOADER, crate::extension::ADDRESS])
         .chain((0..4).map(handle_address));
     choices.pick(&Vec::from_iter(addresses))
 }

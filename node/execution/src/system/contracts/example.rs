@@ -1,4 +1,4 @@
-//! A template for new system contracts (docs/contributing/extending.md), which stores one number per account. It is compiled only
+//! A template for new built-in system contracts (docs/contributing/extending.md), which stores one number per account. It is compiled only
 //! into this crate's tests.
 
 use alloy_primitives::{Address, address};
@@ -17,7 +17,7 @@ sol! {
 
 use Example::ExampleCalls;
 
-const ADDRESS: Address = address!("0000000000000000000000000000000000005001");
+const ADDRESS: Address = address!("0000000000000000000000000000000000001fff");
 
 pub(in crate::system) const CONTRACT: Contract = Contract {
     address: ADDRESS,

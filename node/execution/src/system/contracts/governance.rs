@@ -7,6 +7,7 @@ use alloy_primitives::I256;
 use alloy_sol_types::{SolCall, SolValue};
 use althing_governance::abi::{aliveCall, recoverCall, stateCall};
 use althing_governance::{Governance, GovernanceOutcome, GovernanceRefusal, PROOF_BLOCKS, Proof, RecoveryRefusal};
+use althing_types::extension::Extensions;
 use althing_types::{B256, Bytes, HashFn, NodeId, StateError};
 
 use super::seat_calls::{self, CallResult, parse_node};
@@ -35,10 +36,28 @@ const PROOF_GAS: u64 = 55_000;
 /// them from everything else that a node signs.
 const ALIVE: &[u8] = b"althing/alive/v1";
 
-/// Returns the digest that a node signs in an on-chain proof of liveness, to state that it has this block and supports
-/// protocol versions up to `version`.
-pub fn alive_digest(hash: HashFn, genesis: &B256, node: &NodeId, height: u64, block: &B256, version: u32) -> B256 {
-    hash(&alive_bytes(genesis, node, height, block, version))
+/// Returns the digest that a node signs in an on-chain proof of liveness, to state that it has this block, supports
+/// protocol versions up to `version`, and has these extensions.
+pub fn alive_digest(
+    hash: HashFn,
+    genesis: &B256,
+    node: &NodeId,
+    height: u64,
+    block: &B256,
+    version: u32,
+    extensions: &Extensions,
+) -> B256 {
+    let extensions: String = extensions.active().map(|setting| format!("{setting};")).collect();
+    let parts = [
+        ALIVE,
+        genesis.as_slice(),
+        node.as_bytes(),
+        &height.to_be_bytes(),
+        block.as_slice(),
+        &version.to_be_bytes(),
+        extensions.as_bytes(),
+    ];
+    hash(&parts.concat())
 }
 
 /// Returns the call data that submits a node's signed liveness attestation (an on-chain proof that the node is running)
@@ -52,18 +71,6 @@ pub fn alive_call(node: &NodeId, height: u64, block: B256, version: u32, signatu
         signature: Bytes::copy_from_slice(signature),
     };
     call.abi_encode().into()
-}
-
-fn alive_bytes(genesis: &B256, node: &NodeId, height: u64, block: &B256, version: u32) -> Vec<u8> {
-    [
-        ALIVE,
-        genesis.as_slice(),
-        node.as_bytes(),
-        &height.to_be_bytes(),
-        block.as_slice(),
-        &version.to_be_bytes(),
-    ]
-    .concat()
 }
 
 fn run(governance: &mut Governance, env: &mut Call<'_, '_>, input: &[u8]) -> Result<Reply, ContractError> {
@@ -92,7 +99,7 @@ fn encode_result(code: i32, reason: &str) -> Vec<u8> {
 
 /// Handles a node's signed statement that it is running. Verifies that it names a recent block of this chain and has a
 /// valid signature, and then passes it to `Governance::alive`.
-fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) -> Result<CallResult, StateError> {
+fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) -> Result<CallResult, ContractError> {
     let node = match parse_node(&call.node) {
         Ok(node) => node,
         Err(invalid) => return Ok(Err(invalid)),
@@ -111,15 +118,33 @@ fn alive(governance: &mut Governance, env: &mut Call<'_, '_>, call: &aliveCall) 
     if hash != call.blockHash {
         return Ok(Err((NO_PERMISSION, "WrongBlock".into())));
     }
-    let signed = alive_bytes(&governance.genesis(), &node, call.height, &hash, call.version);
-    if !env.is_signed(&node, &env.hash(&signed), &call.signature) {
-        return Ok(Err((NO_PERMISSION, "InvalidSignature".into())));
+    // The call does not say which of the two lists it covers, so that every attestation has the same size.
+    let next = governance.next_extensions();
+    if next.is_some() {
+        env.charge(PROOF_GAS)?;
     }
+    let is_covered = |extensions: &Extensions| {
+        let genesis = governance.genesis();
+        let digest = alive_digest(
+            env.suite.hash_fn(),
+            &genesis,
+            &node,
+            call.height,
+            &hash,
+            call.version,
+            extensions,
+        );
+        env.is_signed(&node, &digest, &call.signature)
+    };
+    let Some(extensions) = next.into_iter().chain([*governance.extensions()]).find(is_covered) else {
+        return Ok(Err((NO_PERMISSION, "InvalidSignature".into())));
+    };
     let proof = Proof {
         node,
         height: call.height,
         unix_ms,
         version: call.version,
+        extensions,
     };
     Ok(Ok(governance.alive(now, &proof)))
 }

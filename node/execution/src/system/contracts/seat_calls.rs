@@ -6,9 +6,10 @@
 use alloy_sol_types::SolInterface;
 use althing_governance::abi::InterfaceCalls;
 use althing_governance::{
-    ChangeRequest, ChangeSyntaxError, Governance, GovernanceOutcome, LeaseRequest, Proposal, ProposalError, ProposalId,
-    SeenBlock,
+    ChangeRequest, ChangeSyntaxError, Governance, GovernanceOutcome, GovernanceRefusal, LeaseRequest, Proposal,
+    ProposalError, ProposalId, SeenBlock,
 };
+use althing_types::extension::ExtensionError;
 use althing_types::{Address, NodeId};
 
 use crate::prices::DISK_READ_WORK;
@@ -107,6 +108,13 @@ fn vote(
             && matches!(env.address_kind(*target)?, AddressKind::Contract | AddressKind::System)
         {
             return invalid(NO_ACCOUNT, "NotAnAccount", index);
+        }
+        // Nobody can deploy to so low an address, so a contract there came with the genesis, and none can come later.
+        if let ChangeRequest::Extension(setting) = request
+            && governance.extensions().at(&setting.address.full()).is_none()
+            && env.address_kind(setting.address.full())? == AddressKind::Contract
+        {
+            return Ok(Ok(Err(GovernanceRefusal::Extension(ExtensionError::AddressHasCode))));
         }
         if let Err(refusal) = check_new_seat(governance, env, request)? {
             return Ok(Ok(Err(refusal.in_change(proposal, index))));

@@ -120,7 +120,17 @@ fn vote_does_not_count_when_expired_before_the_next() {
 fn liveness_proof_fails_with_wrong_ledger_or_signature() {
     let mut chain = Chain::new();
     let height = chain.height;
-    let signed = |genesis: &B256| key(1).sign(&alive_digest(suite().hash_fn(), genesis, &node(1), height, &BLOCK, 1));
+    let signed = |genesis: &B256| {
+        key(1).sign(&alive_digest(
+            suite().hash_fn(),
+            genesis,
+            &node(1),
+            height,
+            &BLOCK,
+            1,
+            &althing_types::extension::Extensions::NONE,
+        ))
+    };
     let other_ledger = signed(&B256::repeat_byte(4)).to_vec();
     for signature in [
         other_ledger,

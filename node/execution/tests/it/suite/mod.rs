@@ -9,6 +9,7 @@ mod cancel;
 pub(crate) mod compilers;
 mod configuration;
 mod crypto;
+mod extensions;
 mod faults;
 pub(crate) mod fisco;
 pub(crate) mod genesis;

@@ -139,7 +139,15 @@ fn manager_acts_through_the_managed_contract_and_no_other() {
 fn proofs_and_reads_pass_through_a_contract() {
     let mut chain = Chain::new();
     let relay = chain.deploy(sender(7), RELAY);
-    let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(1), chain.height, &BLOCK, 1);
+    let digest = alive_digest(
+        suite().hash_fn(),
+        &GENESIS,
+        &node(1),
+        chain.height,
+        &BLOCK,
+        1,
+        &althing_types::extension::Extensions::NONE,
+    );
     let proof = alive_call(&node(1), chain.height, BLOCK, 1, &key(1).sign(&digest));
     let mut relayed = |to, input: &[u8]| code(&mut chain, 7, Some(relay), to, input);
     assert!(relayed(GOVERNANCE, &proof) >= 0);

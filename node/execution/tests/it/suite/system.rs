@@ -187,7 +187,15 @@ impl Chain {
 
     pub(crate) fn prove(&mut self, number: u8) -> (i64, String) {
         let height = self.height;
-        let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(number), height, &BLOCK, 1);
+        let digest = alive_digest(
+            suite().hash_fn(),
+            &GENESIS,
+            &node(number),
+            height,
+            &BLOCK,
+            1,
+            &althing_types::extension::Extensions::NONE,
+        );
         let input = alive_call(&node(number), height, BLOCK, 1, &key(number).sign(&digest));
         self.code_and_reason(9, input.to_vec())
     }
@@ -274,7 +282,15 @@ fn liveness_proof_needs_node_signature_and_known_block() {
         chain.code(seat, CONSENSUS, sealer(7));
     }
     let code_and_reason = |chain: &mut Chain, by: u8, height: u64, block: B256| {
-        let digest = alive_digest(suite().hash_fn(), &GENESIS, &node(1), height, &block, 1);
+        let digest = alive_digest(
+            suite().hash_fn(),
+            &GENESIS,
+            &node(1),
+            height,
+            &block,
+            1,
+            &althing_types::extension::Extensions::NONE,
+        );
         chain.code_and_reason(
             9,
             alive_call(&node(1), height, block, 1, &key(by).sign(&digest)).to_vec(),

@@ -70,6 +70,7 @@ pub(crate) fn genesis(state: StateKind) -> Genesis {
         evm_chain_id: 20_260 * 32_768 + 1,
         evm_hash: EvmHash::Keccak256,
         evm_options: Default::default(),
+        extensions: Default::default(),
         gas_limit: 300_000_000,
         block_bytes: 4 << 20,
         accounts: Default::default(),

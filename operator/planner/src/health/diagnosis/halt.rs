@@ -32,6 +32,10 @@ pub(super) fn advice(evidence: &Evidence<'_>, node: &NodeEvidence<'_>, group: Gr
         HaltCause::ProtocolVersion => {
             format!("install the release that the group's sealers run, and run {apply}. {DATA_SOUND}")
         }
+        HaltCause::Extension => format!(
+            "give the node the image or program with the extension that the group's sealers run, and run {apply} \
+             (docs/guides/extensions.md). {DATA_SOUND}"
+        ),
         HaltCause::Configuration => format!(
             "remove the cause, and the group resumes by itself; if it does not, {restart}. The data are sound: move them only if \
              the message, or the page that it cites, says so"

@@ -106,7 +106,7 @@ pub fn plan(ctx: &Context<'_>, group: ValidatedGroup, known: &GroupDependencies<
     }
     check_number(ctx, &group, &genesis, is_new)?;
     if is_new {
-        check_protocol_version(ctx, &group, genesis.genesis.protocol_version)?;
+        check_programs(ctx, &group, &genesis.genesis)?;
     }
     if let Some(pin) = group.pin.filter(|pin| *pin != genesis.hash) {
         let difference = rendered.as_ref().ok().and_then(|manifest| genesis.difference(manifest));
@@ -226,11 +226,11 @@ fn edited_genesis(mut difference: String, nodes: &BTreeMap<NodeName, NodeId>) ->
     NotReadyCause::new(Reason::GenesisRecordDiffers, text)
 }
 
-/// Checks that the local members of a new group have reported support for its protocol version. Their image may be
-/// older than the operator, or a custom build with its own native contracts (ADR 0049).
-fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u32) -> Outcome<()> {
-    const FIELD: &str = "spec.genesis.protocolVersion";
-    if version == PROTOCOL_VERSION_DEFAULT {
+/// Checks that the local members of a new group have reported support for its protocol version and its extensions. Their
+/// image may be older than the operator, or a user's own build (ADR 0049).
+fn check_programs(ctx: &Context<'_>, group: &ValidatedGroup, genesis: &althing_types::Genesis) -> Outcome<()> {
+    let version = genesis.protocol_version;
+    if version == PROTOCOL_VERSION_DEFAULT && genesis.extensions.is_empty() {
         return Ok(());
     }
     let is_local = |name: &&NodeName| {
@@ -242,14 +242,28 @@ fn check_protocol_version(ctx: &Context<'_>, group: &ValidatedGroup, version: u3
     // Skip members that already run the group, so that a lost record can be rewritten while one of them is down.
     let is_new = |name: &&NodeName| !groups_run(ctx, name).contains(&group.id);
     for node in group.members.iter().filter(is_local).filter(is_new) {
-        let Some(newest) = ctx.observed.answers.reports.get(node).map(|it| it.protocol_version) else {
-            let text = format!("{FIELD}: Node {node} has not yet reported whether it supports version {version}");
+        let Some(report) = ctx.observed.answers.reports.get(node) else {
+            let text = format!(
+                "spec.genesis: Node {node} has not yet reported which protocol versions and extensions it supports"
+            );
             return Err(PlanError::pending(Reason::DependencyNotReady, text));
         };
-        let newest = newest.max(PROTOCOL_VERSION_DEFAULT);
+        let newest = report.protocol_version.max(PROTOCOL_VERSION_DEFAULT);
         if version > newest {
             let accepted = format!("at most {newest}, until Node {node} is upgraded");
-            return Err(PlanError::field(FIELD, version, &accepted));
+            return Err(PlanError::field("spec.genesis.protocolVersion", version, &accepted));
+        }
+        for setting in genesis.extensions.iter() {
+            let versions = report.extensions.get(setting.name.as_str());
+            if !versions.is_some_and(|versions| versions.contains(&setting.version)) {
+                let field = format!("spec.genesis.extensions[{}]", setting.name);
+                let accepted = format!("a version that the program of Node {node} has (docs/guides/extensions.md)");
+                return Err(PlanError::field(
+                    &field,
+                    format!("version {}", setting.version),
+                    &accepted,
+                ));
+            }
         }
     }
     Ok(())

@@ -245,6 +245,7 @@ impl World {
                 height: self.now.height - 1,
                 unix_ms: self.now.unix_ms,
                 version: 1,
+                extensions: althing_types::extension::Extensions::NONE,
             };
             // The chain refuses proofs from nodes outside the group.
             drop(self.chain.alive(self.now, &proof));

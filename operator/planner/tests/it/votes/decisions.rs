@@ -136,6 +136,7 @@ impl Consortium {
                 height: attested.height,
                 unix_ms: attested.unix_ms,
                 version: 1,
+                extensions: althing_types::extension::Extensions::NONE,
             };
             // A node that an earlier attestation has removed is refused.
             drop(self.chain.alive(self.now, &proof));

@@ -116,6 +116,7 @@ impl Fixture {
                 height: self.now.height - 1,
                 unix_ms: self.now.unix_ms - 1_000,
                 version: 1,
+                extensions: althing_types::extension::Extensions::NONE,
             };
             drop(self.chain.alive(self.now, &proof));
         }
@@ -192,6 +193,7 @@ fn voted_protocol_version_names_the_sealers_that_lack_it() {
                 height: held.height,
                 unix_ms: held.unix_ms,
                 version,
+                extensions: althing_types::extension::Extensions::NONE,
             };
             fixture.chain.alive(fixture.now, &proof).unwrap();
         }
@@ -204,6 +206,38 @@ fn voted_protocol_version_names_the_sealers_that_lack_it() {
     assert_eq!(status(&plan).details.changes[0].blocked_by.as_deref(), Some(why));
     assert!(in_sync(&plan).2.contains(why));
     let plan = prove(&mut fixture, &[("node-1", 2), ("node-3", 2)]);
+    assert_eq!((stages(&plan), in_sync(&plan).0), (vec![], ConditionStatus::True));
+}
+
+#[test]
+fn voted_extension_names_the_sealers_that_lack_it() {
+    let mut fixture = Fixture::new();
+    fixture.declare(json!({"extensions": [{"name": "counter", "version": 1, "address": "0x5001", "change": 1}]}));
+    let plan = fixture.plan();
+    fixture.block(&plan.transactions);
+    let with = fixture.chain.next_extensions().unwrap();
+    let without = *fixture.chain.extensions();
+    let mut attest = |nodes: &[(&str, althing_types::extension::Extensions)]| {
+        let held = fixture.now;
+        fixture.block(&[]);
+        for &(name, extensions) in nodes {
+            let proof = Proof {
+                node: fixture.id(name),
+                height: held.height,
+                unix_ms: held.unix_ms,
+                version: 1,
+                extensions,
+            };
+            fixture.chain.alive(fixture.now, &proof).unwrap();
+        }
+        fixture.publish_reports();
+        fixture.plan()
+    };
+    let plan = attest(&[("node-0", with), ("node-2", with), ("node-3", without)]);
+    assert_eq!((plan.transactions.len(), stages(&plan)), (0, vec![Stage::Approved]));
+    let why = "node-3 lacks version 1 of the extension counter; node-1 has no current liveness attestation";
+    assert!(in_sync(&plan).2.contains(why), "{:?}", in_sync(&plan));
+    let plan = attest(&[("node-1", with), ("node-3", with)]);
     assert_eq!((stages(&plan), in_sync(&plan).0), (vec![], ConditionStatus::True));
 }
 
@@ -478,6 +512,7 @@ fn a_change_that_gave_way_is_advanced_once_it_can_go_on() {
         height: fixture.now.height - 1,
         unix_ms: fixture.now.unix_ms - 1,
         version: 1,
+        extensions: althing_types::extension::Extensions::NONE,
     };
     for _ in 0..2 {
         drop(fixture.chain.alive(fixture.now, &proof));

@@ -237,6 +237,7 @@ impl World {
                     height: now.height - 1,
                     unix_ms: now.unix_ms - ms,
                     version: 1,
+                    extensions: althing_types::extension::Extensions::NONE,
                 };
                 drop(chain.alive(now, &proof));
             }
