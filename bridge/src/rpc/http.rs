@@ -36,7 +36,7 @@ pub trait Transport: Send + Sync {
     /// Returns the name by which error messages refer to the server.
     fn name(&self) -> &str;
 
-    /// Sends a request, and returns the whole answer.
+    /// Sends a request or a batch, and returns the whole answer.
     fn post<'a>(&'a self, request: &'a Value) -> BoxFuture<'a, Result<Value, Error>>;
 }
 
@@ -58,21 +58,31 @@ impl Http {
     ///
     /// Fails if `url` is not an HTTP or HTTPS URL, or the TLS files cannot be used.
     pub fn new(name: &str, url: &str, tls: Option<&ClientTls>) -> anyhow::Result<Self> {
+        Self::with_limits(name, url, tls, LIMITS)
+    }
+
+    /// Like [`Http::new`], but with other limits than 15 s and 8 MiB for each request.
+    pub fn with_limits(name: &str, url: &str, tls: Option<&ClientTls>, limits: Limits) -> anyhow::Result<Self> {
         let uri = url.parse::<Uri>().ok();
         let uri = uri.filter(|it| matches!(it.scheme_str(), Some("http" | "https")) && it.host().is_some());
         let uri = uri.with_context(|| format!("{name} is no URL that begins with http:// or https://"))?;
         let user = uri.authority().and_then(|it| it.as_str().rsplit_once('@'));
-        let basic = user.map(|(user, _)| format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(user)));
+        let encoded = user.map(|(user, _)| base64::engine::general_purpose::STANDARD.encode(user));
+        let basic = encoded.as_ref().map(|it| format!("Basic {it}"));
+        let password = user.and_then(|(user, _)| user.split_once(':')).map(|(_, it)| it);
         let config = tls_config(tls, uri.scheme_str() == Some("https"))?;
         let parts = url.split(['/', '?', '&', '=', ':', '@', '.']);
+        // A password is secret however short it is.
+        let credentials = encoded.as_deref().into_iter().chain(password);
         Ok(Self {
             name: name.to_owned(),
             authorization: basic.map(HeaderValue::try_from).transpose()?,
-            secrets: parts
-                .filter(|it| it.len() >= SECRET_BYTES_MIN)
+            secrets: credentials
+                .filter(|it| !it.is_empty())
+                .chain(parts.filter(|it| it.len() >= SECRET_BYTES_MIN))
                 .map(str::to_owned)
                 .collect(),
-            client: Client::new(config, LIMITS),
+            client: Client::new(config, limits),
             uri,
         })
     }
@@ -106,11 +116,17 @@ impl Http {
         let status = response.status();
         let mut answer: Value = serde_json::from_slice(response.body()).unwrap_or_default();
         ensure!(
-            answer.get("result").is_some() || answer["error"].is_object(),
+            answer.get("result").is_some() || answer["error"].is_object() || (body.is_array() && answer.is_array()),
             "HTTP status {status} without JSON-RPC"
         );
-        if let Some(Value::String(message)) = answer.pointer_mut("/error/message") {
-            *message = self.hidden(message);
+        let responses = match &mut answer {
+            Value::Array(batch) => batch.as_mut_slice(),
+            single => std::slice::from_mut(single),
+        };
+        for response in responses {
+            if let Some(Value::String(message)) = response.pointer_mut("/error/message") {
+                *message = self.hidden(message);
+            }
         }
         Ok(answer)
     }
