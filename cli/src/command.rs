@@ -173,7 +173,7 @@ impl<P: Program> Command<P> {
             Self::Token(token::Command::Revoke { args, common }) => {
                 token::revoke(&*open(Selection::Founding(common)).await?, args, common, format).await
             }
-            Self::State(state::Command::Convert(args)) => state::convert(args, format),
+            Self::State(state::Command::Convert(args)) => state::convert(args, format).await,
             Self::State(state::Command::Export(args)) => {
                 state::export(&*open(Selection::Namespace).await?, args, format).await
             }

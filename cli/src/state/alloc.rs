@@ -39,8 +39,26 @@ enum Dialect {
     Parity,
 }
 
+/// Receives the contents of a genesis file.
+pub(crate) trait Sink {
+    /// Takes an account or a slot from `line` of the file.
+    fn add_foreign(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()>;
+
+    fn warn(&mut self, warning: String);
+}
+
+impl Sink for Builder {
+    fn add_foreign(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
+        Self::add_foreign(self, line, entry)
+    }
+
+    fn warn(&mut self, warning: String) {
+        Self::warn(self, warning);
+    }
+}
+
 /// Reads a genesis file into `builder`.
-pub(crate) fn read(source: &mut dyn BufRead, builder: &mut Builder) -> anyhow::Result<()> {
+pub(crate) fn read(source: &mut dyn BufRead, builder: &mut dyn Sink) -> anyhow::Result<()> {
     let position = Position::default();
     let mut file = File {
         position: &position,
@@ -75,7 +93,7 @@ pub(crate) fn read(source: &mut dyn BufRead, builder: &mut Builder) -> anyhow::R
 
 struct File<'a> {
     position: &'a Position,
-    builder: &'a mut Builder,
+    builder: &'a mut dyn Sink,
     dialect: Option<Dialect>,
     /// Whether the members that are read are those of the object `genesis`.
     is_nested: bool,

@@ -190,7 +190,11 @@ impl Builder {
                 }
                 return Ok(());
             };
-            let refused = |fault| anyhow!("line {line}: {}", EntryError::Account(address, fault));
+            let refused = |fault| match (line, EntryError::Account(address, fault)) {
+                // The entry does not come from a file.
+                (0, error) => anyhow!("{error}"),
+                (_, error) => anyhow!("line {line}: {error}"),
+            };
             match &entry {
                 Entry::Account {
                     nonce, balance, code, ..

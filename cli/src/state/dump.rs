@@ -7,15 +7,16 @@ use std::io::BufRead;
 use std::path::Path;
 
 use alloy_primitives::keccak256;
-use alloy_trie::{HashBuilder, Nibbles, TrieAccount};
+use alloy_trie::TrieAccount;
 use althing_execution::genesis_snapshot::Entry;
 use althing_types::{Address, B256, Bytes, U256};
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, ensure};
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess};
 
 use super::builder::Builder;
 use super::json::{self, Input, Members, Object, Position, at_position, scalar};
 use super::sorter::Sorter;
+use super::trie::Trie;
 
 const PREIMAGES: &str = "geth must have run with --cache.preimages from its first block on, and `geth dump` without --nocode, --nostorage, --start and --limit";
 
@@ -208,35 +209,14 @@ fn hash(name: &str, text: &str) -> anyhow::Result<B256> {
         .with_context(|| format!("its {name} is not 64 hex digits"))
 }
 
-/// Computes the root of a trie from its leaves in ascending order.
-#[derive(Default)]
-struct Trie {
-    builder: HashBuilder,
-    last: Option<(B256, u64)>,
-}
-
-impl Trie {
-    /// Adds the leaf of `what` from `line`, and fails if the previous one has the same key.
-    fn add(&mut self, key: B256, line: u64, leaf: &[u8], what: impl FnOnce() -> String) -> anyhow::Result<()> {
-        if let Some((_, first)) = self.last.replace((key, line)).filter(|(last, _)| *last == key) {
-            bail!(
-                "{} is listed twice, in lines {first} and {line}; make the dump again",
-                what()
-            );
-        }
-        self.builder.add_leaf(Nibbles::unpack(key), leaf);
-        Ok(())
-    }
-}
-
 /// Passes the accounts and slots in `parts` to `builder`, checks each storage root, and returns the state root.
 fn state_root(parts: Sorter, builder: &mut Builder, folder: &Path) -> anyhow::Result<B256> {
     let mut leaves = Sorter::new(folder);
     // The account whose slots come next: its address, line and storage root, and the trie of its slots so far.
     let mut open: Option<(Address, u64, B256, Trie)> = None;
     let close = |open: Option<(Address, u64, B256, Trie)>| {
-        if let Some((address, line, root, mut trie)) = open {
-            let is_whole = trie.builder.root() == root;
+        if let Some((address, line, root, trie)) = open {
+            let is_whole = trie.root() == root;
             ensure!(
                 is_whole,
                 "line {line}: the storage of account {address:#x} does not match its storage root; {PREIMAGES}"
@@ -286,5 +266,5 @@ fn state_root(parts: Sorter, builder: &mut Builder, folder: &Path) -> anyhow::Re
             format!("account {:#x}", Address::from_slice(address))
         })
     })?;
-    Ok(trie.builder.root())
+    Ok(trie.root())
 }

@@ -2,8 +2,8 @@
 //! (docs/guides/import-state.md).
 //!
 //! ```text
-//! alloc, dump, lines ─ import ─┐
-//! a running group ──── export ─┴─▶ Builder ─▶ the file of a snapshot ── load ─▶ a group whose genesis names its hash
+//! alloc, dump, lines, rpc ─ convert ─┐
+//! a running group ────────── export ─┴─▶ Builder ─▶ the file of a snapshot ── load ─▶ a group whose genesis names its hash
 //! ```
 
 pub(crate) mod alloc;
@@ -11,8 +11,10 @@ pub(crate) mod builder;
 mod dump;
 mod json;
 mod lines;
+mod rpc;
 mod sorter;
 mod transfer;
+mod trie;
 
 use std::fmt::Write as _;
 use std::fs::File;
@@ -32,11 +34,13 @@ use crate::terminal::output::{self, Format};
 
 /// The size in bytes of a contract or row above which the smallest limits of a group could refuse its transaction.
 const LARGE_BYTES: usize = 56 << 10;
+const WITHOUT_HISTORY: &str =
+    "The snapshot has no blocks, receipts or events, and none of the source chain's validators and settings.";
 
 /// The subcommands of `state`. `O` holds the options that select a namespace.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Make a snapshot from a dump of geth, a genesis file of geth, Besu or Parity, or JSON Lines
+    /// Make a snapshot from a running Ethereum-compatible chain, a dump of geth, a genesis file of geth, Besu or Parity, or JSON Lines
     Convert(ConvertArgs),
     /// Make a snapshot of a group's state at a block, with its tables, names and contract managers
     Export(ExportArgs),
@@ -48,7 +52,10 @@ pub enum Command {
 #[derive(Debug, Args)]
 pub struct ConvertArgs {
     /// The file to read; - is the standard input
-    file: PathBuf,
+    #[arg(required_unless_present = "rpc", conflicts_with_all = ["rpc", "genesis"])]
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    chain: rpc::Options,
     /// The snapshot to write. Its folder also needs room for temporary files, about three times its size
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
@@ -77,14 +84,51 @@ pub struct ConvertArgs {
 ///
 /// # Errors
 ///
-/// Fails if the file is unreadable, incomplete or invalid, or the snapshot cannot be written. No snapshot is left then.
-pub fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
+/// Fails if the file or the chain is unreadable, incomplete or invalid, or the snapshot cannot be written. No snapshot is left then.
+pub async fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
+    match &args.file {
+        Some(file) => convert_file(file, args, format),
+        None => Box::pin(convert_chain(args, format)).await,
+    }
+}
+
+/// Converts the running chain that `--rpc` names. Without a last block, only traces its blocks.
+async fn convert_chain(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
+    let folder = folder_for(&args.out)?;
+    let mut builder = Builder::new(&folder, &args.skip);
+    let chain = rpc::Chain::open(&args.chain, &args.out, &mut builder).await?;
+    let Some((number, block_hash)) = args.height.zip(args.block_hash) else {
+        let traced = chain.trace().await?;
+        output::line_to_stderr(&format!(
+            "The blocks up to {traced} are traced, and no snapshot is written yet. Once the source takes no more transactions, \
+             run the command again with the --height and --block-hash of its last block."
+        ));
+        if format == Format::Json {
+            output::json(&json!({"tracedBlock": traced}))?;
+        }
+        return Ok(true);
+    };
+    let work = chain.read_state(number, block_hash, &mut builder).await?;
+    let (hash, summary) = write(builder, &args.out, &folder)?;
+    output::line_to_stderr(&format!(
+        "The state matches the state root of block {number}. {WITHOUT_HISTORY}\nYou can delete {} once the new group runs.",
+        work.display()
+    ));
+    let snapshot = GenesisSnapshot {
+        hash,
+        source_block: Some(number),
+        source_block_hash: Some(block_hash),
+    };
+    report(&args.out, &snapshot, &[], &summary, format)
+}
+
+fn convert_file(file: &Path, args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
     let folder = folder_for(&args.out)?;
     let mut builder = Builder::new(&folder, &args.skip);
     describe_source(args, &mut builder)?;
     let mut state_root = None;
     let read = || {
-        let mut source = open(&args.file)?;
+        let mut source = open(file)?;
         ensure!(
             args.height.is_some() || first_name(&mut source)? != "root",
             "it is a dump of geth, whose block the new group must continue; add --height and --block-hash"
@@ -92,15 +136,13 @@ pub fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
         state_root = read_any_format(&mut source, &mut builder, &folder)?;
         write(builder, &args.out, &folder)
     };
-    let (hash, summary) = read().with_context(|| args.file.display().to_string())?;
+    let (hash, summary) = read().with_context(|| file.display().to_string())?;
     if let Some(root) = state_root {
         output::line_to_stderr(&format!(
             "The dump is complete. Compare its state root with that of the last block: {root}"
         ));
     }
-    output::line_to_stderr(
-        "The snapshot has no blocks, receipts or events, and none of the source chain's validators and settings.",
-    );
+    output::line_to_stderr(WITHOUT_HISTORY);
     let snapshot = GenesisSnapshot {
         hash,
         source_block: args.height,
