@@ -4,9 +4,11 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
-use alloy_primitives::{Address, B256, Bytes, U256, hex};
-use alloy_sol_types::SolValue;
-use althing_e2e::{Account, BackupPlan, Consortium, Manifests, Page, Rpc, cache, run, table, token, until, until_some};
+use alloy_primitives::{Address, B256, Bytes, U256, hex, keccak256};
+use alloy_sol_types::{SolCall, SolValue, sol};
+use althing_e2e::{
+    Account, BackupPlan, Consortium, Manifests, Page, Rpc, cache, repository, run, table, token, until, until_some,
+};
 use serde_json::{Value, json};
 use tokio::process::{Child, Command};
 
@@ -25,6 +27,12 @@ const PAYER: &[u8] = &hex!(
 const READER: &[u8] = &hex!(
     "6370a082315f52 602035 5b 80602052 6020 816020359003602002604001 6024601c5f355afa50 600101 8060403511600a57 604059036040f3"
 );
+
+sol! {
+    function delegateToSelf(address holder);
+    function getPastVotes(address holder, uint256 block_number) returns (uint256);
+    function getVotes(address holder) returns (uint256);
+}
 
 fn page(section: &str) -> Page {
     Page::read("guides/import-state.md").unwrap().section(section).unwrap()
@@ -78,12 +86,16 @@ impl Geth {
         command
     }
 
-    async fn start(folder: &Path) -> Self {
+    /// Starts geth with its data in `folder`, and with the `further` options.
+    async fn start(folder: &Path, further: &[&str]) -> Self {
         let log = folder.join("geth.log");
-        let options =
-            "--dev --dev.gaslimit 100000000 --cache.preimages --ipcdisable --http --http.port 0 --authrpc.port 0";
+        let options = "--dev --dev.gaslimit 100000000 --ipcdisable --http --http.port 0 --authrpc.port 0";
         let mut command = Self::command(folder);
-        command.args(options.split(' ')).stdin(Stdio::null()).kill_on_drop(true);
+        command
+            .args(options.split(' '))
+            .args(further)
+            .stdin(Stdio::null())
+            .kill_on_drop(true);
         let process = command.stderr(std::fs::File::create(&log).unwrap()).spawn().unwrap();
         let endpoint = || async {
             let text = std::fs::read_to_string(&log).ok()?;
@@ -141,7 +153,7 @@ async fn token_of_geth_with_100_000_holders_continues_in_a_group_of_four() {
     let _room = room::enter().await;
     let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
     let folder = consortium.scratch();
-    let geth = Geth::start(folder).await;
+    let geth = Geth::start(folder, &["--cache.preimages"]).await;
     let payer = geth.deploy(PAYER).await;
     let reader = geth.deploy(READER).await;
     let creation = token::creation(payer, "TRD", U256::from(u64::MAX)).unwrap();
@@ -184,6 +196,118 @@ async fn token_of_geth_with_100_000_holders_continues_in_a_group_of_four() {
     assert_eq!(rpc.mined(hash, BOUND).await.unwrap().status, "0x1");
     let after = balances(&rpc, reader, &[range(token, first_of(0), 1)]).await;
     assert_eq!(after, [expected[0] + U256::ONE]);
+}
+
+/// Compiles `e2e/clients/js/Shares.sol`, and returns the code that creates the token with its whole supply at `owner`.
+async fn shares(owner: Address, folder: &Path) -> Vec<u8> {
+    let mut solc = Command::new("node");
+    solc.current_dir(repository().join("e2e/clients/js")).args(
+        "node_modules/solc/solc.js Shares.sol --bin --optimize --base-path . --include-path node_modules -o".split(' '),
+    );
+    run(solc.arg(folder.join("compiled")), BOUND).await.unwrap();
+    let code = std::fs::read(folder.join("compiled/Shares_sol_Shares.bin")).unwrap();
+    [hex::decode(code).unwrap(), owner.abi_encode()].concat()
+}
+
+async fn number(rpc: &Rpc, contract: Address, call: impl SolCall) -> U256 {
+    let request = json!([{"to": contract, "input": Bytes::from(call.abi_encode())}, "latest"]);
+    rpc.call("eth_call", request).await.unwrap()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn token_of_geth_without_preimages_is_moved_over_rpc_with_the_votes_of_10_000_holders() {
+    // The holders take 200 blocks, and geth keeps the states of only the last 128.
+    const PER_BLOCK: u64 = 50;
+    let _room = room::enter().await;
+    let consortium = Consortium::start(&Manifests::uniform(4, 1)).await.unwrap();
+    let folder = consortium.scratch();
+    Geth::start(folder, &[]).await.stop().await;
+    let genesis = run(Geth::command(folder).arg("dumpgenesis"), BOUND).await;
+    std::fs::write(folder.join("genesis.json"), genesis.unwrap()).unwrap();
+    let geth = Geth::start(folder, &["--http.api", "eth,debug"]).await;
+    let commands = page("## Make a snapshot of a running chain").blocks("text").unwrap();
+    let [trace, convert] = [0, 1].map(|index| commands[index].replace("http://besu:8545", geth.rpc.url()));
+
+    let payer = geth.deploy(PAYER).await;
+    let reader = geth.deploy(READER).await;
+    let token = geth.send(None, shares(payer, folder).await).await.unwrap();
+    let first_of = |batch: u64| Address::left_padding_from(&((1 << 60) + batch * PER_BLOCK).to_be_bytes());
+    let mut inputs: Vec<_> = (0..10_000 / PER_BLOCK)
+        .map(|batch| range(token, first_of(batch), PER_BLOCK))
+        .collect();
+    let holder = Account::of("a holder", 0).unwrap().address();
+    inputs.push(range(token, holder, 1));
+    for part in inputs.chunks(101) {
+        for input in part {
+            geth.send(Some(payer), input.clone()).await;
+        }
+        assert_eq!(althing(&consortium, &trace).await.unwrap(), "");
+    }
+    let too_late = althing(&consortium, &trace.replace("main.", "late."))
+        .await
+        .unwrap_err();
+    assert!(too_late.to_string().contains("use an archive node"), "{too_late}");
+
+    let convert_newest_block = async || {
+        let block = geth.rpc.height().await.unwrap();
+        let hash = geth.rpc.block_hash(block).await.unwrap().unwrap();
+        convert
+            .replace("1200", &block.to_string())
+            .replace("0x…", &hash.to_string())
+    };
+    let too_early = convert_newest_block().await;
+    geth.send(Some(token), delegateToSelfCall { holder }.abi_encode()).await;
+    let refusal = althing(&consortium, &too_early).await.unwrap_err();
+    assert!(refusal.to_string().contains("stop all writes"), "{refusal}");
+    assert!(!folder.join("main.snapshot").exists());
+
+    let fields = althing(&consortium, &convert_newest_block().await).await.unwrap();
+    let block = geth.rpc.height().await.unwrap();
+    let expected = balances(&geth.rpc, reader, &inputs).await;
+    assert_eq!(expected.iter().filter(|it| !it.is_zero()).count(), 10_001);
+    let votes = number(&geth.rpc, token, getVotesCall { holder }).await;
+    assert_eq!(Some(&votes), expected.last());
+    let position = json!([format!("{block:#x}"), "0x0"]);
+    let old: String = geth
+        .rpc
+        .call("eth_getRawTransactionByBlockNumberAndIndex", position)
+        .await
+        .unwrap();
+    let preimage = geth
+        .rpc
+        .call::<Bytes>("debug_preimage", json!([keccak256(token)]))
+        .await;
+    assert!(preimage.unwrap_err().to_string().contains("unknown preimage"));
+    geth.stop().await;
+
+    // With geth's chain id, only the nonces that have moved keep an old transaction from running again.
+    declare(&consortium, "successor", 3, &format!("{fields}    evmChainId: 1337\n")).await;
+    let load = page("## Load the snapshot").commands().unwrap();
+    althing(&consortium, &format!("{load} --original-stopped"))
+        .await
+        .unwrap();
+    let members = consortium.members().unwrap();
+    consortium.ledgers_are_equal(3, &members, BOUND).await.unwrap();
+    let rpc = members[3].rpc(3).unwrap();
+    assert!(balances(&rpc, reader, &inputs).await == expected);
+    let refusal = rpc.send_raw(&old).await.unwrap_err().to_string();
+    assert!(refusal.contains("nonce too low"), "{refusal}");
+
+    let account = consortium.account("a holder", &rpc).await.unwrap();
+    let transfer = token::transferCall {
+        to: first_of(0),
+        value: U256::ONE,
+    };
+    let (raw, hash) = account.sign(0, token.into(), transfer.abi_encode().into(), 500_000);
+    rpc.send_raw(&raw).await.unwrap();
+    let status = rpc.mined(hash, BOUND).await.unwrap().status;
+    assert_eq!(status, "0x1", "the transfer of a holder who delegated in block {block}");
+    assert_eq!(number(&rpc, token, getVotesCall { holder }).await, votes - U256::ONE);
+    let block_number = U256::from(block);
+    assert_eq!(
+        number(&rpc, token, getPastVotesCall { holder, block_number }).await,
+        votes
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
