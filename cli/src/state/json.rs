@@ -5,7 +5,9 @@
 
 use std::cell::Cell;
 use std::fmt;
-use std::io::{self, BufRead, Read};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::Path;
 
 use althing_types::genesis::{check_spelling, parse_quantity};
 use althing_types::{Address, Bytes, U256};
@@ -20,6 +22,18 @@ use crate::terminal::output;
 pub(super) const VALUE_BYTES_MAX: u64 = 4 << 20;
 /// The number of bytes after which the progress is reported again.
 const REPORT_BYTES: u64 = 256 << 20;
+
+/// Opens a file or the standard input, without a byte order mark. The first block of it is buffered in full.
+pub(crate) fn open(file: &Path) -> io::Result<impl BufRead + use<>> {
+    let mut source: Box<dyn Read> = match file.to_str() {
+        Some("-") => Box::new(io::stdin()),
+        _ => Box::new(File::open(file)?),
+    };
+    let mut start = Vec::new();
+    source.by_ref().take(4 << 10).read_to_end(&mut start)?;
+    let start = start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&start).to_vec();
+    Ok(BufReader::with_capacity(1 << 16, io::Cursor::new(start).chain(source)))
+}
 
 /// How far a file has been read.
 #[derive(Debug, Default)]

@@ -17,8 +17,7 @@ mod transfer;
 mod trie;
 
 use std::fmt::Write as _;
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, BufWriter, Read};
+use std::io::{self, BufRead, BufWriter};
 use std::path::{Path, PathBuf};
 
 use althing_execution::genesis_snapshot::Writer;
@@ -29,6 +28,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use self::builder::{Builder, Source, Summary};
+pub(crate) use self::json::open;
 pub use self::transfer::{ExportArgs, LoadArgs, export, load};
 use crate::terminal::output::{self, Format};
 
@@ -67,10 +67,10 @@ pub struct ConvertArgs {
     block_hash: Option<B256>,
     /// The chain id of the source's Ethereum transactions. A group with this evmChainId loads the snapshot only once the source is
     /// declared stopped
-    #[arg(long, value_name = "NUMBER")]
+    #[arg(long, value_name = "NUMBER", conflicts_with = "rpc")]
     evm_chain_id: Option<u64>,
     /// The chain id of the source's FISCO transactions. No group with this chainId and that groupId loads the snapshot
-    #[arg(long, value_name = "NUMBER", requires = "fisco_group_id")]
+    #[arg(long, value_name = "NUMBER", requires = "fisco_group_id", conflicts_with = "rpc")]
     fisco_chain_id: Option<u64>,
     /// The group id of the source's FISCO transactions
     #[arg(long, value_name = "NUMBER", requires = "fisco_chain_id")]
@@ -96,7 +96,7 @@ pub async fn convert(args: &ConvertArgs, format: Format) -> anyhow::Result<bool>
 async fn convert_chain(args: &ConvertArgs, format: Format) -> anyhow::Result<bool> {
     let folder = folder_for(&args.out)?;
     let mut builder = Builder::new(&folder, &args.skip);
-    let chain = rpc::Chain::open(&args.chain, &args.out, &mut builder).await?;
+    let chain = rpc::Chain::open(&args.chain, &args.out, &folder, &mut builder).await?;
     let Some((number, block_hash)) = args.height.zip(args.block_hash) else {
         let traced = chain.trace().await?;
         output::line_to_stderr(&format!(
@@ -108,6 +108,7 @@ async fn convert_chain(args: &ConvertArgs, format: Format) -> anyhow::Result<boo
         }
         return Ok(true);
     };
+    builder.record_block(number, block_hash).context("--height")?;
     let work = chain.read_state(number, block_hash, &mut builder).await?;
     let (hash, summary) = write(builder, &args.out, &folder)?;
     output::line_to_stderr(&format!(
@@ -211,18 +212,6 @@ pub(crate) fn convert_in_memory(mut data: &[u8]) -> anyhow::Result<()> {
         Ok(())
     })?;
     Ok(())
-}
-
-/// Opens a file or the standard input, without a byte order mark. The first block of it is buffered in full.
-pub(crate) fn open(file: &Path) -> io::Result<impl BufRead + use<>> {
-    let mut source: Box<dyn Read> = match file.to_str() {
-        Some("-") => Box::new(io::stdin()),
-        _ => Box::new(File::open(file)?),
-    };
-    let mut start = Vec::new();
-    source.by_ref().take(4 << 10).read_to_end(&mut start)?;
-    let start = start.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&start).to_vec();
-    Ok(BufReader::with_capacity(1 << 16, io::Cursor::new(start).chain(source)))
 }
 
 /// Returns the name of the first member of a JSON object, which identifies the format, without consuming it.

@@ -11,6 +11,7 @@ use serde_json::json;
 use super::node::{Node, USE_ARCHIVE};
 use crate::state::alloc::{self, Sink};
 use crate::state::builder::Builder;
+use crate::state::json::open;
 use crate::state::sorter::Sorter;
 
 /// The length of the ring buffers of EIP-4788 and EIP-2935.
@@ -59,7 +60,7 @@ impl Keys {
 
     /// Adds the accounts and slots of a genesis file, and passes its warnings to `builder`.
     pub(super) fn add_genesis(&mut self, file: &Path, builder: &mut Builder) -> anyhow::Result<()> {
-        alloc::read(&mut crate::state::open(file)?, &mut Genesis { keys: self, builder })
+        alloc::read(&mut open(file)?, &mut Genesis { keys: self, builder })
     }
 
     /// Adds what the protocol itself writes, which no trace shows. Only the contracts that exist at block `number` get slots.

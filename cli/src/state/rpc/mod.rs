@@ -77,18 +77,30 @@ pub(super) struct Chain {
 
 impl Chain {
     /// Reads the genesis files, whose warnings go to `builder`, and opens the work folder of the snapshot `out`.
+    /// Temporary files go to `folder`.
     ///
     /// # Errors
     ///
     /// Fails if the source does not answer, or the folder is in use or belongs to another chain.
-    pub(super) async fn open(options: &Options, out: &Path, builder: &mut Builder) -> anyhow::Result<Self> {
+    pub(super) async fn open(
+        options: &Options,
+        out: &Path,
+        folder: &Path,
+        builder: &mut Builder,
+    ) -> anyhow::Result<Self> {
         let node = Node::at(options.rpc.as_deref().context("give a file or --rpc")?)?;
-        Self::open_with(node, &options.genesis, out, builder).await
+        Self::open_with(node, &options.genesis, out, folder, builder).await
     }
 
-    async fn open_with(node: Node, genesis: &[PathBuf], out: &Path, builder: &mut Builder) -> anyhow::Result<Self> {
+    async fn open_with(
+        node: Node,
+        genesis: &[PathBuf],
+        out: &Path,
+        folder: &Path,
+        builder: &mut Builder,
+    ) -> anyhow::Result<Self> {
         let work = out.with_added_extension("work");
-        let mut keys = Keys::new(&super::folder_for(out)?);
+        let mut keys = Keys::new(folder);
         for file in genesis {
             keys.add_genesis(file, builder)
                 .with_context(|| file.display().to_string())?;

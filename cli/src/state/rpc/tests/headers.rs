@@ -55,6 +55,29 @@ fn block_of_a_real_besu_with_ibft_2_is_verified() {
 }
 
 #[test]
+fn block_of_a_real_parity_with_aura_is_verified_in_both_notations() {
+    let signature = "12e39d2e9ad0615a14334ab49a9896a6ef9d6ca65df5d2de96cf852caa74d1775a65bc4671b35bc50622ba9ef4a75b8730be96534aed014ca14759a1656c733600";
+    let header = empty_block(json!({
+        "number": "0x8d",
+        "hash": "0xfacba8827d937891d382a254270147631c8ca9d967fb642f7ab237946cc2c7c6",
+        "parentHash": "0xfeea29ff7745d0cbaf00b3fab5d82a9e9d172227378ca86b93c618fe286387e6",
+        "stateRoot": "0x83dfd73a6ecc322c1b6eb5be107b7d0ec664ee5c63d740f5d1b1ee1f53c1dadc",
+        "miner": "0x00bd138abd70e2f00903268f3db08f2d25677c9e",
+        "difficulty": "0xfffffffffffffffffffffffffffffffe",
+        "extraData": "0xde830207028f5061726974792d457468657265756d86312e34312e30826c69",
+        "gasLimit": "0x690ec9",
+        "timestamp": "0x60a679f5",
+    }));
+    let mut in_rlp = header.clone();
+    in_rlp["sealFields"] = json!(["0x8420377df1", format!("0xb841{signature}")]);
+    assert_verified(in_rlp, 0x8d);
+    let mut by_name = header;
+    by_name["step"] = json!(0x2037_7df1);
+    by_name["signature"] = json!(signature);
+    assert_verified(by_name, 0x8d);
+}
+
+#[test]
 fn hash_of_qbft_ignores_the_round_and_the_seals() {
     let hashed = Header {
         number: 9,

@@ -102,7 +102,8 @@ impl Fixture {
 
     async fn open(&self, builder: &mut Builder) -> anyhow::Result<super::Chain> {
         let node = Node(Box::new(self.chain.clone()));
-        super::Chain::open_with(node, &self.genesis, &self.folder.path().join("out"), builder).await
+        let folder = self.folder.path();
+        super::Chain::open_with(node, &self.genesis, &folder.join("out"), folder, builder).await
     }
 
     async fn trace(&self) -> anyhow::Result<u64> {
