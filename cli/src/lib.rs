@@ -32,7 +32,7 @@
 //!   with.
 //! - `token` issues and revokes the bearer tokens with which other applications connect.
 //! - `lock_out` replaces an agency's keys after a break-in, and `revocation` has the steps that it shares with `token`.
-//! - `import` generates manifests from FISCO's node folders, and accounts from other nodes' genesis files.
+//! - `import` generates manifests and snapshots from FISCO's node folders, and accounts from other nodes' genesis files.
 //! - `lifecycle` has the shared parts of `restart` and `stop`.
 //! - `bridge` operates token bridges, and `privacy` creates keys, ciphertexts and signatures for the privacy contracts.
 //!
@@ -40,7 +40,7 @@
 //!
 //! - `terminal` formats output, and `manual` provides the help, shell completion, man pages and the reference in the book.
 //! - `group_arg` resolves a group that is given by its name or its number, and `node_arg` a node. `lifetime` parses `--expires-in`.
-//! - `yaml_text` edits YAML while preserving its comments.
+//! - `yaml_text` edits YAML while preserving its comments, and `bytecode` finds the constants in a contract's code.
 //! - `phrase` computes and parses the fingerprints that agencies compare by telephone.
 //! - `peer_probe` finds out which node answers at a peer address, and `wait` paces a polling loop.
 //! - `key_file` reads and writes private keys, and `paths` finds the state directory and manifest files.
@@ -53,6 +53,7 @@ pub mod backend;
 pub mod backup;
 pub mod bridge;
 pub mod bundle;
+mod bytecode;
 pub mod command;
 pub mod doctor;
 pub mod fisco_console;

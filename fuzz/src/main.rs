@@ -26,7 +26,7 @@ use libfuzzer_sys::fuzz_target;
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/check/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 28] = [
+const DECODERS: [(&str, Decoder); 29] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -49,6 +49,7 @@ const DECODERS: [(&str, Decoder); 28] = [
     ("backup", althing_node::fuzzing::backup),
     ("key_backup", key_backup),
     ("invitation", |data| text(data, althing_cli::fuzzing::letter)),
+    ("fisco_rows", althing_cli::fuzzing::fisco_rows),
     ("state", althing_cli::fuzzing::state),
     ("genesis_snapshot", execution::genesis_snapshot),
     ("contracts", execution::contracts),

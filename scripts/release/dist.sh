@@ -78,7 +78,7 @@ images() {
   mkdir -p "$dist/images"
   scripts/release/licences.py althing-node althing-operator althing-bridge althing-kubectl althing-local >"$dist/images/THIRD-PARTY-LICENCES"
   scripts/release/images.sh "$release_programs" "$dist/images" LICENSE "$dist/images/THIRD-PARTY-LICENCES"
-  for image in node=62 operator=44 bridge=16 console=66 machine=140; do
+  for image in node=62 operator=44 bridge=16 console=66 machine=155; do
     limit=${image#*=} image=${image%=*}
     file=$dist/althing-$image-$version-linux-$arch.tar
     mv "$dist/images/$image.tar" "$file"

@@ -14,6 +14,7 @@
 //! - `supervisor` repeats the rounds of `up` in the background.
 //! - `doctor` adds the checks of files and processes.
 //! - `down`, `adopt`, `machine`, `bundle`, `logs` and `sdk` implement the commands of those names.
+//! - `fisco_database` opens the databases that `import fisco` reads.
 //! - `container` has what only the container image needs.
 
 mod adopt;
@@ -26,6 +27,7 @@ mod container;
 mod doctor;
 mod down;
 mod first_block;
+mod fisco_database;
 #[cfg(test)]
 mod founding;
 mod logs;
@@ -104,7 +106,7 @@ enum Command {
     /// Make keys and signatures for the privacy contracts (not audited)
     #[command(subcommand)]
     Privacy(privacy::Command),
-    /// Write manifests or accounts from the files of another ledger
+    /// Write manifests, snapshots or accounts from the files of another ledger
     #[command(subcommand)]
     Import(import::Command),
     /// Open the web console in a browser
@@ -137,7 +139,7 @@ async fn run(global: &GlobalArgs, command: Command) -> anyhow::Result<ExitStatus
         Command::Restart(options) => up::lifecycle::run(global, Request::Restart, &options).await,
         Command::Stop(options) => up::lifecycle::run(global, Request::Stop, &options).await,
         Command::Privacy(command) => privacy::run(&command, format),
-        Command::Import(command) => import::run(&command, format),
+        Command::Import(command) => import::run(&command, fisco_database::open, format),
     };
     is_success.map(ExitStatus::from)
 }

@@ -1,13 +1,14 @@
 //! Combines the scanned FISCO node folders into one consortium, and gives its agencies and nodes names that are valid
 //! in Kubernetes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use althing_governance::{GovernanceRefusal, check_setting};
 use althing_types::config::{ChainConfig, ChainSettings, GroupConfig, NodeConfig, render_group_config};
-use althing_types::{Genesis, GroupId};
+use althing_types::{Genesis, GroupId, NodeId};
 use anyhow::{Context, bail, ensure};
 
+use super::ledger::Head;
 use super::scan::{Found, Identity, NodeFolder};
 use super::settings::{Converted, entries};
 
@@ -39,13 +40,16 @@ pub(super) struct Node<'a> {
 /// A group of the imported chain, with its genesis, members and settings.
 #[derive(Debug)]
 pub(super) struct Group {
+    /// FISCO's genesis, with the current limits if `is_current`.
     pub(super) genesis: Genesis,
-    /// The gas limit from FISCO's genesis, or `None` if Althing does not accept that value and the default applies.
+    /// Whether the members and limits come from the group's ledger, and not from its genesis.
+    pub(super) is_current: bool,
+    /// FISCO's gas limit, or `None` if Althing does not accept that value and the default applies.
     pub(super) gas_limit: Option<u64>,
     pub(super) sealers: Vec<String>,
     /// The agencies that get a committee seat, which are those that own a sealer.
     pub(super) seats: Vec<String>,
-    /// The nodes that become observers, because they have the group's files but are not sealers in its genesis.
+    /// The observers. Without a ledger, these are the nodes that have the group's files but are not sealers in its genesis.
     pub(super) observers: Vec<String>,
     pub(super) settings: BTreeMap<String, String>,
     pub(super) lost: Vec<String>,
@@ -55,7 +59,8 @@ pub(super) struct Group {
 type Member<'a> = (&'a NodeFolder, &'a Converted<Genesis>, &'a Converted<GroupConfig>);
 
 impl<'a> Chain<'a> {
-    pub(super) fn of(found: &'a Found) -> anyhow::Result<Self> {
+    /// Combines the nodes in `found`. `heads` has the current members and limits of the groups whose ledgers were found.
+    pub(super) fn of(found: &'a Found, heads: &BTreeMap<GroupId, &Head>) -> anyhow::Result<Self> {
         let first = found.nodes.first().context("no node was found")?;
         let mut chain = Self {
             config: &first.config.value.chain,
@@ -91,12 +96,7 @@ impl<'a> Chain<'a> {
                     .push((folder, genesis, config));
             }
         }
-        let is_encryption = |lost: &String| {
-            ["storage_security.enable=true", "data_secure.enable=true"]
-                .iter()
-                .any(|it| lost.starts_with(it))
-        };
-        for folder in found.nodes.iter().filter(|it| it.config.lost.iter().any(is_encryption)) {
+        for folder in found.nodes.iter().filter(|it| it.is_encrypted) {
             chain.warnings.push(format!(
                 "{}: disk encryption is dropped, so the new node would store its ledgers in the clear; set spec.encryption before it first starts",
                 folder.config.file
@@ -113,8 +113,8 @@ impl<'a> Chain<'a> {
             "neither {} nor another node has a conf/group.N.genesis; copy it from the node",
             first.identity.origin
         );
-        for members in groups.values() {
-            let group = chain.group(members, &found.certificates)?;
+        for (id, members) in &groups {
+            let group = chain.group(members, heads.get(id).copied(), &found.certificates)?;
             chain.groups.push(group);
         }
         Ok(chain)
@@ -156,9 +156,14 @@ impl<'a> Chain<'a> {
         });
     }
 
-    fn group(&mut self, members: &[Member<'_>], certificates: &'a [Identity]) -> anyhow::Result<Group> {
+    fn group(
+        &mut self,
+        members: &[Member<'_>],
+        head: Option<&Head>,
+        certificates: &'a [Identity],
+    ) -> anyhow::Result<Group> {
         let (_, first, _) = members.first().context("a group has no node")?;
-        let genesis = first.value.clone();
+        let mut genesis = first.value.clone();
         let file = &first.file;
         let mut lost = first.lost.clone();
         if let Some((_, other, _)) = members.iter().find(|(_, other, _)| other.value != genesis) {
@@ -167,7 +172,10 @@ impl<'a> Chain<'a> {
                 other.file
             );
         }
-        for id in genesis.sealers.as_slice() {
+        let founders: BTreeSet<NodeId> = genesis.sealers.as_slice().iter().copied().collect();
+        let sealer_ids = head.map_or(&founders, |head| &head.sealers);
+        let observer_ids = head.iter().flat_map(|head| &head.observers);
+        for id in sealer_ids.iter().chain(observer_ids) {
             if self.nodes.iter().any(|node| node.identity.node_id == *id) {
                 continue;
             }
@@ -175,26 +183,30 @@ impl<'a> Chain<'a> {
                 self.add_node(identity, None);
             } else {
                 let why = "is left out, because neither its folder nor its cert_IP_PORT.crt was found";
+                let role = if sealer_ids.contains(id) { "sealer" } else { "observer" };
                 self.warnings.push(format!(
-                    "{file}: the sealer {} {why}; add one of them and import again, unless it has left",
+                    "{file}: the {role} {} {why}; add one of them and import again, unless it has left",
                     id.short()
                 ));
-                lost.push(format!("the sealer {} {why}", id.short()));
+                lost.push(format!("the {role} {} {why}", id.short()));
             }
         }
         let (sealers, others): (Vec<_>, Vec<_>) = self
             .nodes
             .iter()
-            .partition(|node| genesis.sealers.contains(&node.identity.node_id));
+            .partition(|node| sealer_ids.contains(&node.identity.node_id));
         ensure!(
             !sealers.is_empty(),
-            "{file} names no sealer that was found; put the folders of the group's sealers beside this node's"
+            "no sealer of the group in {file} was found; put the folders of its sealers beside this node's"
         );
-        let has_files = |node: &&Node<'_>| {
-            members
-                .iter()
-                .any(|(folder, ..)| folder.identity.node_id == node.identity.node_id)
+        let is_observer = |node: &&Node<'_>| {
+            let id = &node.identity.node_id;
+            let has_files = || members.iter().any(|(folder, ..)| folder.identity.node_id == *id);
+            head.map_or_else(has_files, |head| head.observers.contains(id))
         };
+        if let Some(head) = head {
+            apply_limits(&mut genesis, &head.config, &mut lost);
+        }
         let mut seats: Vec<_> = sealers.iter().map(|node| node.agency.clone()).collect();
         seats.sort();
         seats.dedup();
@@ -220,13 +232,33 @@ impl<'a> Chain<'a> {
             sealers: sealers.iter().map(|node| node.name.clone()).collect(),
             observers: others
                 .into_iter()
-                .filter(has_files)
+                .filter(is_observer)
                 .map(|node| node.name.clone())
                 .collect(),
             seats,
+            is_current: head.is_some(),
             genesis,
             lost,
         })
+    }
+}
+
+/// Replaces the limits in `genesis` with those of a ledger's system configuration. Values that cannot be kept are described
+/// in `lost`.
+fn apply_limits(genesis: &mut Genesis, config: &BTreeMap<String, String>, lost: &mut Vec<String>) {
+    for (key, value) in config {
+        match (key.as_str(), value.parse::<u64>(), check_setting(key, value)) {
+            // The caller replaces a gas limit that does not fit.
+            ("tx_gas_limit", Ok(gas), _) => genesis.gas_limit = gas,
+            ("tx_count_limit", Ok(count), Ok(())) => genesis.consensus.max_transactions = count as u32,
+            ("consensus_timeout", Ok(seconds), Ok(())) => genesis.consensus.timeout_ms = seconds * 1000,
+            ("tx_count_limit" | "consensus_timeout", _, Err(GovernanceRefusal::Config { accepted, .. })) => {
+                lost.push(format!(
+                    "{key}={value} of the ledger: accepted is {accepted}, so the value of the genesis applies"
+                ));
+            }
+            _ => lost.push(format!("{key}={value} of the ledger: a group has no such setting")),
+        }
     }
 }
 

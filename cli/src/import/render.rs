@@ -5,26 +5,31 @@ use std::collections::BTreeMap;
 
 use althing_planner::kinds::node::is_setting;
 use althing_planner::manifest::SourceFile;
+use althing_types::GroupId;
 use althing_types::config::{GroupConfig, NodeConfig, render_node_config};
 use althing_types::genesis::{ConsensusKind, StateKind};
 
-use super::NOT_CONVERTED;
 use super::chain::{Chain, Group, Node};
+use super::databases::Moved;
 use super::settings::entries;
 
 const PAUSE: &str = "consensus.min_block_generation_time";
 
-/// Renders all manifest files for the imported chain. `name` is used for both the consortium and its namespace.
-pub(super) fn files(chain: &Chain<'_>, name: &str) -> Vec<SourceFile> {
+/// Renders all manifest files for the imported chain. `name` is used for both the consortium and its namespace,
+/// `chain_id` is the new id, and `moved` has the snapshots of the groups.
+pub(super) fn files(chain: &Chain<'_>, name: &str, chain_id: u64, moved: &BTreeMap<GroupId, Moved>) -> Vec<SourceFile> {
     let agencies = chain.agencies.iter().map(|(new, first)| {
         let old = &first.agency;
         let head = head("Agency", new, name);
         comment(&format!("FISCO's agency {old}.")) + &format!("{head}  consortium: {name}\n  approval: Manifest\n")
     });
-    let groups = chain.groups.iter().map(|it| group(chain, it, name));
+    let groups = chain
+        .groups
+        .iter()
+        .map(|it| group(chain, it, name, moved.get(&it.genesis.group_id)));
     let files = [
         ("00-namespace.yaml", namespace(name)),
-        ("consortium.yaml", consortium(chain, name)),
+        ("consortium.yaml", consortium(chain, name, chain_id)),
         ("agencies.yaml", documents(agencies)),
         ("nodes.yaml", nodes(chain, name)),
         ("groups.yaml", documents(groups)),
@@ -50,16 +55,16 @@ metadata:
     )
 }
 
-fn consortium(chain: &Chain<'_>, name: &str) -> String {
+fn consortium(chain: &Chain<'_>, name: &str, id: u64) -> String {
     let head = head("Consortium", name, name);
-    let id = chain.config.id;
+    let old_id = chain.config.id;
     let edition = chain.config.cryptography;
     format!(
         "# Written by `althing import fisco`. See docs/add-ons/fisco.md.
-# {NOT_CONVERTED}
+# Every node and agency gets new keys.
 # This namespace holds the keys of all agencies. docs/guides/found.md gives each its own.
-{head}  # With the old id, anybody can send the old ledger's transactions again here. Choose another, or give the applications new accounts.
-  # It cannot change after the first start.
+{head}  # FISCO's id is {old_id}. With that id, anybody could have the old ledger's transactions executed again here.
+  # The id cannot change after the first start.
   chainId: {id}
   cryptography: {edition}
   registrar:
@@ -107,7 +112,7 @@ fn node(node: &Node<'_>, namespace: &str) -> String {
     text + &map("  settings:\n", "    ", &settings)
 }
 
-fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
+fn group(chain: &Chain<'_>, group: &Group, name: &str, moved: Option<&Moved>) -> String {
     let genesis = &group.genesis;
     let id = group.genesis.group_id;
     let lost = lost(&format!("group.{id}.genesis and group.{id}.ini"), group.lost.iter());
@@ -141,11 +146,18 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
         .iter()
         .map(|agency| format!("        - {{agency: {agency}, weight: 1}}\n"))
         .collect();
+    let origin = if group.is_current {
+        "The sealers and limits are the last ones in FISCO's ledger."
+    } else {
+        "These are the values of FISCO's block 0: later changes of sealers, limits and\n  \
+         # permissions are in its ledger, so compare them with its console."
+    };
+    let notes = moved.map(notes).unwrap_or_default();
+    let snapshot = moved.map(snapshot).unwrap_or_default();
     let mut text = format!(
-        "{lost}{head}  consortium: {name}
+        "{lost}{notes}{head}  consortium: {name}
   groupId: {id}
-  # The genesis cannot change after the first start. These are the values of FISCO's block 0: later changes of sealers, limits and
-  # permissions are in its ledger, so compare them with its console.
+  # The genesis cannot change after the first start. {origin}
   genesis:
     timestamp: \"{timestamp}\"
     sealers: [{sealers}]
@@ -164,10 +176,12 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
     fiscoSemantics: true
     # Paillier addition, group signatures and ring signatures. They are not audited: remove this unless you need them.
     privacyContracts: true
-"
+{snapshot}"
     );
     if !group.observers.is_empty() {
-        text += "  # These nodes have the group's files and are not in its genesis. Only FISCO's ledger has their roles: make them Sealer if they seal.\n";
+        if !group.is_current {
+            text += "  # These nodes have the group's files and are not in its genesis. Only FISCO's ledger has their roles: make them Sealer if they seal.\n";
+        }
         text += "  agreed:\n    members:\n";
         text.extend(
             group
@@ -183,6 +197,34 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str) -> String {
         );
     }
     text + &map("  local:\n    settings:\n", "      ", &group.settings)
+}
+
+/// Renders the field `snapshot` of a genesis.
+fn snapshot(moved: &Moved) -> String {
+    let snapshot = &moved.snapshot;
+    let hash = snapshot.hash;
+    let block = snapshot.source_block.unwrap_or_default();
+    let block_hash = snapshot.source_block_hash.unwrap_or_default();
+    format!(
+        "    # The group refuses transactions until `althing state load` has loaded the file with this hash.
+    snapshot:
+      hash: \"{hash}\"
+      sourceBlock: {block}
+      sourceBlockHash: \"{block_hash}\"
+"
+    )
+}
+
+/// Renders the notes on a group's ledger as comments.
+fn notes(moved: &Moved) -> String {
+    let mut text = String::new();
+    for note in &moved.notes {
+        text += &comment(&format!("In FISCO's ledger, {}:", note.heading));
+        text.extend(note.items.iter().map(|item| comment(&format!("  {item}"))));
+        let more = note.count - note.items.len();
+        text.extend((more > 0).then(|| comment(&format!("  and {more} more"))));
+    }
+    text
 }
 
 /// Renders the start of a manifest, up to and including the line `spec:`.

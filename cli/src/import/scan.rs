@@ -41,6 +41,12 @@ pub(super) struct NodeFolder {
     pub(super) identity: Identity,
     pub(super) config: Converted<NodeConfig>,
     pub(super) groups: Vec<(Converted<Genesis>, Converted<GroupConfig>)>,
+    /// The folder with the groups' ledgers, which need not exist.
+    pub(super) data: PathBuf,
+    /// The release of FISCO whose rules and formats the chain follows.
+    pub(super) supported_version: Option<String>,
+    /// Whether the node encrypts its ledgers.
+    pub(super) is_encrypted: bool,
 }
 
 /// A FISCO node's nodeID and agency, as read from its certificate.
@@ -120,12 +126,23 @@ impl Found {
 fn read_node(folder: &Path) -> anyhow::Result<NodeFolder> {
     let file = folder.join("config.ini");
     let text = read(&file)?;
+    let entries = settings::entries(&text);
+    let version = entries.get("compatibility.supported_version");
+    ensure!(
+        !folder.join("config.genesis").exists() && !version.is_some_and(|version| version.starts_with('3')),
+        "{} is a node of FISCO BCOS 3.x; only versions 2.0 to 2.11 can be imported",
+        folder.display()
+    );
+    let is_encrypted = ["storage_security.enable", "data_secure.enable"]
+        .iter()
+        .any(|key| matches!(entries.get(*key).map(String::as_str), Some("true" | "1")));
     let mut config = settings::node(&file.display().to_string(), &text)?;
-    // An absolute path refers to the node's original host, so fall back to `conf`.
-    let below = |path: &str| {
+    // An absolute path refers to the node's original host, so fall back to the usual folder.
+    let below_or = |path: &str, usual: &str| {
         let found = Some(folder.join(path)).filter(|it| Path::new(path).is_relative() && it.is_dir());
-        found.unwrap_or_else(|| folder.join("conf"))
+        found.unwrap_or_else(|| folder.join(usual))
     };
+    let below = |path: &str| below_or(path, "conf");
     let security = &config.value.security;
     let chain = &mut config.value.chain;
     let sm_certificate = below(&security.data_path).join(IdentityFiles::of(Cryptography::Sm).certificate);
@@ -149,8 +166,11 @@ fn read_node(folder: &Path) -> anyhow::Result<NodeFolder> {
     }
     Ok(NodeFolder {
         identity: read_identity(&certificate, folder)?,
+        data: below_or(&config.value.groups.data_path, "data"),
         config,
         groups,
+        supported_version: version.cloned(),
+        is_encrypted,
     })
 }
 

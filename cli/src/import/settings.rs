@@ -89,7 +89,7 @@ fn has_effect(setting: &Setting) -> bool {
     setting.default.is_some() || ["flow_control", "retention", "sdk_allowlist"].contains(&setting.section)
 }
 
-/// Parses INI text that Althing itself rendered into a map from `section.key` to value.
+/// Parses INI text into a map from `section.key` to value, which is empty if the text is malformed.
 pub(super) fn entries(text: &str) -> BTreeMap<String, String> {
     let file = IniFile::parse("", text).ok();
     let entries = file.iter().flat_map(IniFile::entries);

@@ -104,7 +104,7 @@ const MACHINE: &[&str] = &[
     "privacy issue --key issuer.key --label auditors-2026 ann.credential",
     "privacy group-sign --credential ann.credential approved",
     "import accounts genesis.json",
-    "import fisco nodes -f manifests",
+    "import fisco nodes -f manifests --snapshots snapshots",
     "completion bash >~/.local/share/bash-completion/completions/althing",
     "man ~/.local/share/man/man1",
 ];

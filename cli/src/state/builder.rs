@@ -17,6 +17,8 @@ use crate::terminal::output;
 /// The maximum number of different warnings, and of empty accounts that a warning names.
 const WARNINGS_MAX: usize = 200;
 const EMPTY_NAMED_MAX: usize = 5;
+/// The size in bytes of a contract or row above which the smallest limits of a group could refuse its transaction.
+const LARGE_BYTES: usize = 56 << 10;
 /// The number of entries after which the progress is reported again.
 const REPORT_ENTRIES: u64 = 5_000_000;
 /// The first bytes of the code of an account that has a delegation (EIP-7702), and therefore a key.
@@ -38,6 +40,17 @@ pub(crate) struct Summary {
 }
 
 impl Summary {
+    /// Returns a warning with the limits that a group needs for the largest entry, unless every group can load it.
+    pub(crate) fn size_warning(&self) -> Option<String> {
+        let bytes = self.largest_bytes + (8 << 10);
+        (self.largest_bytes > LARGE_BYTES).then(|| {
+            format!(
+                "for its largest contract or row, the Group needs a blockBytes of at least {bytes} and a gasLimit of at least {}",
+                40 * bytes
+            )
+        })
+    }
+
     fn warn(&mut self, warning: String) {
         if self.warnings.len() < WARNINGS_MAX {
             self.warnings.insert(warning);

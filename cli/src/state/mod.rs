@@ -32,8 +32,6 @@ pub(crate) use self::json::open;
 pub use self::transfer::{ExportArgs, LoadArgs, export, load};
 use crate::terminal::output::{self, Format};
 
-/// The size in bytes of a contract or row above which the smallest limits of a group could refuse its transaction.
-const LARGE_BYTES: usize = 56 << 10;
 const WITHOUT_HISTORY: &str =
     "The snapshot has no blocks, receipts or events, and none of the source chain's validators and settings.";
 
@@ -265,12 +263,8 @@ fn report(
              until a vote there freezes it"
         ));
     }
-    if summary.largest_bytes > LARGE_BYTES {
-        let bytes = summary.largest_bytes + (8 << 10);
-        output::warning(format!(
-            "for its largest contract or row, the Group needs a blockBytes of at least {bytes} and a gasLimit of at least {}",
-            40 * bytes
-        ));
+    if let Some(warning) = summary.size_warning() {
+        output::warning(warning);
     }
     output::line_to_stderr(&format!(
         "Wrote {}. Accounts: {}. Slots of contracts: {}. Pages of tables and names: {}.\nAdd this to spec.genesis of the new Group:",

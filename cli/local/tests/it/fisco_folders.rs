@@ -32,6 +32,13 @@ fn issued_by(agency: &str, agency_key: &KeyPair) -> Identity {
     }
 }
 
+/// Replaces a text in a file that must have it.
+pub(crate) fn replace(file: &Path, from: &str, to: &str) {
+    let text = fs::read_to_string(file).unwrap();
+    assert!(text.contains(from), "no {from:?} in {}", file.display());
+    write(file, &text.replace(from, to));
+}
+
 pub(crate) fn write(file: &Path, text: &str) {
     fs::create_dir_all(file.parent().unwrap()).unwrap();
     fs::write(file, text).unwrap();
@@ -59,13 +66,13 @@ fn genesis(group: &str, consensus: &str, sealers: &[&Identity]) -> String {
 }
 
 /// The standard edition on two hosts, each of one agency. Group 1 has three sealers and a fourth node; group 2 has one sealer and an
-/// allowlist.
-pub(crate) fn build_chain(folder: &Path, second_consensus: &str) {
-    build_chain_of(folder, second_consensus, ["agencyA", "agencyB"]);
+/// allowlist. Returns the nodeIDs.
+pub(crate) fn build_chain(folder: &Path, second_consensus: &str) -> [String; 4] {
+    build_chain_of(folder, second_consensus, ["agencyA", "agencyB"])
 }
 
 /// The same, with these common names for the two agencies.
-pub(crate) fn build_chain_of(folder: &Path, second_consensus: &str, agencies: [&str; 2]) {
+pub(crate) fn build_chain_of(folder: &Path, second_consensus: &str, agencies: [&str; 2]) -> [String; 4] {
     let [a, b] = agencies.map(|name| (name, KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).unwrap()));
     let nodes = [&a, &a, &b, &b].map(|(name, key)| issued_by(name, key));
     let first = genesis(
@@ -98,10 +105,12 @@ pub(crate) fn build_chain_of(folder: &Path, second_consensus: &str, agencies: [&
         &format!("[sdk_allowlist]\npublic_key.0={}\n", "ab".repeat(64)),
     );
     write(&folder.join("cert/agencyA/node0/node.crt"), &nodes[0].certificate);
+    nodes.map(|node| node.node_id)
 }
 
 /// The SM edition of an old release, as one agency has it: its own package, and the certificate of its partner's sealer.
-pub(crate) fn generator(folder: &Path) {
+/// Returns the nodeID of its own node.
+pub(crate) fn generator(folder: &Path) -> String {
     let own = identity("bank_one");
     let partner = identity("Bank2");
     let node = folder.join("nodeA/node_10.0.0.1_30300");
@@ -118,4 +127,5 @@ pub(crate) fn generator(folder: &Path) {
     write(&folder.join("meta/gmcert_10.0.0.1_30300.crt"), &own.certificate);
     write(&folder.join("meta/gmcert_10.0.0.2_30300.crt"), &partner.certificate);
     write(&folder.join("tpl/config.ini"), "[p2p]\nlisten_port=\n");
+    own.node_id
 }

@@ -1,26 +1,25 @@
-//! `althing import fisco`: the manifests that it writes, and the folders that it refuses.
+//! `althing import fisco` without the state: the manifests that it writes, and the folders that it refuses.
 
 use std::fs;
 use std::path::Path;
 
-use crate::fisco_folders::{build_chain, build_chain_of, generator, write};
+use crate::fisco_folders::{build_chain, build_chain_of, generator, replace, write};
 use crate::{Outcome, althing};
 
 const NODE: &str = "old/10.0.0.1/node1";
 
 fn import(folder: &Path) -> Outcome {
     let [old, out] = ["old", "out"].map(|name| folder.join(name).display().to_string());
-    althing(&folder.join("state"), &["import", "fisco", &old, "-f", &out])
+    althing(
+        &folder.join("state"),
+        &["import", "fisco", &old, "-f", &out, "--without-state"],
+    )
 }
 
 /// All manifests in one text, which must have these words.
 fn imported(folder: &Path, words: &[&str]) -> String {
     let outcome = import(folder);
-    assert!(
-        outcome.out.contains("Keys and ledgers are not converted"),
-        "{}",
-        outcome.err
-    );
+    assert!(outcome.out.contains("gets new keys"), "{}", outcome.err);
     let files = fs::read_dir(folder.join("out")).unwrap();
     let text: String = files
         .map(|file| fs::read_to_string(file.unwrap().path()).unwrap())
@@ -31,10 +30,6 @@ fn imported(folder: &Path, words: &[&str]) -> String {
     text + &outcome.err
 }
 
-fn replace(file: &Path, from: &str, to: &str) {
-    write(file, &fs::read_to_string(file).unwrap().replace(from, to));
-}
-
 #[test]
 fn settings_of_build_chain_are_carried_over_or_named() {
     let folder = tempfile::tempdir().unwrap();
@@ -42,7 +37,7 @@ fn settings_of_build_chain_are_carried_over_or_named() {
     let unknown = "[plugin]\nmotto=a\u{2028}kind: Secret\n[log]";
     replace(&folder.path().join(NODE).join("config.ini"), "[log]", unknown);
     let words = [
-        "chainId: 7\n  cryptography: Standard",
+        "chainId: 10007\n  cryptography: Standard",
         "name: node-3\n  namespace: fisco\nspec:\n  agency: agency-b\n  settings:",
         "log.level: \"debug\"",
         "flow_control.limit_req: \"900\"\n    flow_control.outgoing_bandwidth_limit: \"20.5\"",

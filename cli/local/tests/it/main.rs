@@ -5,8 +5,10 @@
 mod doctor;
 mod engines;
 mod fisco_folders;
+mod fisco_ledger;
 mod genesis;
 mod import;
+mod import_state;
 mod state;
 
 use std::fs;

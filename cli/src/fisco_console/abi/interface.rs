@@ -3,7 +3,7 @@
 //! The index covers both hash functions that a group's EVM may use (`evmHash`): Keccak-256 and SM3. This module
 //! performs no I/O.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use alloy_json_abi::{Event, Function, JsonAbi, Param};
@@ -14,6 +14,7 @@ use serde_json::Value;
 
 use super::output::{Shown, event_values, reason, show, values};
 use super::{Artifact, Log, hashes, invocation, is_view, selector};
+use crate::bytecode::pushed_numbers;
 use crate::fisco_console::escape::plain;
 
 /// The maximum number of arrays and tuples in one signature. Entries with more are ignored, because the decoder
@@ -279,25 +280,6 @@ fn field(name: &str, kind: &str, Shown { text, json }: Shown) -> Field {
         text,
         value: json,
     }
-}
-
-/// Returns 0 and the operands of all `PUSH1` to `PUSH4` instructions in EVM bytecode, which include the contract's
-/// function selectors. Short pushes count because compilers drop a selector's leading zero bytes.
-fn pushed_numbers(mut code: &[u8]) -> BTreeSet<u32> {
-    let mut numbers = BTreeSet::from([0]);
-    while let [opcode, rest @ ..] = code {
-        let length = if (0x60..=0x7f).contains(opcode) {
-            usize::from(opcode - 0x5f)
-        } else {
-            0
-        };
-        let (operand, rest) = rest.split_at(length.min(rest.len()));
-        if (1..=4).contains(&length) {
-            numbers.insert(operand.iter().fold(0, |number, byte| number << 8 | u32::from(*byte)));
-        }
-        code = rest;
-    }
-    numbers
 }
 
 #[cfg(test)]
