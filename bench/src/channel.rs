@@ -1,4 +1,4 @@
-//! The load client for FISCO's channel (spec/channel.md). It calls itself java-sdk, so the node does all the work that it does for that SDK.
+//! The load client for FISCO's channel (spec/channel.md).
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};

@@ -26,8 +26,8 @@ use crate::session::Session;
 /// The interval at which the node sends unsolicited heartbeats while it has paused reading. An SDK disconnects after 10
 /// s without a frame.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
-/// The delay before the handshake response to FISCO's Java SDK. That SDK registers its callback only after sending, and
-/// never uses the connection if the response arrives first.
+/// The delay before the handshake response. FISCO's Java SDK registers its callback only after sending, and never
+/// uses the connection if the response arrives first.
 const HANDSHAKE_PAUSE: Duration = Duration::from_millis(50);
 /// Each time a request's size reaches a multiple of this many bytes, up to `SHORT_BODY_BYTES`, it counts once more
 /// towards its connection's limit on unanswered requests.
@@ -114,9 +114,7 @@ impl Connection {
             kind::HANDSHAKE => {
                 let dialect = Dialect::negotiate(&frame.body)
                     .map_err(|why| End::Fault(ChannelFault::Malformed, why.to_string()))?;
-                if dialect.reorders {
-                    tokio::time::sleep(HANDSHAKE_PAUSE).await;
-                }
+                tokio::time::sleep(HANDSHAKE_PAUSE).await;
                 self.link.set_dialect(dialect);
                 self.link.push(Frame::new(kind::HANDSHAKE, frame.seq, dialect.answer()));
             }

@@ -51,6 +51,9 @@ const LIVE_BLOCKS: u64 = 16;
 /// The pause between the response to a registration and the filter's first events, which is FISCO's. The Go and Python SDKs
 /// install their handler only when they have the response, and silently drop what arrives before.
 const FIRST_EVENTS_PAUSE: Duration = Duration::from_millis(100);
+/// The pause between a filter's last events and the frame that ends it. FISCO's Java SDK handles frames on several threads,
+/// and WeBASE-Front reports no events if the end overtakes them.
+const FINISHED_PAUSE: Duration = Duration::from_millis(100);
 
 /// The rejection of a filter request: FISCO's result code, and a message that its SDKs only log.
 type Refusal = (i32, String);
@@ -302,6 +305,7 @@ impl Filter {
                 }
             }
         }
+        tokio::time::sleep(FINISHED_PAUSE).await;
         let finished = json!({"result": code::FINISHED, "filterID": self.asked.id, "logs": []});
         self.link.push(Frame::new(kind::EVENTS, NO_SEQ, finished.to_string()));
     }

@@ -17,12 +17,10 @@ pub(super) enum HandshakeError {
     Versions { least: u32, most: u32 },
 }
 
-/// The protocol version and client quirks of a channel connection, as determined by its handshake.
+/// The protocol version of a channel connection, as determined by its handshake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Dialect {
     pub(crate) version: u32,
-    /// Whether the client is FISCO's Java SDK, which handles frames on several threads and so out of order.
-    pub(crate) reorders: bool,
 }
 
 #[derive(Deserialize)]
@@ -31,16 +29,11 @@ struct Offer {
     /// A missing bound is version 1, as in FISCO.
     minimum_support: Option<u32>,
     maximum_support: Option<u32>,
-    #[serde(default)]
-    client_type: String,
 }
 
 impl Dialect {
     /// Protocol version 1, which applies until the client sends a handshake.
-    pub(super) const FIRST: Self = Self {
-        version: 1,
-        reorders: false,
-    };
+    pub(super) const FIRST: Self = Self { version: 1 };
 
     /// Parses a client's handshake, and selects the highest protocol version that both sides support.
     pub(super) fn negotiate(body: &[u8]) -> Result<Self, HandshakeError> {
@@ -51,8 +44,7 @@ impl Dialect {
         if version < least.max(1) {
             return Err(HandshakeError::Versions { least, most });
         }
-        let reorders = offer.client_type.starts_with("java");
-        Ok(Self { version, reorders })
+        Ok(Self { version })
     }
 
     /// Returns the JSON body of the handshake response.

@@ -1,8 +1,8 @@
 //! Submits transactions from channel clients and pushes their receipts. The client gets the hash as the response, and
 //! later the receipt in a frame with the same request id (seq). SDKs never poll.
 //!
-//! FISCO's Java SDK handles frames on several threads, and treats the first one with a request's seq as the response,
-//! whatever its kind. A receipt that overtakes the hash would be lost. That SDK therefore gets the hash twice, and the
+//! An SDK must have handled the hash before the receipt arrives. FISCO's Java SDK handles frames on several threads and
+//! loses a receipt that overtakes the hash, and its Go SDK deadlocks. Every client therefore gets the hash twice, and the
 //! receipt only after a pause (ADR 0069).
 
 use std::collections::{HashMap, VecDeque};
@@ -29,9 +29,9 @@ use crate::session::{Answer, Call, Session, hash_answer};
 /// The RPC methods that submit a transaction and cause its receipt to be pushed.
 const METHODS: [&str; 2] = ["sendRawTransaction", WITH_PROOFS];
 const WITH_PROOFS: &str = "sendRawTransactionAndGetProof";
-/// The delay before a transaction's hash is sent to FISCO's Java SDK a second time, and the minimum further delay
-/// before its receipt. That SDK handles frames out of order, and loses a receipt that it handles before the hash.
-const PAUSE: Duration = Duration::from_millis(20);
+/// The delay before a transaction's hash is sent a second time, and the minimum further delay before its receipt. Together
+/// they must outlast the time for which a busy SDK may not get to the hash, such as while it signs other transactions.
+const PAUSE: Duration = Duration::from_millis(125);
 /// The maximum number of transactions that are submitted to the pool, or whose receipts are read, in one step.
 const BATCH_MAX: usize = 256;
 /// The maximum number of outstanding receipts per connection and group, about the capacity of a pool. Further
@@ -135,8 +135,7 @@ type Owed = (Seq, Submitted);
 /// their hashes.
 struct Paused {
     until: Instant,
-    /// The responses with the transactions' hashes, to send again before the receipts. FISCO's Java SDK handles frames
-    /// out of order, and loses a receipt that it handles before the hash.
+    /// The responses with the transactions' hashes, to send again before the receipts. It is empty once they are sent.
     repeats: Vec<Frame>,
     owed: Vec<Owed>,
 }
@@ -228,9 +227,9 @@ impl Receipts {
             };
             let answer = asked.answer(link, hash_answer(&submitted.hash));
             owed.push((answer.seq, submitted));
-            repeats.extend(dialect.reorders.then_some(answer));
+            repeats.push(answer);
         }
-        let until = Instant::now() + if repeats.is_empty() { Duration::ZERO } else { PAUSE };
+        let until = Instant::now() + PAUSE;
         self.paused.push_back(Paused { until, repeats, owed });
     }
 
@@ -246,8 +245,7 @@ impl Receipts {
     }
 
     /// Advances the submitted transactions whose receipts were delayed so as not to overtake their hashes. Once a
-    /// batch's delay has elapsed, it either resends the hashes and delays again (for FISCO's Java SDK), or starts to
-    /// wait for the receipts.
+    /// batch's delay has elapsed, it either resends the hashes and delays again, or starts to wait for the receipts.
     fn resume(&mut self) {
         let now = Instant::now();
         while let Some(mut paused) = self.paused.pop_front_if(|paused| paused.until <= now) {

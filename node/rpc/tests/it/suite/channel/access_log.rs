@@ -19,6 +19,7 @@ async fn access_log_has_calls_transactions_filters_and_topics() {
         .ask(RPC, request("sendRawTransaction", json!([1, raw])))
         .await
         .json();
+    assert_eq!(application.next().await.json(), sent, "the hash is sent twice");
     events::ask(&mut application, events::REGISTER, json!({"fromBlock": "1000"})).await;
     application.send(AMOP_MULTICAST, 2, "\x07orderssecret").await;
     application.next().await;

@@ -52,13 +52,19 @@ impl Rule {
 struct Probe {
     application: Application,
     seen: BTreeSet<u16>,
+    /// The seq of the last request.
+    seq: u32,
 }
 
 impl Probe {
     async fn of(channel: &Channel) -> Self {
         let application = channel.connect(3).await;
         let seen = BTreeSet::new();
-        Self { application, seen }
+        Self {
+            application,
+            seen,
+            seq: 0,
+        }
     }
 
     /// The result and the JSON of the next frame of this kind.
@@ -71,7 +77,9 @@ impl Probe {
             soon(self.application.0.read_exact(&mut body)).await.unwrap();
             let found = u16::from_be_bytes([head[4], head[5]]);
             self.seen.insert(found);
-            if found == kind {
+            // The hash of an earlier transaction comes a second time.
+            let is_repeat = found == RPC && head[6..38] != *format!("{:032}", self.seq).as_bytes();
+            if found == kind && !is_repeat {
                 let json = serde_json::from_slice(body.strip_prefix(&[1]).unwrap_or(&body));
                 return (word(38).into(), json.unwrap_or_default());
             }
@@ -79,7 +87,8 @@ impl Probe {
     }
 
     async fn ask(&mut self, kind: u16, body: impl AsRef<[u8]>) -> Value {
-        self.application.send(kind, 1, body).await;
+        self.seq += 1;
+        self.application.send(kind, self.seq, body).await;
         self.next_of(kind).await.1
     }
 

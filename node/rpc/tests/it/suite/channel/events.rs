@@ -76,6 +76,15 @@ async fn open_position_matches_where_the_event_has_no_topic() {
 }
 
 #[tokio::test]
+async fn range_ends_after_a_pause_before_its_events_and_one_after_them() {
+    let channel = Channel::start(Limits::default()).await;
+    let mut application = channel.connect(3).await;
+    let registered = std::time::Instant::now();
+    assert_eq!(pages(&mut application, json!({"toBlock": "2"})).await.len(), 1);
+    assert!(registered.elapsed().as_millis() >= 200);
+}
+
+#[tokio::test]
 async fn history_comes_in_pages_also_from_one_crowded_block() {
     let channel = Channel::start(Limits::default()).await;
     channel.server.group.commit((5..505).map(access_list).collect());

@@ -1,5 +1,7 @@
 //! Handshakes, heartbeats, requests, receipts and blocks.
 
+use std::time::{Duration, Instant};
+
 use althing_rpc::Limits;
 use althing_types::{FiscoRequest, RecoveredTransaction};
 use serde_json::json;
@@ -15,9 +17,11 @@ fn sending(recovered: &RecoveredTransaction) -> String {
     request("sendRawTransaction", json!([1, recovered.transaction.raw()]))
 }
 
+/// Sends a transaction, and reads both copies of the answer with its hash.
 async fn submit(application: &mut Application, recovered: &RecoveredTransaction) {
-    let answer = application.ask(RPC, sending(recovered)).await.json();
-    assert_eq!(answer["result"], json!(recovered.transaction.hash()), "{answer}");
+    let answer = application.ask(RPC, sending(recovered)).await;
+    assert_eq!(answer.json()["result"], json!(recovered.transaction.hash()));
+    assert_eq!(application.next().await, answer);
 }
 
 #[tokio::test]
@@ -97,7 +101,8 @@ async fn pushed_receipt_has_the_proofs_that_were_asked_for() {
     let mut application = channel.connect(3).await;
     let sent = fisco(fisco_request(2));
     let asked = request("sendRawTransactionAndGetProof", json!([1, sent.transaction.raw()]));
-    let answer = application.ask(RPC, asked).await.json();
+    application.ask(RPC, asked).await;
+    let answer = application.next().await.json();
     let head = channel.server.group.commit(vec![fisco(fisco_request(3)), sent]);
     let receipt = application.next().await.json();
     let block = channel
@@ -137,18 +142,24 @@ async fn refusal_is_a_receipt_in_version_3_and_an_error_before() {
 }
 
 #[tokio::test]
-async fn java_sdk_gets_the_hash_twice_before_the_receipt() {
+async fn every_sdk_waits_for_the_handshake_and_for_a_receipt_that_is_ready() {
     let channel = Channel::start(Limits::default()).await;
-    let mut application = channel.connect(1).await;
-    let offer = r#"{"minimumSupport":1,"maximumSupport":3,"clientType":"java-sdk"}"#;
-    application.ask(HANDSHAKE, offer).await;
     let refused = fisco(FiscoRequest {
         block_limit: 1,
         ..fisco_request(2)
     });
-    let answer = application.ask(RPC, sending(&refused)).await;
-    assert_eq!(application.next().await, answer);
-    assert_eq!(application.next().await.json()["status"], "0x10");
+    for client in ["java-sdk", "Go-SDK", ""] {
+        let mut application = channel.connect(1).await;
+        let offer = json!({"minimumSupport": 1, "maximumSupport": 3, "clientType": client});
+        let offered = Instant::now();
+        application.ask(HANDSHAKE, offer.to_string()).await;
+        assert!(offered.elapsed() >= Duration::from_millis(50), "{client}");
+
+        let sent = Instant::now();
+        submit(&mut application, &refused).await;
+        assert_eq!(application.next().await.json()["status"], "0x10");
+        assert!(sent.elapsed() >= Duration::from_millis(250), "{client}");
+    }
 }
 
 #[tokio::test]
