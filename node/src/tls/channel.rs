@@ -19,13 +19,16 @@ use rustls::crypto::ring::{self, kx_group};
 use rustls::crypto::{CryptoProvider, SupportedKxGroup};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
-use rustls::{CipherSuite, NamedGroup};
+use rustls::{CipherSuite, NamedGroup, SignatureAlgorithm, SupportedCipherSuite};
 use tracing::{info, warn};
 
 use crate::files::NodeFiles;
 use crate::tls::access::Access;
 use crate::tls::rpc::{Port, RpcListenerTls, RpcTlsError, certificates, content};
 use crate::tls::secp256k1::{HandshakeKey, KeyExchange, KeyPair};
+
+/// The private cipher suite of FISCO's option `sm_crypto_channel`, which is not implemented.
+const FISCO_SM_SUITE: CipherSuite = CipherSuite::Unknown(0xE011);
 
 /// Loads the TLS settings of the channel port, which FISCO's SDKs use. Returns `None`, which disables the port, if no
 /// files are configured for it.
@@ -102,7 +105,7 @@ impl Port for ChannelPort {
     }
 
     fn refused(&self, refusal: &Refusal) {
-        self.refusals.count(refusal.reason);
+        self.refusals.count(refusal.reason.as_str());
         warn!(
             reason = refusal.reason.as_str(),
             "the channel refused an application: {}; give it a current SDK folder of this node's agency (althing sdk)",
@@ -140,6 +143,14 @@ struct ByCurve {
 
 impl ResolvesServerCert for ByCurve {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
+        if needs_sm_suite(hello.cipher_suites()) {
+            self.refusals.count("sm_tls");
+            warn!(
+                "the channel refused an application that offers FISCO's SM TLS (sm_crypto_channel); it can still sign with SM2, but must \
+                 connect with standard TLS: give it ca.crt, sdk.crt and sdk.key from `althing sdk` in place of its folder gm"
+            );
+            return None;
+        }
         let offers = |group| hello.named_groups().unwrap_or_default().contains(&group);
         // rustls does not expose the TLS version here, but every TLS 1.3 client must offer this suite.
         let has_tls13 = hello.cipher_suites().contains(&CipherSuite::TLS13_AES_128_GCM_SHA256);
@@ -147,13 +158,22 @@ impl ResolvesServerCert for ByCurve {
             return self.usual.resolve(hello);
         }
         if self.secp256k1.is_none() {
-            self.refusals.count(RefusalReason::OtherCurve);
+            self.refusals.count(RefusalReason::OtherCurve.as_str());
             warn!(
                 "the channel refused an application that knows only secp256k1; config.ini [rpc] needs channel_secp256k1_cert and channel_secp256k1_key"
             );
         }
         self.secp256k1.clone()
     }
+}
+
+/// Returns whether a client offers FISCO's SM suite, and no suite that works with the channel's ECDSA certificates.
+#[allow(deprecated, reason = "ring stays the provider of our connections")]
+fn needs_sm_suite(offered: &[CipherSuite]) -> bool {
+    let is_usable = |suite: &SupportedCipherSuite| {
+        offered.contains(&suite.suite()) && suite.usable_for_signature_algorithm(SignatureAlgorithm::ECDSA)
+    };
+    offered.contains(&FISCO_SM_SUITE) && !ring::ALL_CIPHER_SUITES.iter().any(is_usable)
 }
 
 #[derive(Clone, Debug, Default)]
@@ -167,7 +187,52 @@ impl Refusals {
         refusals
     }
 
-    fn count(&self, reason: RefusalReason) {
-        self.0.get_or_create(&[("reason", reason.as_str())]).inc();
+    fn count(&self, reason: &'static str) {
+        self.0.get_or_create(&[("reason", reason)]).inc();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rustls::server::ResolvesServerCertUsingSni;
+    use rustls::{ServerConfig, ServerConnection};
+
+    use super::*;
+
+    /// Returns the record with a ClientHello of TLS 1.2 that offers `suites`.
+    fn client_hello(suites: [u16; 2]) -> Vec<u8> {
+        let suites = suites.map(u16::to_be_bytes).concat();
+        // One extension, with the signature algorithm of FISCO's SM suite.
+        let extensions = [0, 8, 0, 13, 0, 4, 0, 2, 7, 3];
+        let body = [&[3, 3][..], &[7; 32], &[0, 0, 4], &suites, &[1, 0], &extensions].concat();
+        let length = body.len() as u8;
+        [&[22, 3, 1, 0, length + 4, 1, 0, 0, length][..], &body].concat()
+    }
+
+    #[test]
+    fn client_that_needs_fiscos_sm_suite_is_logged_with_the_remedy() {
+        let rsa = 0x003C;
+        let ecdsa = 0xC02B;
+        for (suites, expected) in [([0xE011, rsa], 1), ([0xE011, ecdsa], 0), ([rsa, rsa], 0)] {
+            let port = ChannelPort {
+                secp256k1: None,
+                refusals: Refusals::default(),
+            };
+            let config = ServerConfig::builder_with_provider(Arc::new(port.provider()))
+                .with_safe_default_protocol_versions()
+                .unwrap()
+                .with_no_client_auth()
+                .with_cert_resolver(port.resolver(Arc::new(ResolvesServerCertUsingSni::new()), None));
+            let mut server = ServerConnection::new(Arc::new(config)).unwrap();
+            server.read_tls(&mut client_hello(suites).as_slice()).unwrap();
+
+            let file = tempfile::NamedTempFile::new().unwrap();
+            let log = tracing_subscriber::fmt().with_writer(file.reopen().unwrap()).finish();
+            tracing::subscriber::with_default(log, || server.process_new_packets().unwrap_err());
+            let text = std::fs::read_to_string(file).unwrap();
+            assert_eq!(text.matches("althing sdk").count(), expected, "{suites:x?}: {text}");
+            let counted = port.refusals.0.get_or_create(&[("reason", "sm_tls")]).get();
+            assert_eq!(counted, expected as u64);
+        }
     }
 }
