@@ -44,7 +44,8 @@ spec:
     # With two sealers, the group makes no blocks while either is down.
     sealers: [node-3, node-4]
     consensus:
-      type: PBFT
+      # Raft tolerates no sealer that lies, so these two agencies must trust each other (docs/concepts/consensus.md).
+      type: Raft
       maxTransactions: 1000
       timeout: 3s
     state: Storage

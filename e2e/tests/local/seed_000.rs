@@ -198,6 +198,7 @@ async fn from_two_groups_to_three(sample: &str) {
     let mut group = documents[1].clone();
     group["metadata"]["name"] = json!("group-3");
     group["spec"]["groupId"] = json!(3);
+    group["spec"]["genesis"]["consensus"]["type"] = json!("PBFT");
     group["spec"]["genesis"]["sealers"] = json!(["node-3", "node-5"]);
     group["spec"]["genesis"]["committee"]["seats"] = json!([{"agency": "agency-b"}, {"agency": "agency-d"}]);
     group["spec"].as_object_mut().unwrap().remove("agreed");
