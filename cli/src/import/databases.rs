@@ -128,6 +128,7 @@ impl Ledger {
         let mut builder = Builder::new(&folder, &[]);
         let chain_id = chain.id;
         builder.record_source(Source::Fisco { chain_id, group })?;
+        builder.record_block(number, self.head.hash)?;
         let is_sm = chain.cryptography.sm_crypto();
         let options = Options {
             fisco_semantics: true,

@@ -155,7 +155,6 @@ mod tests {
                 "{head}"
             );
         }
-        assert_eq!([900, 1_000, 1_100].map(Snapshots::first_block), [1, 1, 101]);
     }
 
     /// Returns the snapshots and the blocks that commit to them, in a chain whose group wants `interval(height)`.

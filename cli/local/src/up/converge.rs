@@ -357,10 +357,16 @@ fn rollovers(plans: &[NamespacePlan]) -> Vec<String> {
 }
 
 /// Returns a message for each approved governance change that is still being applied, and for each group whose state no
-/// node has reported yet.
+/// node has reported yet. A group that waits for `state load` is left out, because the user runs that after `up`.
 fn in_progress(plans: &[NamespacePlan]) -> Vec<String> {
     let groups = plans.iter().flat_map(|plan| &plan.statuses);
     groups
+        .filter(|status| {
+            !status
+                .conditions
+                .iter()
+                .any(|it| it.reason == Reason::SnapshotNotLoaded)
+        })
         .flat_map(|status| {
             let approved = status
                 .details

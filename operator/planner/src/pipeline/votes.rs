@@ -63,6 +63,8 @@ impl Outcomes {
                 live: diagnosis.liveness(chain.group).map_or(&[], |it| &it.live),
             };
             let mut plan = plan_votes(&context, view);
+            // A group refuses all votes until its snapshot is loaded.
+            let share = if diagnosis.is_loading(chain.group) { 0 } else { share };
             plan.transactions.truncate(share);
             plan.transactions.shrink_to_fit();
             (name.clone(), plan)

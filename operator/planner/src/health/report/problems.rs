@@ -76,6 +76,12 @@ impl Diagnosis {
         }
     }
 
+    /// Returns whether a group still waits for its genesis snapshot.
+    pub(crate) fn is_loading(&self, group: GroupId) -> bool {
+        let mut problems = self.problems.iter();
+        problems.any(|it| it.group == Some(group) && it.reason == Reason::SnapshotNotLoaded)
+    }
+
     /// Returns the live sealers of a group, or `None` if no local node has opened it.
     pub(crate) fn liveness(&self, group: GroupId) -> Option<&Liveness> {
         self.liveness.get(&group).filter(|it| it.is_reported)
