@@ -57,7 +57,7 @@ pub struct ConvertArgs {
     /// The snapshot to write. Its folder also needs room for temporary files, about three times its size
     #[arg(long, value_name = "FILE")]
     out: PathBuf,
-    /// The number of the source chain's last block, which the new group continues. Required for a dump of geth
+    /// The number of the source chain's last block, which the new group continues
     #[arg(long, value_name = "NUMBER", requires = "block_hash")]
     height: Option<u64>,
     /// The hash of that block
@@ -73,6 +73,9 @@ pub struct ConvertArgs {
     /// The group id of the source's FISCO transactions
     #[arg(long, value_name = "NUMBER", requires = "fisco_chain_id")]
     fisco_group_id: Option<u32>,
+    /// Declare that the file is not the state of a chain that has run, so it has no block to continue and no old transactions
+    #[arg(long, conflicts_with_all = ["rpc", "height", "evm_chain_id", "fisco_chain_id"])]
+    no_source: bool,
     /// Leave out this account and its storage, except for the nonce of an account that can sign; can be repeated
     #[arg(long, value_name = "ADDRESS")]
     skip: Vec<Address>,
@@ -130,7 +133,7 @@ fn convert_file(file: &Path, args: &ConvertArgs, format: Format) -> anyhow::Resu
         let mut source = open(file)?;
         ensure!(
             args.height.is_some() || first_name(&mut source)? != "root",
-            "it is a dump of geth, whose block the new group must continue; add --height and --block-hash"
+            "it is a dump of a chain that has run; replace --no-source with --height, --block-hash and --evm-chain-id"
         );
         state_root = read_any_format(&mut source, &mut builder, &folder)?;
         write(builder, &args.out, &folder)
@@ -150,29 +153,27 @@ fn convert_file(file: &Path, args: &ConvertArgs, format: Format) -> anyhow::Resu
     report(&args.out, &snapshot, &[], &summary, format)
 }
 
-/// Records what the options say about the source of a file, and warns of what they leave out.
+/// Records the last block and the ids of a file's source. Fails unless the options give both, or declare that there is no source.
 fn describe_source(args: &ConvertArgs, builder: &mut Builder) -> anyhow::Result<()> {
-    match args.height.zip(args.block_hash) {
-        Some((number, hash)) => builder.record_block(number, hash).context("--height")?,
-        None => builder.warn(
-            "the new group will begin at block 0, which breaks contracts that have stored block numbers; if the state is of a \
-             chain that has had blocks, convert it again with --height and --block-hash"
-                .to_owned(),
-        ),
+    if args.no_source {
+        return Ok(());
     }
+    let (number, hash) = args.height.zip(args.block_hash).context(
+        "the new group must continue the block numbers of the chain that the file is from; add --height and --block-hash of \
+         its last block, and its chain id. If the file is not from a chain that has run, add --no-source instead",
+    )?;
+    ensure!(
+        args.evm_chain_id.is_some() || args.fisco_chain_id.is_some(),
+        "the snapshot must record the ids of its source, or a group with the same ids could execute old transactions again; \
+         add --evm-chain-id for an Ethereum chain, or --fisco-chain-id and --fisco-group-id for FISCO BCOS"
+    );
+    builder.record_block(number, hash).context("--height")?;
     if let Some(chain_id) = args.evm_chain_id {
         builder.record_source(Source::Ethereum { chain_id })?;
     }
     if let Some((chain_id, group)) = args.fisco_chain_id.zip(args.fisco_group_id) {
         let group = GroupId::try_from(group).context("--fisco-group-id")?;
         builder.record_source(Source::Fisco { chain_id, group })?;
-    }
-    if args.evm_chain_id.is_none() && args.fisco_chain_id.is_none() {
-        builder.warn(
-            "the snapshot does not record the ids of its source, so a group with the same ids could execute old transactions again; \
-             convert it again with --evm-chain-id, or with --fisco-chain-id and --fisco-group-id"
-                .to_owned(),
-        );
     }
     Ok(())
 }

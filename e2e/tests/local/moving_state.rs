@@ -380,7 +380,7 @@ async fn raft_group_with_tables_continues_as_a_pbft_group() {
         consortium.ledgers_are_equal(id, nodes, BOUND).await.unwrap();
     }
 
-    // A converted snapshot records no source, so a node loads it from its backup target by itself.
+    // A node loads a snapshot without a source from its backup target by itself.
     let lines = [
         json!({"format": "althing-state/1"}),
         json!({"type": "account", "address": account.address(), "balance": "7"}),
@@ -392,9 +392,12 @@ async fn raft_group_with_tables_continues_as_a_pbft_group() {
     )
     .unwrap();
     std::fs::remove_file(consortium.scratch().join("main.snapshot")).unwrap();
-    let fields = althing(consortium, "althing state convert state.jsonl --out main.snapshot")
-        .await
-        .unwrap();
+    let fields = althing(
+        consortium,
+        "althing state convert state.jsonl --out main.snapshot --no-source",
+    )
+    .await
+    .unwrap();
     put_into_target(consortium, backups.path(), &fields);
     declare(consortium, "converted", 5, &fields).await;
     let rpc = nodes[3].rpc(5).unwrap();

@@ -15,10 +15,11 @@ fn genesis() -> String {
     json!({"alloc": {ALICE: {"balance": "1000", "nonce": "0x2"}, CONTRACT: contract}}).to_string()
 }
 
-/// Imports a file with this text as the state after block 7.
+/// Imports a file with this text as the state after block 7 of the chain with the id 1337.
 fn import(text: &str, options: &[&str]) -> Outcome {
     let hash = format!("0x{:064x}", 7);
-    convert(text, &[&["--height", "7", "--block-hash", &hash], options].concat())
+    let source = ["--height", "7", "--block-hash", &hash, "--evm-chain-id", "1337"];
+    convert(text, &[&source, options].concat())
 }
 
 /// Converts a file with this text, and checks that a snapshot exists only after a success.
@@ -124,25 +125,40 @@ fn skipped_account_keeps_its_nonce_so_that_its_transactions_stay_invalid() {
 }
 
 #[test]
-fn block_and_ids_of_the_source_are_part_of_the_snapshot_and_asked_for() {
-    assert!(convert(DUMP, &[]).err.contains("add --height and --block-hash"));
-    let outcomes = [
-        convert(&genesis(), &[]),
-        import(&genesis(), &[]),
-        import(&genesis(), &["--evm-chain-id", "1"]),
-        import(&genesis(), &["--fisco-chain-id", "1", "--fisco-group-id", "1"]),
-    ];
-    let warns_of = |words: &str| outcomes.each_ref().map(|it| it.err.contains(words));
-    assert_eq!(warns_of("will begin at block 0"), [true, false, false, false]);
-    assert_eq!(warns_of("does not record the ids"), [true, true, false, false]);
-    let hash = |it: &Outcome| serde_json::from_str::<Value>(&it.out).unwrap()["snapshot"]["hash"].to_string();
-    assert_eq!(
-        std::collections::BTreeSet::from_iter(outcomes.iter().map(hash)).len(),
-        4
-    );
-
+fn block_and_ids_of_the_source_are_required_and_part_of_the_snapshot() {
     let hash = format!("0x{:064x}", 7);
-    let too_high = convert(&genesis(), &["--height", "100000000001", "--block-hash", &hash]);
+    let at = |height: &str, ids: &[&str]| {
+        convert(
+            &genesis(),
+            &[&["--height", height, "--block-hash", &hash], ids].concat(),
+        )
+    };
+    for (outcome, words) in [
+        (convert(&genesis(), &[]), "add --height and --block-hash"),
+        (
+            convert(&genesis(), &["--evm-chain-id", "1"]),
+            "add --height and --block-hash",
+        ),
+        (at("7", &[]), "add --evm-chain-id"),
+        (convert(DUMP, &["--no-source"]), "replace --no-source"),
+    ] {
+        assert!(
+            outcome.code == Some(1) && outcome.err.contains(words),
+            "{}",
+            outcome.err
+        );
+    }
+    let outcomes = [
+        convert(&genesis(), &["--no-source"]),
+        at("7", &["--evm-chain-id", "1"]),
+        at("8", &["--evm-chain-id", "1"]),
+        at("7", &["--fisco-chain-id", "1", "--fisco-group-id", "1"]),
+    ];
+    let hash_of = |it: &Outcome| serde_json::from_str::<Value>(&it.out).unwrap()["snapshot"]["hash"].to_string();
+    let hashes = std::collections::BTreeSet::from_iter(outcomes.iter().map(hash_of));
+    assert_eq!(hashes.len(), outcomes.len());
+
+    let too_high = at("100000000001", &["--evm-chain-id", "1"]);
     assert!(too_high.err.contains("at most 100000000000"), "{}", too_high.err);
 }
 

@@ -5,11 +5,8 @@
 //! loads a snapshot under the FISCO ids of its source. An Ethereum transaction has a nonce, which moves with the state, so
 //! a group may keep the EVM chain id if the source has stopped. No node can know that, so a person declares it.
 
-use althing_types::genesis::default_evm_chain_id;
 use althing_types::{Genesis, GroupId, U256};
 
-/// The chain id with which FISCO BCOS's tools build a chain. Few chains have another.
-const FISCO_CHAIN_ID_DEFAULT: u64 = 1;
 /// The highest limb of the slots in which the loader's account records ids.
 const SLOT_TAG: u64 = 1 << 63;
 
@@ -72,13 +69,7 @@ pub enum ReplayRisk {
          executed again in this group; declare a new Group with another groupId, or a Consortium with another chainId"
     )]
     SameFiscoIds(SourceIds),
-    #[error(
-        "the snapshot does not record the ids of its source, and this group has fiscoSemantics and the chainId 1, which is FISCO's \
-         default, so old transactions could be replayed in it; convert the state again with --fisco-chain-id and --fisco-group-id, and \
-         declare a new Group with that snapshot"
-    )]
-    LikelyFiscoIds,
-    /// The risk ends if the source is stopped. The text says which ids the two ledgers have, or may have, in common.
+    /// The risk ends if the source is stopped. The text says which ids the two ledgers have in common.
     #[error(
         "its source {0}, so a transaction that is signed for one ledger could be valid in another. For a staging ledger, start again \
          in an empty namespace, with another chainId and evmChainId (docs/guides/drills.md#make-a-staging-ledger). To move a ledger, \
@@ -98,19 +89,14 @@ pub enum SourceState<'a> {
 }
 
 /// Checks that no transaction of the ledgers with the ids `sources` can be executed again in the group with this `genesis`.
-/// A snapshot that records no ids is refused where the group's ids suggest that they were copied from the source.
 pub(super) fn check(genesis: &Genesis, sources: &[SourceIds], state: SourceState<'_>) -> Result<(), ReplayRisk> {
     let [evm, fisco] = SourceIds::of(genesis);
     if sources.contains(&fisco) {
         return Err(ReplayRisk::SameFiscoIds(fisco));
     }
-    if sources.is_empty() && genesis.evm_options.fisco_semantics && genesis.chain_id == FISCO_CHAIN_ID_DEFAULT {
-        return Err(ReplayRisk::LikelyFiscoIds);
-    }
     let SourceState::MayRun(is_in_own_consortium) = state else {
         return Ok(());
     };
-    let has_chosen_evm_id = default_evm_chain_id(genesis.chain_id, genesis.group_id) != Some(genesis.evm_chain_id);
     let with_same_chain_id = sources.iter().filter_map(|ids| match *ids {
         SourceIds::Fisco { chain, group } if chain == genesis.chain_id => Some(group),
         _ => None,
@@ -118,8 +104,6 @@ pub(super) fn check(genesis: &Genesis, sources: &[SourceIds], state: SourceState
     let with_same_chain_id: Vec<GroupId> = with_same_chain_id.collect();
     let shared = if sources.contains(&evm) {
         format!("also has {evm}")
-    } else if sources.is_empty() && has_chosen_evm_id {
-        format!("is not recorded, and may also have {evm}")
     } else if !with_same_chain_id.is_empty() && !with_same_chain_id.into_iter().any(is_in_own_consortium) {
         // Another group of the source's consortium could have this group's id.
         format!("also has the chainId {}", genesis.chain_id)

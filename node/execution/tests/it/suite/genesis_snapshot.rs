@@ -262,8 +262,6 @@ fn sender_of_a_snapshot_refuses_ids_under_which_old_transactions_could_be_valid(
             .map(|state| reader.check_ids(genesis, state).err().map(|it| it.to_string()))
     };
     let own = Genesis::with_defaults(1, 1_u32.try_into().unwrap(), genesis(&[]).sealers).unwrap();
-    let mut of_fisco = own.clone();
-    of_fisco.evm_options.fisco_semantics = true;
     let with_chosen_id = Genesis {
         evm_chain_id: 1337,
         ..own.clone()
@@ -283,14 +281,7 @@ fn sender_of_a_snapshot_refuses_ids_under_which_old_transactions_could_be_valid(
             &with_chosen_id,
             [Some("also has the evmChainId 1337"), None],
         ),
-        (vec![fisco(2, 1)], &of_fisco, [None, None]),
         (vec![], &own, [None, None]),
-        (
-            vec![],
-            &with_chosen_id,
-            [Some("may also have the evmChainId 1337"), None],
-        ),
-        (vec![], &of_fisco, [Some("--fisco-chain-id"); 2]),
     ] {
         for (found, expected) in refusals(&sources, genesis).into_iter().zip(expected) {
             assert_eq!(found.is_some(), expected.is_some(), "{sources:?}: {found:?}");
