@@ -157,7 +157,7 @@ pub async fn recover(
                     }
                 },
                 Step::Empty => Outcome::stalled(format!(
-                    "has no block in the backups. If no other member has its blocks either, you can start it empty at block 0: run this command again with --start-empty {name} \
+                    "has no block in the backups. If no other member has its blocks either, you can start it again from its genesis: run this command again with --start-empty {name} \
                      (docs/guides/disaster-recovery.md#start-a-new-group-after-a-restore)"
                 )),
                 Step::Refuse(reason) => Outcome::stalled(format!("was not recovered: {reason} ({MANUAL_RECOVERY})")),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use althing_execution::genesis_snapshot::{Entry, Options};
+use althing_execution::genesis_snapshot::{Entry, Options, SourceIds};
 use althing_types::config::ChainConfig;
 use althing_types::genesis::{EvmHash, GenesisSnapshot, StateKind};
 use althing_types::{Genesis, GroupId};
@@ -12,7 +12,7 @@ use anyhow::{Context, bail, ensure};
 
 use super::ledger::{self, Database, Head, Layout, Note};
 use super::scan::{Found, NodeFolder};
-use crate::state::builder::{Builder, Source, Summary};
+use crate::state::builder::{Builder, Summary};
 use crate::state::{folder_for, write};
 use crate::terminal::output;
 
@@ -126,8 +126,7 @@ impl Ledger {
         );
         let folder = folder_for(file)?;
         let mut builder = Builder::new(&folder, &[]);
-        let chain_id = chain.id;
-        builder.record_source(Source::Fisco { chain_id, group })?;
+        builder.record_source(SourceIds::Fisco { chain: chain.id, group })?;
         builder.record_block(number, self.head.hash)?;
         let is_sm = chain.cryptography.sm_crypto();
         let options = Options {
@@ -138,14 +137,10 @@ impl Ledger {
         let hash = althing_planner::suite::of(chain.cryptography).hash_fn();
         let notes = ledger::convert(&*database, self.layout, hash, &mut builder)?;
         drop(database);
-        let (hash, summary) = write(builder, file, &folder)?;
+        let (snapshot, summary) = write(builder, file, &folder)?;
         Ok(Moved {
             file: file.to_owned(),
-            snapshot: GenesisSnapshot {
-                hash,
-                source_block: Some(number),
-                source_block_hash: Some(self.head.hash),
-            },
+            snapshot,
             summary,
             notes,
         })

@@ -12,6 +12,7 @@ use althing_types::genesis::{ConsensusKind, StateKind};
 use super::chain::{Chain, Group, Node};
 use super::databases::Moved;
 use super::settings::entries;
+use crate::state::genesis_field;
 
 const PAUSE: &str = "consensus.min_block_generation_time";
 
@@ -201,18 +202,8 @@ fn group(chain: &Chain<'_>, group: &Group, name: &str, moved: Option<&Moved>) ->
 
 /// Renders the field `snapshot` of a genesis.
 fn snapshot(moved: &Moved) -> String {
-    let snapshot = &moved.snapshot;
-    let hash = snapshot.hash;
-    let block = snapshot.source_block.unwrap_or_default();
-    let block_hash = snapshot.source_block_hash.unwrap_or_default();
-    format!(
-        "    # The group refuses transactions until `althing state load` has loaded the file with this hash.
-    snapshot:
-      hash: \"{hash}\"
-      sourceBlock: {block}
-      sourceBlockHash: \"{block_hash}\"
-"
-    )
+    let comment = "    # The group refuses transactions until `althing state load` has loaded the file with this hash.";
+    format!("{comment}\n{}", genesis_field(&moved.snapshot))
 }
 
 /// Renders the notes on a group's ledger as comments.

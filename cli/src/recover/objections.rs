@@ -107,7 +107,7 @@ fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool,
     let mut objections = Vec::new();
     // Every record of the group's height can be lost together with its blocks, so the absence of one proves nothing.
     if kept_blocks(status, document) == 0 && (known.is_some() || !may_be_empty) {
-        let evidence = known.map(|known| format!(", and it has had at least {known} blocks"));
+        let evidence = known.map(|known| format!(", and it has reached at least block {known}"));
         objections.push(format!(
             "this recovery would restart group {id} empty at block {}, which discards every transaction that it has ever had{}. Start \
              or connect a member that has the blocks, or restore them from a backup (docs/guides/disaster-recovery.md); if no copy is \
@@ -123,7 +123,7 @@ fn lost_blocks(status: &NamespaceStatus, document: &Recovery, is_restored: bool,
     } else if !has_new_disks && let Some(known) = known {
         // After a restore this is only a warning, because a backup is usually older than the checkpoint.
         objections.push(format!(
-            "group {id} has had at least {known} blocks, and this recovery would give up all after block {}. Start or connect a member \
+            "group {id} has reached at least block {known}, and this recovery would give up all after block {}. Start or connect a member \
              that has them. If the ledgers come from backups, create the document with --restored; otherwise, to give up those blocks, \
              add --force",
             document.height
@@ -252,7 +252,7 @@ mod tests {
 
     #[test]
     fn record_of_later_blocks_is_an_objection_unless_ledgers_were_restored() {
-        let words = "has had at least 9 blocks";
+        let words = "has reached at least block 9";
         let mut backed_up = status_of(vec![node("a", Some(5), &["a", "b"])]);
         backed_up.nodes[0].groups[0].backup = Some(BackupStatus {
             last_good: Some(GoodBackup { taken_at: 0, height: 9 }),

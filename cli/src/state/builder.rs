@@ -7,7 +7,7 @@ use althing_execution::genesis_snapshot::{Entry, EntryError, SourceIds};
 use althing_governance::fisco_abi::CNS;
 use althing_planner::accounts::has_well_known_key;
 use althing_types::genesis::{AccountFault, check_address, is_precompile};
-use althing_types::{Address, B256, GroupId, U256};
+use althing_types::{Address, B256, U256};
 use anyhow::{Context, anyhow, bail, ensure};
 use serde::Serialize;
 
@@ -61,15 +61,6 @@ impl Summary {
     }
 }
 
-/// The chain from which a state is taken, with the ids that its transactions were signed for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Source {
-    /// A group of FISCO BCOS 2.x.
-    Fisco { chain_id: u64, group: GroupId },
-    /// An Ethereum-compatible chain.
-    Ethereum { chain_id: u64 },
-}
-
 /// Builds the sorted entries of a snapshot.
 pub(crate) struct Builder {
     sorter: Sorter,
@@ -91,12 +82,8 @@ impl Builder {
         }
     }
 
-    /// Records the ids of the `source` in the snapshot, so that it is not loaded where the source's transactions would be valid.
-    pub(crate) fn record_source(&mut self, source: Source) -> anyhow::Result<()> {
-        let ids = match source {
-            Source::Fisco { chain_id, group } => SourceIds::Fisco { chain: chain_id, group },
-            Source::Ethereum { chain_id } => SourceIds::Evm(chain_id),
-        };
+    /// Records the ids of a source in the snapshot, so that it is not loaded where the source's transactions would be valid.
+    pub(crate) fn record_source(&mut self, ids: SourceIds) -> anyhow::Result<()> {
         self.add(0, &Entry::Source(ids))
     }
 

@@ -20,14 +20,14 @@ use std::fmt::Write as _;
 use std::io::{self, BufRead, BufWriter};
 use std::path::{Path, PathBuf};
 
-use althing_execution::genesis_snapshot::Writer;
+use althing_execution::genesis_snapshot::{Entry, SourceIds, Writer};
 use althing_types::genesis::GenesisSnapshot;
 use althing_types::{Address, B256, GroupId};
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
-use self::builder::{Builder, Source, Summary};
+use self::builder::{Builder, Summary};
 pub(crate) use self::json::open;
 pub use self::transfer::{ExportArgs, LoadArgs, export, load};
 use crate::terminal::output::{self, Format};
@@ -50,7 +50,7 @@ pub enum Command {
 #[derive(Debug, Args)]
 pub struct ConvertArgs {
     /// The file to read; - is the standard input
-    #[arg(required_unless_present = "rpc", conflicts_with_all = ["rpc", "genesis"])]
+    #[arg(required_unless_present_any = ["rpc", "genesis"], conflicts_with_all = ["rpc", "genesis"])]
     file: Option<PathBuf>,
     #[command(flatten)]
     chain: rpc::Options,
@@ -65,16 +65,16 @@ pub struct ConvertArgs {
     block_hash: Option<B256>,
     /// The chain id of the source's Ethereum transactions. A group with this evmChainId loads the snapshot only once the source is
     /// declared stopped
-    #[arg(long, value_name = "NUMBER", conflicts_with = "rpc")]
+    #[arg(long, value_name = "NUMBER", conflicts_with = "genesis")]
     evm_chain_id: Option<u64>,
     /// The chain id of the source's FISCO transactions. No group with this chainId and that groupId loads the snapshot
-    #[arg(long, value_name = "NUMBER", requires = "fisco_group_id", conflicts_with = "rpc")]
+    #[arg(long, value_name = "NUMBER", requires = "fisco_group_id", conflicts_with = "genesis")]
     fisco_chain_id: Option<u64>,
     /// The group id of the source's FISCO transactions
     #[arg(long, value_name = "NUMBER", requires = "fisco_chain_id")]
     fisco_group_id: Option<u32>,
     /// Declare that the file is not the state of a chain that has run, so it has no block to continue and no old transactions
-    #[arg(long, conflicts_with_all = ["rpc", "height", "evm_chain_id", "fisco_chain_id"])]
+    #[arg(long, conflicts_with_all = ["genesis", "height", "evm_chain_id", "fisco_chain_id"])]
     no_source: bool,
     /// Leave out this account and its storage, except for the nonce of an account that can sign; can be repeated
     #[arg(long, value_name = "ADDRESS")]
@@ -111,16 +111,11 @@ async fn convert_chain(args: &ConvertArgs, format: Format) -> anyhow::Result<boo
     };
     builder.record_block(number, block_hash).context("--height")?;
     let work = chain.read_state(number, block_hash, &mut builder).await?;
-    let (hash, summary) = write(builder, &args.out, &folder)?;
+    let (snapshot, summary) = write(builder, &args.out, &folder)?;
     output::line_to_stderr(&format!(
         "The state matches the state root of block {number}. {WITHOUT_HISTORY}\nYou can delete {} once the new group runs.",
         work.display()
     ));
-    let snapshot = GenesisSnapshot {
-        hash,
-        source_block: Some(number),
-        source_block_hash: Some(block_hash),
-    };
     report(&args.out, &snapshot, &[], &summary, format)
 }
 
@@ -138,18 +133,13 @@ fn convert_file(file: &Path, args: &ConvertArgs, format: Format) -> anyhow::Resu
         state_root = read_any_format(&mut source, &mut builder, &folder)?;
         write(builder, &args.out, &folder)
     };
-    let (hash, summary) = read().with_context(|| file.display().to_string())?;
+    let (snapshot, summary) = read().with_context(|| file.display().to_string())?;
     if let Some(root) = state_root {
         output::line_to_stderr(&format!(
             "The dump is complete. Compare its state root with that of the last block: {root}"
         ));
     }
     output::line_to_stderr(WITHOUT_HISTORY);
-    let snapshot = GenesisSnapshot {
-        hash,
-        source_block: args.height,
-        source_block_hash: args.block_hash,
-    };
     report(&args.out, &snapshot, &[], &summary, format)
 }
 
@@ -169,11 +159,11 @@ fn describe_source(args: &ConvertArgs, builder: &mut Builder) -> anyhow::Result<
     );
     builder.record_block(number, hash).context("--height")?;
     if let Some(chain_id) = args.evm_chain_id {
-        builder.record_source(Source::Ethereum { chain_id })?;
+        builder.record_source(SourceIds::Evm(chain_id))?;
     }
-    if let Some((chain_id, group)) = args.fisco_chain_id.zip(args.fisco_group_id) {
+    if let Some((chain, group)) = args.fisco_chain_id.zip(args.fisco_group_id) {
         let group = GroupId::try_from(group).context("--fisco-group-id")?;
-        builder.record_source(Source::Fisco { chain_id, group })?;
+        builder.record_source(SourceIds::Fisco { chain, group })?;
     }
     Ok(())
 }
@@ -234,16 +224,40 @@ pub(crate) fn folder_for(out: &Path) -> anyhow::Result<PathBuf> {
     Ok(folder.to_owned())
 }
 
-/// Writes the snapshot, and returns its hash. The file gets its name only when it is complete.
-pub(crate) fn write(builder: Builder, out: &Path, folder: &Path) -> anyhow::Result<(B256, Summary)> {
+/// Writes the snapshot, and returns the value that names it in a genesis. The file gets its name only when it is complete.
+pub(crate) fn write(builder: Builder, out: &Path, folder: &Path) -> anyhow::Result<(GenesisSnapshot, Summary)> {
     let failed = || format!("write {}", out.display());
     let file = tempfile::NamedTempFile::new_in(folder).with_context(failed)?;
     let mut writer = Writer::new(BufWriter::new(file.as_file())).with_context(failed)?;
-    let summary = builder.finish(|entry| Ok(writer.push(&entry)?))?;
+    let mut source_block = None;
+    let summary = builder.finish(|entry| {
+        if let Entry::SourceBlock { number, hash } = entry {
+            source_block = Some((number, hash));
+        }
+        Ok(writer.push(&entry)?)
+    })?;
     let hash = writer.finish().with_context(failed)?;
     file.as_file().sync_all().with_context(failed)?;
     file.persist_noclobber(out).with_context(failed)?;
-    Ok((hash, summary))
+    let (source_block, source_block_hash) = source_block.unzip();
+    let snapshot = GenesisSnapshot {
+        hash,
+        source_block,
+        source_block_hash,
+    };
+    Ok((snapshot, summary))
+}
+
+/// Renders the field `snapshot` as lines of YAML, indented for a Group's `spec.genesis`.
+pub(crate) fn genesis_field(snapshot: &GenesisSnapshot) -> String {
+    let mut text = format!("    snapshot:\n      hash: \"{}\"\n", snapshot.hash);
+    if let Some(block) = snapshot.source_block {
+        let _ = writeln!(text, "      sourceBlock: {block}");
+    }
+    if let Some(hash) = snapshot.source_block_hash {
+        let _ = writeln!(text, "      sourceBlockHash: \"{hash}\"");
+    }
+    text
 }
 
 /// Prints the fields for the new Group's `spec.genesis`, and on standard error the warnings and a summary. `options` are further
@@ -282,17 +296,7 @@ fn report(
         output::json(&json!({"snapshot": snapshot, "options": options, "summary": summary}))?;
         return Ok(true);
     }
-    let mut text = format!("    snapshot:\n      hash: \"{}\"\n", snapshot.hash);
-    text.extend(
-        snapshot
-            .source_block
-            .map(|block| format!("      sourceBlock: {block}\n")),
-    );
-    text.extend(
-        snapshot
-            .source_block_hash
-            .map(|hash| format!("      sourceBlockHash: \"{hash}\"\n")),
-    );
+    let mut text = genesis_field(snapshot);
     for (name, value) in options {
         let _ = writeln!(text, "    {name}: {value}");
     }

@@ -13,7 +13,7 @@ use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader, Source
 use althing_planner::health::status::abridge_list;
 use althing_planner::name::{GroupName, NodeName};
 use althing_types::Genesis;
-use althing_types::genesis::{EvmHash, GenesisSnapshot};
+use althing_types::genesis::EvmHash;
 use althing_types::state_transfer::{ExportPage, LoadStatus};
 use althing_types::status::{GroupStatus, NodeStatus};
 use anyhow::{Context, ensure};
@@ -147,10 +147,12 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
     let mut progress = Progress::new();
     let mut reported = Instant::now();
     let mut page: ExportPage = member.call("althing_exportState", &[json!(block)]).await?;
+    let extensions = serde_json::to_string(&page.extensions)?;
+    let has_extensions = !page.extensions.is_empty();
     let frozen_accounts = std::mem::take(&mut page.frozen);
     builder.add(0, &Entry::Options(Options::of(&member.genesis)))?;
     for ids in SourceIds::of(&member.genesis) {
-        builder.add(0, &Entry::Source(ids))?;
+        builder.record_source(ids)?;
     }
     let block_hash = page.block_hash;
     builder.record_block(block, block_hash)?;
@@ -182,19 +184,14 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
             "the group has gone on to block {newest}; check that the blocks after {block} have no transaction that you need"
         ));
     }
-    let (hash, mut summary) =
+    let (snapshot, mut summary) =
         write(builder, &args.out, &folder).with_context(|| format!("the state of Group {}", member.name))?;
     summary.frozen_accounts = frozen_accounts;
     output::line_to_stderr(&format!(
-        "The snapshot has no transaction after block {block}, and no blocks or events. It also lacks the group's settings, its list of extensions, and the lists of \
+        "The snapshot has no transaction after block {block}, and no blocks or events. It also lacks the group's settings, and the lists of \
          accounts that may deploy, register names, or write to tables that do not exist.\nGive the new Group a committee and permissions. \
          Without them, any account can read it and decide its votes."
     ));
-    let snapshot = GenesisSnapshot {
-        hash,
-        source_block: Some(block),
-        source_block_hash: Some(block_hash),
-    };
     let genesis = &member.genesis;
     let options = [
         (genesis.evm_hash == EvmHash::Sm3).then_some(("evmHash", "SM3")),
@@ -206,6 +203,7 @@ pub async fn export(backend: &dyn Backend, args: &ExportArgs, format: Format) ->
             .evm_options
             .privacy_contracts
             .then_some(("privacyContracts", "true")),
+        has_extensions.then_some(("extensions", extensions.as_str())),
     ];
     report(
         &args.out,

@@ -204,7 +204,7 @@ fn space_notes(status: &NamespaceStatus) -> Vec<(&NodeState, Style, String)> {
                 let names: Vec<String> = past.kept_by.iter().map(|id| status.node_label(id)).collect();
                 let first = past.oldest.receipt;
                 let others = if names.is_empty() {
-                    format!("no connected member has blocks 1 to {}", first - 1)
+                    "no connected member has the earlier ones".to_owned()
                 } else {
                     format!("all blocks are on {}", names.join(", "))
                 };
@@ -590,7 +590,7 @@ mod tests {
 a: group 1 has blocks from block 7001; all blocks are on b
 a: group 1 keeps more than its retention: a reason
 b: the disk lasts 2 days (10240 MiB free, 4120 MiB more a day)
-b: group 1 has blocks from block 801; no connected member has blocks 1 to 800
+b: group 1 has blocks from block 801; no connected member has the earlier ones
 ";
         assert!(text.contains(lines), "{text}");
     }

@@ -31,10 +31,10 @@ pub(crate) fn trust(
         protocol_of(genesis.consensus.kind),
         Arc::clone(suite),
         hash,
+        genesis.height(),
         checkpoint,
         document.map(Arc::as_ref),
     )
-    .with_genesis_height(genesis.height())
 }
 
 /// Returns whether a non-empty ledger ends below the trusted checkpoint block, and its last block has a different

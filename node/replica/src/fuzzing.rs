@@ -142,7 +142,14 @@ fn page(answer: &[u8]) -> Option<()> {
 
 fn new_history(origin: &Ledger, installed: Option<&Recovery>) -> SealerHistory {
     let suite = Arc::clone(origin.suite());
-    let trust = Trust::new(&Credulous, suite, origin.genesis_hash(), None, installed);
+    let trust = Trust::new(
+        &Credulous,
+        suite,
+        origin.genesis_hash(),
+        origin.genesis().height(),
+        None,
+        installed,
+    );
     SealerHistory::new(trust, origin.genesis().sealers.clone())
 }
 

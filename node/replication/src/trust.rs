@@ -55,11 +55,12 @@ pub enum Unproven {
 
 impl Trust {
     /// Combines a node's trusted checkpoint and its installed quorum-recovery document. Both must belong to the group
-    /// with the genesis hash `genesis`.
+    /// whose genesis block has the hash `genesis` and the height `genesis_height`.
     pub fn new(
         protocol: &'static dyn Protocol,
         suite: Arc<dyn Suite>,
         genesis: B256,
+        genesis_height: u64,
         checkpoint: Option<&Checkpoint>,
         installed: Option<&Recovery>,
     ) -> Self {
@@ -80,17 +81,10 @@ impl Trust {
             protocol,
             suite,
             genesis,
-            genesis_height: 0,
+            genesis_height,
             anchor,
             recoveries,
         }
-    }
-
-    /// Sets the height of the genesis block, which is 0 otherwise.
-    #[must_use]
-    pub const fn with_genesis_height(mut self, height: u64) -> Self {
-        self.genesis_height = height;
-        self
     }
 
     /// Returns the height of the first block that the sealers of the genesis decide.
@@ -172,7 +166,14 @@ mod tests {
             sealers: sealers.clone(),
             recoveries: vec![],
         };
-        let trust = Trust::new(&PbftProtocol, Arc::new(StandardSuite), genesis, Some(&checkpoint), None);
+        let trust = Trust::new(
+            &PbftProtocol,
+            Arc::new(StandardSuite),
+            genesis,
+            0,
+            Some(&checkpoint),
+            None,
+        );
         let check = |height, block| {
             let tag = Tag {
                 genesis,

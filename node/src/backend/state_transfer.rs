@@ -59,7 +59,16 @@ pub(super) fn export(ledger: &Ledger, height: u64, cursor: &[u8]) -> Result<Expo
     }
     let governance = cursor.is_empty().then(|| governance(&state)).transpose();
     let governance = governance.map_err(reads::state_error)?.flatten();
+    // Without a committee, only the genesis can have switched extensions on.
+    let extensions = governance
+        .as_ref()
+        .map_or(&ledger.genesis().extensions, |it| it.extensions());
     Ok(ExportPage {
+        extensions: extensions
+            .active()
+            .filter(|_| cursor.is_empty())
+            .map(Into::into)
+            .collect(),
         block_hash: header.hash,
         entries: encoded.into(),
         next: next.map(Into::into),

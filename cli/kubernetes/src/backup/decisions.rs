@@ -123,7 +123,7 @@ pub(super) async fn start_group(record: Record, group: &str, format: Format) -> 
     let name = GroupName::new(group).context("GROUP must be the name of a Group")?;
     record.change(|restore| restore.new_groups.extend([name])).await?;
     let text = format!(
-        "A Group named {group} may now start at block 0. This has no effect on a group of which a block is known. If you have already \
+        "A Group named {group} may now start from its genesis. This has no effect on a group of which a block is known. If you have already \
          applied the new Group, delete the pods of its sealers, one at a time."
     );
     report(&text, format)

@@ -20,7 +20,7 @@ pub(super) fn examine(snapshot: &NodeSnapshot<'_>, group: &ProcessGroup) -> Opti
         Err(error) => describe_error(&error),
     };
     let location = Subject::member(snapshot.name(), group.id);
-    let why = format!("{name} differs from block 0:\n{why}");
+    let why = format!("{name} differs from the genesis block:\n{why}");
     Some(Finding::new(location, Reason::GenesisFileDiffers, why).fixed_by(UP))
 }
 

@@ -66,7 +66,7 @@ pub(crate) async fn run(global: &GlobalArgs, command: &Command) -> anyhow::Resul
         Command::StartGroup { group } => (
             Decision::StartGroup(GroupName::new(group).context("GROUP must be the name of a Group")?),
             format!(
-                "A Group named {group} may now start at block 0. This has no effect on a group of which a block is known. If you have \
+                "A Group named {group} may now start from its genesis. This has no effect on a group of which a block is known. If you have \
                  already applied the new Group, restart its sealers with althing restart. In a group of fewer than four sealers, that needs \
                  its spec.local.pauseUntil."
             ),

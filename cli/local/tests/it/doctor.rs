@@ -186,7 +186,7 @@ fn doctor_names_changed_genesis_field_until_restored() {
     let sound = fs::read_to_string(&file).unwrap();
     fs::write(&file, sound.replace("consensus_timeout=3", "consensus_timeout=4")).unwrap();
     let words = [
-        "conf/group.1.genesis differs from block 0",
+        "conf/group.1.genesis differs from the genesis block",
         "consensus.timeoutMs is 4000, recorded is 3000",
     ];
     assert_says(&sample.doctor(), &words);

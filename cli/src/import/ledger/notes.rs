@@ -25,8 +25,8 @@ impl Topic {
     const fn heading(self) -> &'static str {
         match self {
             Self::Precompiled => {
-                "these contracts seem to call precompiled contracts that Althing does not have, and such calls fail until you add \
-                 your own"
+                "these contracts seem to call precompiled contracts that Althing does not have, and such calls fail until you port \
+                 them as extensions (docs/guides/extensions.md)"
             }
             Self::FrozenAccount => {
                 "these accounts are frozen, but not in the new group; leave them out of its permission `send` until a vote has frozen \

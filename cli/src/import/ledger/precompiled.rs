@@ -4,10 +4,8 @@
 //! or reads it from a state variable that the constructor has set. Other numbers look the same, so the result is a warning.
 
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
 
-use althing_execution::{PROTOCOL_VERSION_MAX, system_addresses};
-use althing_types::genesis::EvmOptions;
+use althing_types::extension::ExtensionAddress;
 use althing_types::{Address, U256};
 
 use crate::bytecode::pushed_numbers;
@@ -15,15 +13,6 @@ use crate::bytecode::pushed_numbers;
 const JUMPDEST: u8 = 0x5b;
 /// The number of slots that can be state variables. The entries of mappings and arrays are at hashes.
 const VARIABLES_MAX: u16 = 256;
-
-/// The system contracts that an imported group has.
-static KNOWN: LazyLock<Vec<Address>> = LazyLock::new(|| {
-    let options = EvmOptions {
-        fisco_semantics: true,
-        privacy_contracts: true,
-    };
-    system_addresses(PROTOCOL_VERSION_MAX, options).collect()
-});
 
 /// Returns the addresses of unknown precompiled contracts that `code` has as constants.
 pub(super) fn in_code(code: &[u8]) -> BTreeSet<u16> {
@@ -44,7 +33,7 @@ pub(super) fn in_slot(slot: U256, value: U256) -> Option<u16> {
 fn is_unknown(number: u16) -> bool {
     // From 0x6000 on, only the first addresses after a round one count, because amounts and masks are common there.
     let is_likely = (0x5001..0x6000).contains(&number) || (number > 0x6000 && (1..0x100).contains(&(number & 0xfff)));
-    is_likely && !KNOWN.contains(&Address::left_padding_from(&number.to_be_bytes()))
+    is_likely && ExtensionAddress::of(&Address::left_padding_from(&number.to_be_bytes())).is_some()
 }
 
 /// Removes the metadata that Solidity appends, whose hash would be read as instructions. Its last two bytes are its length,

@@ -162,7 +162,7 @@ impl Search {
     pub(crate) fn limits(&self) -> String {
         let head = self.head;
         let mut text = match self.cut {
-            None => format!("The search covered all {head} blocks."),
+            None => format!("The search covered all of the group's blocks, up to block {head}."),
             Some(cut) => {
                 let why = match cut.reason {
                     candidates::CutReason::Time => "its time was over; allow more with --search SECONDS",
@@ -186,7 +186,7 @@ impl Search {
                 self.unread_accounts
             );
         }
-        text + " It can miss rights that came with the genesis, and rights on contracts that other contracts have created or configured."
+        text + " It can miss rights that came with the genesis or its snapshot, and rights on contracts that other contracts have created or configured."
     }
 }
 

@@ -202,7 +202,7 @@ async fn rights_are_found_however_they_were_granted_and_only_while_they_last() {
     assert!(
         search
             .limits()
-            .starts_with("The search covered all 9 blocks. It can miss"),
+            .starts_with("The search covered all of the group's blocks, up to block 9. It can miss"),
         "{}",
         search.limits()
     );

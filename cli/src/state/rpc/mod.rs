@@ -25,6 +25,7 @@ mod values;
 use std::path::{Path, PathBuf};
 
 use alloy_primitives::U64;
+use althing_execution::genesis_snapshot::SourceIds;
 use althing_types::B256;
 use anyhow::{Context, bail, ensure};
 use clap::Args;
@@ -35,23 +36,18 @@ use self::meter::Meter;
 use self::node::Node;
 use self::trace::Traces;
 use self::values::Values;
-use super::builder::{Builder, Source};
+use super::builder::Builder;
 
 /// The options of `state convert` that name a running chain.
 #[derive(Args)]
 pub(super) struct Options {
     /// Read a running Ethereum-compatible chain at this URL instead of a file. Without --block-hash, only trace its blocks. The
-    /// work is kept in a folder beside the snapshot, so the command continues where it stopped
-    #[arg(
-        long,
-        value_name = "URL",
-        env = "ALTHING_SOURCE_URL",
-        hide_env_values = true,
-        requires = "genesis"
-    )]
+    /// work is kept in a folder beside the snapshot, so the command continues where it stopped [default with --genesis: the
+    /// variable `ALTHING_SOURCE_URL`]
+    #[arg(long, value_name = "URL", requires = "genesis")]
     rpc: Option<String>,
     /// The genesis file of that chain. Repeat the option for files in the same format that list further accounts and slots to read
-    #[arg(long, value_name = "FILE", requires = "rpc")]
+    #[arg(long, value_name = "FILE")]
     genesis: Vec<PathBuf>,
 }
 
@@ -88,7 +84,9 @@ impl Chain {
         folder: &Path,
         builder: &mut Builder,
     ) -> anyhow::Result<Self> {
-        let node = Node::at(options.rpc.as_deref().context("give a file or --rpc")?)?;
+        // If clap read the variable, it would conflict with the conversion of a file.
+        let url = options.rpc.clone().or_else(|| std::env::var("ALTHING_SOURCE_URL").ok());
+        let node = Node::at(&url.context("give the chain's URL with --rpc, or in ALTHING_SOURCE_URL")?)?;
         Self::open_with(node, &options.genesis, out, folder, builder).await
     }
 
@@ -162,9 +160,7 @@ impl Chain {
             );
         }
         is_last?;
-        builder.record_source(Source::Ethereum {
-            chain_id: self.chain_id,
-        })?;
+        builder.record_source(SourceIds::Evm(self.chain_id))?;
         values.add_to(builder)?;
         values.remove()?;
         Ok(self.work)

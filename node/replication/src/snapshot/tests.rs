@@ -97,7 +97,7 @@ fn handover(height: u64, from: u8, to: u8) -> Change {
 /// Of a group whose genesis names sealer 1.
 fn sealer_history(installed: Option<&Recovery>) -> SealerHistory {
     SealerHistory::new(
-        Trust::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, None, installed),
+        Trust::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, 0, None, installed),
         alone(1),
     )
 }
@@ -118,7 +118,14 @@ fn sealers_from_before_the_checkpoint_neither_win_nor_stall() {
         recoveries: Vec::new(),
     };
     let candidate = |peer, changes: &[Change], height, signer| {
-        let trust = Trust::new(&PbftProtocol, Arc::new(StandardSuite), GENESIS, Some(&checkpoint), None);
+        let trust = Trust::new(
+            &PbftProtocol,
+            Arc::new(StandardSuite),
+            GENESIS,
+            0,
+            Some(&checkpoint),
+            None,
+        );
         let mut sealer_history = SealerHistory::new(trust, alone(1));
         changes.iter().for_each(|change| sealer_history.follow(change).unwrap());
         Candidate {

@@ -114,7 +114,9 @@ impl Filters {
             Ok(group) => {
                 let admitted = session.admit(Some(asked.group));
                 admitted.map_err(|refusal| (refusal.code, refusal.message))?;
-                asked.from = asked.from.or_else(|| Some(group.head().height));
+                let from = *asked.from.get_or_insert_with(|| group.head().height);
+                let own = group.info().require_own_events(from, asked.to);
+                own.map_err(|error| (code::INVALID_RANGE, error.to_string()))?;
             }
             // An SDK registers again as soon as a node has restarted, and gives a filter up for good when it is refused.
             Err(GroupUnavailable::NotReady(_)) => {}
@@ -275,7 +277,17 @@ impl Filter {
         let mut next = self.asked.from.map(LogCursor::at);
         tokio::time::sleep(FIRST_EVENTS_PAUSE).await;
         while next.is_none_or(|next| next.height <= self.asked.to) {
-            let head = commits.group(session).map(|group| group.head().height);
+            let heights = commits
+                .group(session)
+                .map(|it| (it.info().genesis_height, it.head().height));
+            // A filter that was accepted before its group was ready may begin on the source chain, which can never be read.
+            if let Some((genesis, _)) = heights
+                && next.is_some_and(|next| next.height < genesis)
+            {
+                next = Some(LogCursor::at(genesis));
+                continue;
+            }
+            let head = heights.map(|(_, head)| head);
             next = next.or_else(|| head.map(LogCursor::at));
             let Some((from, head)) = next.zip(head).filter(|(from, head)| from.height <= *head) else {
                 commits.changed().await;

@@ -226,10 +226,10 @@ catalogue! {
             "已记录的创世配置仍然有效。请让 `spec.genesis` 与之一致。";
     }
     GenesisFileDiffers: Problem, Reports {
-        headline: "its genesis file differs from block 0", "创世文件与区块 0 不一致";
-        remedy: "restore the file ({apply} writes the recorded one); the node uses the genesis in block 0, so the ledger \
+        headline: "its genesis file differs from the genesis block", "创世文件与创世区块不一致";
+        remedy: "restore the file ({apply} writes the recorded one); the node uses the genesis in its ledger, so the ledger \
             is unaffected. A genesis cannot be changed; for a different one, declare a new group",
-            "创世配置不可更改，节点仍以区块 0 为准。请恢复该文件并重启节点；不同的创世配置意味着一个新群组。";
+            "创世配置不可更改，节点仍以创世区块为准。请恢复该文件并重启节点；不同的创世配置意味着一个新群组。";
     }
     CheckpointDisputed: Problem, Plan {
         headline: "the other members name different blocks as its checkpoint", "各节点的检查点不一致";

@@ -1,5 +1,6 @@
 //! A namespace whose keys return from a backup (ADR 0042).
 
+use althing_crds::v1alpha1::GenesisSnapshot;
 use althing_planner::manifest::Manifests;
 use althing_planner::name::GroupName;
 use althing_planner::plan::{FileContent, Identity, Restore};
@@ -7,6 +8,7 @@ use althing_types::CheckpointFile;
 use jiff::SignedDuration;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 
+use crate::checkpoints::checkpoint;
 use crate::support::{MemoryEdge, changed, node, now, running};
 
 /// The sample after the restore of a backup that has all keys, and knows no group.
@@ -51,6 +53,30 @@ fn group_that_the_backup_lacks_gets_its_checkpoint_with_its_genesis() {
         said.contains("complete-restore") && said.contains("start-group"),
         "{said}"
     );
+}
+
+#[test]
+fn checkpoint_of_another_agency_stays_provisional_in_a_group_that_continues_a_chain() {
+    let (all, mut edge) = restored();
+    let all = changed(&all, "trade", |namespace| {
+        namespace.groups.get_mut("group-1").unwrap().spec.genesis.snapshot = Some(GenesisSnapshot {
+            hash: format!("0x{:064x}", 1),
+            source_block: Some(500),
+            source_block_hash: None,
+        });
+    });
+    edge.converge(&all, "trade", now());
+    assert_eq!(seen_height(&mut edge, &all, 1), Some(502));
+    edge.report_healthy(&all);
+    for number in 0..4 {
+        let report = edge.group_report(&format!("node-{number}"), 1);
+        // Node-3 is the only member of its agency.
+        report.in_sync = number != 3;
+        report.history.latest_checkpoint = Some(checkpoint(900));
+    }
+    let files = edge.converge(&all, "trade", now()).1.desired.files;
+    let mut of_node = files.iter().filter(|it| it.at.node == node("node-3"));
+    assert!(of_node.any(|it| it.at.path.ends_with("group.1.checkpoint-origin")));
 }
 
 /// The sample after the restore of a backup that lacks the keys of node-4, and the identity of that node.

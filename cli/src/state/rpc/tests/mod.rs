@@ -8,13 +8,13 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
 use alloy_primitives::{U64, address};
-use althing_execution::genesis_snapshot::Entry;
+use althing_execution::genesis_snapshot::{Entry, SourceIds};
 use althing_types::{Address, B256, Bytes, U256};
 use serde_json::{Value, json};
 
 use self::chain::{Account, Answer, Chain, Shared, State, parse};
 use super::node::Node;
-use crate::state::builder::{Builder, Source};
+use crate::state::builder::Builder;
 use crate::state::write;
 
 const ALICE: Address = Address::repeat_byte(0xa1);
@@ -115,6 +115,7 @@ impl Fixture {
         write(builder, &folder.path().join("out"), self.folder.path())
             .unwrap()
             .0
+            .hash
     }
 
     async fn convert_block(&self, number: u64, hash: B256) -> Result<B256, String> {
@@ -137,7 +138,7 @@ impl Fixture {
     /// Checks that converting the last block gives a snapshot of exactly its state.
     async fn assert_converts(&self) {
         let mut builder = self.builder();
-        builder.record_source(Source::Ethereum { chain_id: 1337 }).unwrap();
+        builder.record_source(SourceIds::Evm(1337)).unwrap();
         let state = self.chain.lock().last().state.clone();
         for (address, account) in state {
             let entry = Entry::Account {

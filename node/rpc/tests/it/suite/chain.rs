@@ -100,6 +100,12 @@ impl MemoryGroup {
         self.commit(vec![]);
     }
 
+    /// Declares that the blocks below `height` are those of a source chain.
+    pub(crate) const fn with_genesis_at(mut self, height: u64) -> Self {
+        self.info.genesis_height = height;
+        self
+    }
+
     pub(crate) fn new(id: u32, state: StateKind) -> Self {
         let mut chain = Chain {
             blocks: vec![],

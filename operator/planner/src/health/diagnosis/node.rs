@@ -251,7 +251,7 @@ impl MemberCheck<'_> {
 
     fn genesis_file(&self) -> Option<Problem> {
         self.group.genesis_file_differs.then(|| {
-            let cause = "the file differed when the node started; the node uses the genesis in block 0, and this warning stays \
+            let cause = "the file differed when the node started; the node uses the genesis in its ledger, and this warning stays \
                          until its next start";
             let advice = "restart the node once the file is correct. If the warning remains, the node holds a different ledger \
                           under this groupId: declare a Group with another name and groupId";

@@ -60,7 +60,7 @@ impl History {
         let program = platform.restore_program();
         match self {
             Self::Presumed => Some(format!(
-                "the group may have had blocks before the restore, so it does not start at block 0 by itself. Only if no member and no \
+                "the group may have had blocks before the restore, so it does not start from its genesis by itself. Only if no member and no \
                  backup has a block, run `{program} start-group` for a new group, or `{program} restore` with \
                  --start-empty for one that existed (docs/guides/disaster-recovery.md)"
             )),

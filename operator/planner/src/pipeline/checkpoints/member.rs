@@ -5,6 +5,7 @@ use althing_crds::v1alpha1::MemberRole;
 use althing_types::status::GroupStatus;
 use althing_types::{Checkpoint, CheckpointFile};
 
+use crate::backup::restore::presumed_checkpoint;
 use crate::health::status::ObjectRef;
 use crate::kinds::Context;
 use crate::kinds::group::PlannedGroup;
@@ -107,8 +108,9 @@ impl<'a> Member<'a> {
             has_left,
             at,
         };
-        // A restore presumes height 1 without having seen it.
-        let presumed_height = u64::from(ctx.observed.keys.restore.is_some());
+        // A restore presumes the first block without having seen it.
+        let restore = ctx.observed.keys.restore.as_ref();
+        let presumed_height = restore.map_or(0, |_| presumed_checkpoint(&group.genesis).seen_height);
         let unseen = member.recorded.filter(|it| it.seen_height <= presumed_height);
         member.is_provisional = unseen.is_some_and(|it| member.has_origin(ctx, Origin::OtherAgency, it));
         Some(member)

@@ -1,10 +1,14 @@
 //! Event filters. The chain begins with one event in block 1 and one in block 2, each with three topics.
 
+use std::sync::Arc;
+
 use alloy_primitives::B256;
 use althing_rpc::Limits;
+use althing_types::genesis::StateKind;
 use serde_json::{Value, json};
 
-use super::super::chain::{TOKEN, TRANSFER, access_list};
+use super::super::chain::{MemoryGroup, TOKEN, TRANSFER, access_list};
+use super::super::server::node;
 use super::{Application, Channel};
 
 pub(super) const REGISTER: u16 = 0x15;
@@ -56,6 +60,20 @@ async fn filter_from_latest_has_the_current_block_and_new_ones() {
     assert_eq!(ask(&mut application, UNREGISTER, json!({})).await, 0);
     channel.server.until("althing_rpc_channel_filters", 0).await;
     assert_eq!(ask(&mut application, UNREGISTER, json!({})).await, 0);
+}
+
+#[tokio::test]
+async fn filter_from_a_block_of_the_source_chain_is_refused() {
+    let moved = Arc::new(MemoryGroup::new(1, StateKind::Storage).with_genesis_at(3));
+    moved.commit(vec![]);
+    moved.commit(vec![access_list(5)]);
+    let (_, mut node) = node();
+    node.groups.insert(node.default.unwrap(), Arc::clone(&moved));
+    let channel = Channel::start_on(Limits::default(), moved, node).await;
+    let mut application = channel.connect(3).await;
+    assert_eq!(ask(&mut application, REGISTER, json!({"fromBlock": "2"})).await, -41003);
+    let all = pages(&mut application, json!({"fromBlock": "1", "toBlock": "4"})).await;
+    assert_eq!(all.concat().len(), 1);
 }
 
 #[tokio::test]

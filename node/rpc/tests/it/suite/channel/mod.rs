@@ -20,6 +20,7 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
 use super::chain::MemoryGroup;
+use super::node::MemoryNode;
 use super::server::{TestServer, config, node, soon, start_with};
 use super::transport::tls;
 
@@ -63,6 +64,11 @@ struct Channel {
 
 impl Channel {
     async fn start(limits: Limits) -> Self {
+        let (first, node) = node();
+        Self::start_on(limits, first, node).await
+    }
+
+    async fn start_on(limits: Limits, first: Arc<MemoryGroup>, node: MemoryNode) -> Self {
         let (server, client) = tls(&[&rustls::version::TLS12]);
         let tls = Arc::new(OneClient {
             config: Arc::new(server),
@@ -72,7 +78,6 @@ impl Channel {
             listen: "127.0.0.1:0".parse().unwrap(),
             tls: Arc::clone(&tls) as _,
         });
-        let (first, node) = node();
         let groups = node.groups.values().cloned().collect();
         let config = ServeConfig {
             channel,
