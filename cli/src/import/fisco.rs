@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs::{self, File};
 use std::io::Write as _;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use althing_planner::manifest::{self, SourceFile};
@@ -20,9 +21,9 @@ use super::databases::{self, Moved, Open};
 use super::{render, scan};
 use crate::terminal::output::{self, Format};
 
-/// The difference between the default chain id and the old one. It is fixed, so that all agencies get the same manifests,
-/// and large, because a company's other FISCO chains have small ids.
-const CHAIN_ID_STEP: u64 = 10_000;
+/// The range of the default chain id. It is drawn at random, so that a transaction that was signed for a trial migration is
+/// invalid after the real one.
+const DEFAULT_CHAIN_IDS: Range<u64> = 100_000_000..1_000_000_000;
 /// The number of a note's items that its warning names.
 const NAMED_MAX: usize = 3;
 
@@ -41,41 +42,46 @@ pub struct FiscoArgs {
     /// The name of the consortium and its namespace
     #[arg(long, default_value = "fisco")]
     name: String,
-    /// The new chain id; with the old one, old transactions would be valid again [default: the old id plus 10000]
+    /// The new chain id. It must be neither the old one nor that of a trial, whose transactions would be valid again [default: a
+    /// random one]
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u64).range(CHAIN_IDS))]
     chain_id: Option<u64>,
     /// Read no database, so that every group starts empty, with the members and limits of its old genesis
     #[arg(long, conflicts_with = "snapshots")]
     without_state: bool,
+    /// Let this group start empty if no node has its database; can be repeated
+    #[arg(long, value_name = "GROUP_ID", conflicts_with = "without_state")]
+    start_empty: Vec<u32>,
 }
 
 /// Runs `althing import fisco`. After a failure, nothing that it has written is left.
 pub(super) fn run(args: &FiscoArgs, open: Open, format: Format) -> anyhow::Result<bool> {
     let name = ConsortiumName::new(&args.name).context("--name")?;
     let found = scan::scan(&args.folder)?;
+    let mut warnings = found.warnings.clone();
     let ledgers = if args.without_state {
         BTreeMap::new()
     } else {
-        databases::find(&found, open)?
+        databases::find(&found, open, &mut warnings)?
     };
     let heads = ledgers.iter().map(|(id, ledger)| (*id, &ledger.head)).collect();
     let chain = Chain::of(&found, &heads)?;
-    let mut warnings = [&found.warnings[..], &chain.warnings].concat();
+    warnings.extend_from_slice(&chain.warnings);
     let old_id = chain.config.id;
-    let chain_id = args.chain_id.unwrap_or_else(|| default_chain_id(old_id));
-    if chain_id == old_id {
-        let why = format!(
-            "with the old chain id {old_id}, anybody who has read the old ledger can have its transactions executed again"
-        );
-        ensure!(ledgers.is_empty(), "{why}; choose another --chain-id");
-        warnings.push(format!("{why}; give the applications new accounts"));
-    }
+    let chain_id = args.chain_id.map_or_else(random_chain_id, Ok)?;
+    ensure!(
+        chain_id != old_id,
+        "with the old chain id {old_id}, anybody who has read the old ledger could have its transactions executed again; choose \
+         another --chain-id"
+    );
     let without_ledger = chain.groups.iter().filter(|it| !it.is_current && !args.without_state);
     for id in without_ledger.map(|group| group.genesis.group_id) {
-        warnings.push(format!(
-            "group {id} starts empty, because no node has a database in data/group{id}/block; to move its state, copy the whole folder \
-             of a stopped node that uses RocksDB"
-        ));
+        ensure!(
+            args.start_empty.contains(&id.get()),
+            "no node has a database in data/group{id}/block. Copy the whole folder of a stopped node that uses RocksDB, which a node \
+             with MySQL does not (docs/add-ons/fisco.md#if-the-database-cannot-be-read). To give up the state of group {id}, add \
+             --start-empty {id}"
+        );
     }
 
     let mut moved = BTreeMap::new();
@@ -91,8 +97,7 @@ pub(super) fn run(args: &FiscoArgs, open: Open, format: Format) -> anyhow::Resul
         let folder = created.folder(&args.snapshots);
         folder.with_context(|| format!("create {}", args.snapshots.display()))?;
         let file = args.snapshots.join(format!("group-{id}.snapshot"));
-        let converted = ledger.convert(chain.config, *id, &file, open);
-        moved.insert(*id, converted.with_context(|| ledger.folder.display().to_string())?);
+        moved.insert(*id, ledger.convert(chain.config, *id, &file, open)?);
         created.file(&file);
     }
     write(&args.out, &rendered(&moved)?, &mut created)?;
@@ -103,9 +108,10 @@ pub(super) fn run(args: &FiscoArgs, open: Open, format: Format) -> anyhow::Resul
     Ok(true)
 }
 
-fn default_chain_id(old: u64) -> u64 {
-    let higher = Some(old + CHAIN_ID_STEP).filter(|id| CHAIN_IDS.contains(id));
-    higher.unwrap_or_else(|| old - CHAIN_ID_STEP)
+fn random_chain_id() -> anyhow::Result<u64> {
+    let random = getrandom::u64().map_err(|error| anyhow!("draw a chain id: {error}"))?;
+    let Range { start, end } = DEFAULT_CHAIN_IDS;
+    Ok(start + random % (end - start))
 }
 
 /// Validates the manifests as `althing up` does.

@@ -57,8 +57,8 @@ impl Sink for Builder {
     }
 }
 
-/// Reads a genesis file into `builder`.
-pub(crate) fn read(source: &mut dyn BufRead, builder: &mut dyn Sink) -> anyhow::Result<()> {
+/// Reads a genesis file into `builder`, and returns its chain id if it has one.
+pub(crate) fn read(source: &mut dyn BufRead, builder: &mut dyn Sink) -> anyhow::Result<Option<u64>> {
     let position = Position::default();
     let mut file = File {
         position: &position,
@@ -88,7 +88,8 @@ pub(crate) fn read(source: &mut dyn BufRead, builder: &mut dyn Sink) -> anyhow::
         file.dialect.is_some(),
         "the file has neither \"alloc\", as for geth and Besu, nor \"accounts\", as for Parity"
     );
-    file.finish()
+    let chain_id = Some(file.chain_id).filter(|id| *id != 0);
+    file.finish().map(|()| chain_id)
 }
 
 struct File<'a> {

@@ -140,6 +140,18 @@ impl Builder {
     /// Adds an account or a slot of another chain. A slot of a system contract's address is refused, although a snapshot can have some.
     pub(crate) fn add_foreign(&mut self, line: u64, entry: &Entry) -> anyhow::Result<()> {
         match entry {
+            // Anybody can send coins to such an address, and nobody has its key.
+            Entry::Account {
+                address,
+                nonce: 0,
+                code,
+                ..
+            } if code.is_empty() && check_address(address, false).is_err() => {
+                self.warn(format!(
+                    "the balance of {address:#x} is left out, because that address is reserved"
+                ));
+                Ok(())
+            }
             Entry::Slot { address, .. } if entry.required_account().is_none() => {
                 // The error, or the warning, is that of the account.
                 let account = Entry::Account {

@@ -22,7 +22,7 @@ use std::path::{Path, PathBuf};
 
 use althing_execution::genesis_snapshot::{Entry, SourceIds, Writer};
 use althing_types::genesis::GenesisSnapshot;
-use althing_types::{Address, B256, GroupId};
+use althing_types::{Address, B256};
 use anyhow::{Context, bail, ensure};
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -63,16 +63,13 @@ pub struct ConvertArgs {
     /// The hash of that block
     #[arg(long, value_name = "HASH", requires = "height")]
     block_hash: Option<B256>,
-    /// The chain id of the source's Ethereum transactions. A group with this evmChainId loads the snapshot only once the source is
-    /// declared stopped
+    /// The chain id of the source, if it is an Ethereum chain. A group with this evmChainId loads the snapshot only if its genesis
+    /// declares the source stopped
     #[arg(long, value_name = "NUMBER", conflicts_with = "genesis")]
     evm_chain_id: Option<u64>,
-    /// The chain id of the source's FISCO transactions. No group with this chainId and that groupId loads the snapshot
-    #[arg(long, value_name = "NUMBER", requires = "fisco_group_id", conflicts_with = "genesis")]
+    /// The chain id of the source, if it is a FISCO BCOS chain. No consortium with this chainId loads the snapshot
+    #[arg(long, value_name = "NUMBER", conflicts_with = "genesis")]
     fisco_chain_id: Option<u64>,
-    /// The group id of the source's FISCO transactions
-    #[arg(long, value_name = "NUMBER", requires = "fisco_chain_id")]
-    fisco_group_id: Option<u32>,
     /// Declare that the file is not the state of a chain that has run, so it has no block to continue and no old transactions
     #[arg(long, conflicts_with_all = ["genesis", "height", "evm_chain_id", "fisco_chain_id"])]
     no_source: bool,
@@ -155,15 +152,14 @@ fn describe_source(args: &ConvertArgs, builder: &mut Builder) -> anyhow::Result<
     ensure!(
         args.evm_chain_id.is_some() || args.fisco_chain_id.is_some(),
         "the snapshot must record the ids of its source, or a group with the same ids could execute old transactions again; \
-         add --evm-chain-id for an Ethereum chain, or --fisco-chain-id and --fisco-group-id for FISCO BCOS"
+         add --evm-chain-id for an Ethereum chain, or --fisco-chain-id for FISCO BCOS"
     );
     builder.record_block(number, hash).context("--height")?;
     if let Some(chain_id) = args.evm_chain_id {
         builder.record_source(SourceIds::Evm(chain_id))?;
     }
-    if let Some((chain, group)) = args.fisco_chain_id.zip(args.fisco_group_id) {
-        let group = GroupId::try_from(group).context("--fisco-group-id")?;
-        builder.record_source(SourceIds::Fisco { chain, group })?;
+    if let Some(chain_id) = args.fisco_chain_id {
+        builder.record_source(SourceIds::FiscoChain(chain_id))?;
     }
     Ok(())
 }
@@ -177,7 +173,7 @@ fn read_any_format(source: &mut dyn BufRead, builder: &mut Builder, folder: &Pat
         "" if source.fill_buf()?.is_empty() => bail!("the file is empty"),
         "type" => bail!("its first line must be {{\"format\": \"{}\"}}", lines::FORMAT),
         "balance" => bail!("it lacks the line with the state root, with which a dump of geth begins"),
-        _ => alloc::read(source, builder)?,
+        _ => alloc::read(source, builder).map(drop)?,
     }
     Ok(None)
 }
@@ -244,6 +240,7 @@ pub(crate) fn write(builder: Builder, out: &Path, folder: &Path) -> anyhow::Resu
         hash,
         source_block,
         source_block_hash,
+        source_stopped: false,
     };
     Ok((snapshot, summary))
 }

@@ -8,12 +8,12 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use althing_client::jsonrpc;
-use althing_crds::v1alpha1::GroupSpec;
-use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader, SourceIds, SourceState};
+use althing_execution::genesis_snapshot::{Entry, Options, ReadAt, Reader, SourceIds};
 use althing_planner::health::status::abridge_list;
 use althing_planner::name::{GroupName, NodeName};
 use althing_types::Genesis;
-use althing_types::genesis::EvmHash;
+use althing_types::GroupId;
+use althing_types::genesis::{EvmHash, GenesisSnapshot};
 use althing_types::state_transfer::{ExportPage, LoadStatus};
 use althing_types::status::{GroupStatus, NodeStatus};
 use anyhow::{Context, ensure};
@@ -65,10 +65,6 @@ pub struct LoadArgs {
     file: PathBuf,
     #[command(flatten)]
     selection: Selection,
-    /// Declare that the source of the snapshot is stopped for good, at every agency, and has no transaction after the snapshot's
-    /// block. Needed if this group has the same evmChainId, or is in another consortium with the same chainId
-    #[arg(long)]
-    original_stopped: bool,
 }
 
 /// A running node of a group, and the group's genesis.
@@ -228,6 +224,27 @@ impl ReadAt for LocalFile {
     }
 }
 
+/// Returns whether one of these local `groups` has the source block of `snapshot`. A number alone would prove nothing,
+/// because another consortium can use the same ones.
+async fn has_source_block(backend: &dyn Backend, groups: &[GroupId], snapshot: &GenesisSnapshot) -> bool {
+    for group in groups {
+        let selection = Selection {
+            group: group.to_string(),
+            node: None,
+        };
+        let Ok(member) = Member::find(backend, &selection).await else {
+            continue;
+        };
+        let hash = member
+            .call("getBlockHashByNumber", &[json!(snapshot.source_block)])
+            .await;
+        if hash.is_ok_and(|hash| Some(hash) == snapshot.source_block_hash) {
+            return true;
+        }
+    }
+    false
+}
+
 /// Runs `state load`: sends the chunks that the group lacks, and waits until its blocks have them all. It can be interrupted
 /// and run again, by any agency.
 ///
@@ -246,24 +263,17 @@ pub async fn load(backend: &dyn Backend, args: &LoadArgs, format: Format) -> any
     let shown = || args.file.display().to_string();
     let reader =
         Reader::open(LocalFile(File::open(&args.file).with_context(shown)?), snapshot.hash).with_context(shown)?;
-    let manifests = backend.applied().await?;
-    let hash = snapshot.hash.to_string();
-    // A group that was itself founded on this snapshot is not its source.
-    let is_source = |spec: &GroupSpec| spec.genesis.snapshot.as_ref().is_none_or(|it| it.hash != hash);
-    {
-        let has_source = |id: althing_types::GroupId| {
-            let mut specs = manifests.groups.values().map(|it| &it.spec);
-            specs.any(|spec| i64::from(spec.group_id) == i64::from(id.get()) && is_source(spec))
-        };
-        let source = if args.original_stopped {
-            SourceState::Stopped
-        } else {
-            SourceState::MayRun(&has_source)
-        };
-        reader.check_ids(&member.genesis, source).with_context(shown)?;
-    }
     // A group that refuses a later chunk would stay half loaded.
     reader.check(&member.genesis).with_context(shown)?;
+    let chain_id = member.genesis.chain_id;
+    let sources = reader.source_groups(chain_id).with_context(shown)?;
+    ensure!(
+        sources.is_empty() || has_source_block(backend, &sources, &snapshot).await,
+        "the source of {} also has the chainId {chain_id}, and no running node here has its last block. If it is a group of this \
+         consortium, run this command where one of its nodes runs. Otherwise its consortium's transactions could be valid in this \
+         one, so start a Consortium with another chainId (docs/guides/import-state.md#keep-old-transactions-from-running-again)",
+        shown()
+    );
     let count = reader.count();
     let mut progress = Progress::new();
     let mut reported = Instant::now();

@@ -3,7 +3,10 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// An extension that is switched on from block 0.
+/// The addresses that an extension may have: 0x5001, and 0x5007 to 0xffff.
+const ADDRESS: &str = "^0x(500[17-9a-f]|50[1-9a-f][0-9a-f]|5[1-9a-f][0-9a-f]{2}|[6-9a-f][0-9a-f]{3})$";
+
+/// An extension that is switched on from the genesis block.
 #[derive(Serialize, Deserialize, JsonSchema, Clone, Debug, PartialEq, Eq)]
 #[serde(rename_all = "camelCase")]
 pub struct GenesisExtension {
@@ -14,7 +17,7 @@ pub struct GenesisExtension {
     #[schemars(range(min = 1, max = 2_147_483_647))]
     pub version: i32,
     /// The address at which contracts call the extension: `"0x5001"`, or from `"0x5007"` to `"0xffff"`.
-    #[schemars(length(equal = 6), regex(pattern = "^0x[0-9a-f]{4}$"))]
+    #[schemars(length(equal = 6), regex(pattern = ADDRESS))]
     pub address: String,
 }
 
@@ -29,7 +32,7 @@ pub struct AgreedExtension {
     #[schemars(range(min = 0, max = 2_147_483_647))]
     pub version: i32,
     /// The address at which contracts call the extension: `"0x5001"`, or from `"0x5007"` to `"0xffff"`. It never changes.
-    #[schemars(length(equal = 6), regex(pattern = "^0x[0-9a-f]{4}$"))]
+    #[schemars(length(equal = 6), regex(pattern = ADDRESS))]
     pub address: String,
     /// The number of this change: the count of votes that have changed this extension, plus one. The first change has the
     /// number 1.

@@ -262,6 +262,10 @@ pub struct GenesisSnapshot {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(equal = 66), regex(pattern = "^0x[0-9a-f]{64}$"))]
     pub source_block_hash: Option<String>,
+    /// Declares that the source is stopped for good at every agency, and has no transaction after `sourceBlock`. A group with
+    /// the source's `evmChainId` loads the snapshot only with this declaration, which no node can check.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub source_stopped: bool,
 }
 
 const fn gas_limit() -> i64 {

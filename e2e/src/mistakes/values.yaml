@@ -327,6 +327,7 @@ values:
     genesis.snapshot.hash: {wrong: "0x2222222222222222222222222222222222222222222222222222222222222222"}
     genesis.snapshot.sourceBlock: {usual: 1200, large: 100000000000}
     genesis.snapshot.sourceBlockHash: {wrong: "0x2222222222222222222222222222222222222222222222222222222222222222"}
+    genesis.snapshot.sourceStopped: {usual: true}
     genesis.snapshotInterval: {usual: 1000, small: 10, large: 1000000}
     genesis.state: {usual: MPT}
     genesis.timestamp: {usual: "2026-02-02T00:00:00Z", small: "1969-01-01T00:00:00Z", large: "9999-12-31T23:59:59Z", wrong: soon}

@@ -44,7 +44,7 @@ async fn folders_of_build_chain_are_imported_and_start() {
     ledger.insert(&goods, ("shelf", "top"), &[("name", b"tea")]);
     ledger.grant(&goods, contract);
     ledger.store(&nodes.join("10.0.0.1/node0"), 1);
-    run(&desk, &block(0)).await;
+    run(&desk, &format!("{} --start-empty 2", block(0).trim_end())).await;
     // `up` returns when each group has made blocks, also group 2, whose allowlist has no key of anybody here.
     run(&desk, &block(1)).await;
     run(&desk, &block(2)).await;
@@ -68,7 +68,7 @@ async fn sm_package_of_the_generator_is_imported_and_starts() {
     let _room = room::enter().await;
     let desk = Shell::new().unwrap();
     fisco_folders::generator(&desk.folder().join("nodes"));
-    run(&desk, &block(0)).await;
+    run(&desk, &format!("{} --start-empty 3", block(0).trim_end())).await;
     run(&desk, &block(1)).await;
     let version = run(&desk, "althing console getNodeVersion").await;
     assert!(version.contains(" gm"), "{version}");

@@ -281,11 +281,15 @@ async fn token_of_geth_without_preimages_is_moved_over_rpc_with_the_votes_of_10_
     geth.stop().await;
 
     // With geth's chain id, only the nonces that have moved keep an old transaction from running again.
-    declare(&consortium, "successor", 3, &format!("{fields}    evmChainId: 1337\n")).await;
+    declare(
+        &consortium,
+        "successor",
+        3,
+        &format!("{fields}      sourceStopped: true\n    evmChainId: 1337\n"),
+    )
+    .await;
     let load = page("## Load the snapshot").commands().unwrap();
-    althing(&consortium, &format!("{load} --original-stopped"))
-        .await
-        .unwrap();
+    althing(&consortium, &load).await.unwrap();
     let members = consortium.members().unwrap();
     consortium.ledgers_are_equal(3, &members, BOUND).await.unwrap();
     let rpc = members[3].rpc(3).unwrap();
@@ -364,7 +368,7 @@ async fn raft_group_with_tables_continues_as_a_pbft_group() {
     declare(consortium, "with-trie", 4, &format!("    state: MPT\n{fields}")).await;
     let is_refused = || async {
         let findings = althing(consortium, "althing doctor").await;
-        findings.is_err_and(|error| format!("{error:#}").contains("--original-stopped"))
+        findings.is_err_and(|error| format!("{error:#}").contains("has the same chainId"))
     };
     until("the refusal of the snapshot", BOUND, is_refused).await.unwrap();
     althing(consortium, &load.replace("successor", "with-trie"))

@@ -46,6 +46,7 @@ pub(crate) fn named(source_block: Option<u64>) -> GenesisSnapshot {
         hash: SNAPSHOT.0,
         source_block,
         source_block_hash: source_block.map(|_| B256::repeat_byte(0x50)),
+        source_stopped: false,
     }
 }
 

@@ -62,7 +62,7 @@ pub(super) fn export(ledger: &Ledger, height: u64, cursor: &[u8]) -> Result<Expo
     // Without a committee, only the genesis can have switched extensions on.
     let extensions = governance
         .as_ref()
-        .map_or(&ledger.genesis().extensions, |it| it.extensions());
+        .map_or_else(|| &ledger.genesis().extensions, |it| it.extensions());
     Ok(ExportPage {
         extensions: extensions
             .active()

@@ -8,7 +8,7 @@ use std::ops::Range;
 use std::sync::Weak;
 use std::time::Duration;
 
-use althing_execution::genesis_snapshot::{FileError, ReadAt, Reader, SourceState};
+use althing_execution::genesis_snapshot::{FileError, ReadAt, Reader};
 use althing_types::B256;
 use object_store::path::Path;
 use object_store::{ObjectStore, ObjectStoreExt as _};
@@ -104,8 +104,11 @@ fn load(group: &Weak<Group>, location: &Location, hash: B256) -> anyhow::Result<
     let Some(genesis) = group.upgrade().map(|group| group.ledger().genesis().clone()) else {
         return Ok(());
     };
-    // A node does not know the other groups of its consortium, so only `state load` accepts a snapshot from one of them.
-    reader.check_ids(&genesis, SourceState::MayRun(&|_| false))?;
+    anyhow::ensure!(
+        reader.source_groups(genesis.chain_id)?.is_empty(),
+        "the snapshot's source has the same chainId, and a node cannot check that it is of the same consortium; load the file with \
+         `state load`"
+    );
     if let Some(group) = group.upgrade() {
         group.load_failure.lock().take();
     }

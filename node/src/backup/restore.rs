@@ -248,6 +248,11 @@ impl Restore<'_> {
     /// Returns the backup series (a full backup and its increments) to restore from and the last height to restore, or
     /// `None` if there is no backup.
     fn choose_series(&self, scope: Scope) -> anyhow::Result<Option<(Series<'_>, u64)>> {
+        let genesis = self.spec.genesis.height();
+        anyhow::ensure!(
+            self.height.is_none_or(|height| height >= genesis),
+            "this group begins at block {genesis}, and earlier blocks are on its source chain; choose a higher --height"
+        );
         let mut all = self.archive.list()?.map(|last| {
             let series = Series::open(self.archive, last?)?;
             let usable = self

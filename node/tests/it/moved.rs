@@ -147,6 +147,8 @@ fn ledger_is_backed_up_restored_and_joined_whole() {
     for (folder, running) in [(&newcomer, joiner), (&founder, sealer)] {
         let saved = backup(folder, "now")["height"].take();
         running.stop();
+        let refusal = backup(folder, "restore --height 5").to_string();
+        assert!(refusal.contains("on its source chain"), "{refusal}");
         let restored = backup(folder, "restore");
         assert_eq!(
             (&restored["height"], &restored["firstBlock"]),

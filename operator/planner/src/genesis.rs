@@ -196,6 +196,7 @@ fn snapshot(spec: &GroupGenesis) -> Outcome<Option<GenesisSnapshot>> {
         hash: hash("spec.genesis.snapshot.hash", &snapshot.hash)?,
         source_block: snapshot.source_block.map(block).transpose()?,
         source_block_hash: snapshot.source_block_hash.as_ref().map(block_hash).transpose()?,
+        source_stopped: snapshot.source_stopped,
     }))
 }
 

@@ -304,8 +304,15 @@ pub(super) async fn converge(
         }
         let timeout = timeout + canary_time;
         if last_step.elapsed() > timeout {
+            let statuses = plans.iter().flat_map(|plan| &plan.statuses);
+            let mut changes = statuses.flat_map(|status| &status.details.changes);
+            let advice = if changes.any(|change| change.stage == Stage::Approved) {
+                "althing approvals shows what each vote waits for, and `althing vote ID --withdraw` takes yours back"
+            } else {
+                "althing status shows how far it is"
+            };
             bail!(
-                "timed out after {} s while waiting for:\n{}\nThe supervisor goes on with this; althing status shows how far it is",
+                "timed out after {} s while waiting for:\n{}\nThe supervisor goes on with this; {advice}",
                 timeout.as_secs(),
                 waits.join("\n")
             );

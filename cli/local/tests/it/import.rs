@@ -12,7 +12,16 @@ fn import(folder: &Path) -> Outcome {
     let [old, out] = ["old", "out"].map(|name| folder.join(name).display().to_string());
     althing(
         &folder.join("state"),
-        &["import", "fisco", &old, "-f", &out, "--without-state"],
+        &[
+            "import",
+            "fisco",
+            &old,
+            "-f",
+            &out,
+            "--without-state",
+            "--chain-id",
+            "10007",
+        ],
     )
 }
 

@@ -53,7 +53,12 @@ impl Site {
         Ledger::new(minor, height, &[(one, "sealer"), (two, "observer"), (three, "wSealer")])
     }
 
+    /// Imports, and lets the groups 2 and 3 start empty if they have no database.
     fn import(&self, options: &[&str]) -> Outcome {
+        self.import_exactly(&[&["--start-empty", "2", "--start-empty", "3"], options].concat())
+    }
+
+    fn import_exactly(&self, options: &[&str]) -> Outcome {
         let [old, out, snapshots] =
             ["old", "new/manifests", "new/snapshots"].map(|it| self.path(it).display().to_string());
         let arguments = [
@@ -257,8 +262,7 @@ fn manifests_have_the_last_block_and_the_current_members_and_limits() {
     // This node has left the group, so it may be behind.
     site.ledger(9, 5).store(&site.node(0), 1);
     let (_, warnings) = site.entries("1");
-    assert_has(&warnings, &["group 2 starts empty"]);
-    assert_has(&site.manifest("consortium"), &["chainId: 10007\n"]);
+    assert_has(&warnings, &["is ignored, because its node is no member of group 1"]);
     let groups = site.manifest("groups");
     assert_has(
         &groups,
@@ -439,6 +443,67 @@ fn members_at_different_heights_are_refused() {
     site.ledger(9, HEIGHT - 1).store(&site.node(1), 1);
     site.ledger(9, HEIGHT).store(&site.node(2), 1);
     site.assert_refused(&[], "node1/data/group1/block/RocksDB ends with block 1999");
+}
+
+#[test]
+fn no_single_database_decides_the_state_or_the_members() {
+    let altered = |words: &str, alter: fn(&Site) -> Ledger| {
+        let site = Site::new();
+        alter(&site).store(&site.node(1), 1);
+        let mut honest = site.ledger(9, HEIGHT);
+        honest.account(ALICE, 0, 1, b"");
+        honest.store(&site.node(3), 1);
+        site.assert_refused(&[], words);
+    };
+    altered("have different states", |site| {
+        let mut ledger = site.ledger(9, HEIGHT);
+        ledger.account(ALICE, 0, 1_000, b"");
+        ledger
+    });
+    altered("different members or limits", |site| {
+        Ledger::new(9, HEIGHT, &[(&site.ids[1], "sealer")])
+    });
+    altered("disagree", |site| {
+        Ledger::new(9, HEIGHT + 1, &[(&site.ids[1], "sealer")])
+    });
+}
+
+#[test]
+fn overlong_lists_of_managers_and_writers_are_cut_and_named() {
+    let site = Site::new();
+    let mut ledger = site.ledger(9, HEIGHT);
+    let contract = ledger.account(CONTRACT, 0, 0, CODE);
+    for account in (1..=65).map(Address::repeat_byte) {
+        let manager = hex::encode(account);
+        ledger.insert(&contract, ("key", "authority"), &[("value", manager.as_bytes())]);
+        ledger.grant(&contract, account);
+    }
+    ledger.store(&site.node(1), 1);
+    site.entries("1");
+    let last = Address::repeat_byte(65);
+    let named = [format!("{last:#x} (a manager of"), format!("{last:#x} (a writer of")];
+    assert_has(&site.manifest("groups"), &named.each_ref().map(String::as_str));
+}
+
+#[test]
+fn group_without_a_database_starts_empty_only_on_request() {
+    let site = Site::new();
+    site.ledger(9, HEIGHT).store(&site.node(1), 1);
+    let refusal = site.import_exactly(&[]).err;
+    assert!(
+        refusal.contains("add --start-empty 2") && !site.path("new").exists(),
+        "{refusal}"
+    );
+}
+
+#[test]
+fn trial_and_real_import_get_different_chain_ids() {
+    let [trial, real] = [(); 2].map(|()| {
+        let site = Site::new();
+        site.ledger(9, HEIGHT).store(&site.node(1), 1);
+        serde_json::from_str::<Value>(&site.import(&[]).out).unwrap()["chainId"].take()
+    });
+    assert_ne!(trial, real);
 }
 
 #[test]

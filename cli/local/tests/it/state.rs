@@ -152,7 +152,7 @@ fn block_and_ids_of_the_source_are_required_and_part_of_the_snapshot() {
         convert(&genesis(), &["--no-source"]),
         at("7", &["--evm-chain-id", "1"]),
         at("8", &["--evm-chain-id", "1"]),
-        at("7", &["--fisco-chain-id", "1", "--fisco-group-id", "1"]),
+        at("7", &["--fisco-chain-id", "1"]),
     ];
     let hash_of = |it: &Outcome| serde_json::from_str::<Value>(&it.out).unwrap()["snapshot"]["hash"].to_string();
     let hashes = std::collections::BTreeSet::from_iter(outcomes.iter().map(hash_of));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use alloy_primitives::hex;
-use althing_execution::genesis_snapshot::{Entry, frozen_count, managers};
+use althing_execution::genesis_snapshot::{Entry, MANAGERS_MAX, frozen_count, managers};
 use althing_types::genesis::check_address;
 use althing_types::{Address, HashFn, U256};
 use anyhow::{Context, ensure};
@@ -159,7 +159,12 @@ impl Accounts<'_> {
             code: code.into(),
         }];
         if is_contract && (account.is_frozen || !account.managers.is_empty()) {
-            entries.extend(managers(address, &account.managers, account.is_frozen).with_context(failed)?);
+            let count = account.managers.len().min(MANAGERS_MAX as usize);
+            let (kept, surplus) = account.managers.split_at(count);
+            for manager in surplus {
+                notes.add(Topic::Surplus, format!("{manager:#x} (a manager of {address:#x})"));
+            }
+            entries.extend(managers(address, kept, account.is_frozen).with_context(failed)?);
         }
         entries.iter().try_for_each(|entry| builder.add(0, entry))?;
         Ok(is_contract && account.is_frozen)

@@ -63,8 +63,4 @@ impl Head {
         })?;
         Ok(head)
     }
-
-    pub(in crate::import) fn has_member(&self, id: &NodeId) -> bool {
-        self.sealers.contains(id) || self.observers.contains(id)
-    }
 }

@@ -19,6 +19,7 @@ pub(super) enum Topic {
     Row,
     Name,
     Writers,
+    Surplus,
 }
 
 impl Topic {
@@ -50,6 +51,9 @@ impl Topic {
             Self::Row => "these rows are left out",
             Self::Name => "these versions of contract names are left out",
             Self::Writers => "these lists of writers are left out, because their table or contract is not moved",
+            Self::Surplus => {
+                "these managers and writers are left out, because their lists are longer than Althing allows"
+            }
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use althing_execution::genesis_snapshot::{Entry, KeyRows, TableSchema, name_version};
+use althing_execution::genesis_snapshot::{Entry, EntryError, KeyRows, TableSchema, name_version};
 use althing_types::{Address, Bytes};
 use anyhow::{Context, ensure};
 
@@ -105,17 +105,19 @@ impl Catalogue {
             let is_moved = |table: &&str| self.tables.get(table.as_bytes()).is_some_and(|it| it.schema.is_some());
             if let Some(table) = name.strip_prefix(self.layout.user_prefix).filter(is_moved) {
                 notes.add(Topic::RestrictedTable, table.to_owned());
+                let table = table.to_owned();
                 let entry = Entry::TableWriters {
-                    table: table.to_owned(),
+                    table,
                     accounts: Vec::from_iter(writers),
                 };
-                return builder.add(0, &entry);
+                return builder.add(0, &without_surplus(entry, &name, notes));
             }
             if let Some(contract) = self.layout.account_of(&name)
                 && accounts.is_contract(contract)?
             {
                 let accounts = Vec::from_iter(writers);
-                return builder.add(0, &Entry::ContractWriters { contract, accounts });
+                let entry = Entry::ContractWriters { contract, accounts };
+                return builder.add(0, &without_surplus(entry, &name, notes));
             }
             for writer in writers {
                 match &*name {
@@ -127,6 +129,18 @@ impl Catalogue {
             Ok(())
         })
     }
+}
+
+/// Shortens the list of writers of the table `name` to Althing's limit. FISCO has none, so any deployer could otherwise block the move.
+fn without_surplus(mut entry: Entry, name: &str, notes: &mut Notes) -> Entry {
+    if let Err(EntryError::Writers(limit)) = entry.check()
+        && let Entry::TableWriters { accounts, .. } | Entry::ContractWriters { accounts, .. } = &mut entry
+    {
+        for writer in accounts.split_off(accounts.len().min(limit as usize)) {
+            notes.add(Topic::Surplus, format!("{writer:#x} (a writer of {name})"));
+        }
+    }
+    entry
 }
 
 impl Table {

@@ -20,6 +20,7 @@ pub(super) struct Block {
     pub(super) hash: B256,
     pub(super) parent: B256,
     pub(super) transactions: usize,
+    pub(super) has_used_gas: bool,
     pub(super) uncles: usize,
     /// The accounts that the block may pay outside its transactions: its miner, and the recipients of withdrawals.
     pub(super) payees: Vec<Address>,
@@ -35,6 +36,7 @@ struct BlockFields {
     /// The signer of a block, which some nodes report besides its miner.
     author: Option<Address>,
     transactions: Vec<IgnoredAny>,
+    gas_used: U256,
     uncles: Option<Vec<IgnoredAny>>,
     withdrawals: Option<Vec<Withdrawal>>,
 }
@@ -59,6 +61,7 @@ impl TryFrom<BlockFields> for Block {
             hash: fields.hash,
             parent: fields.parent_hash,
             transactions: fields.transactions.len(),
+            has_used_gas: !fields.gas_used.is_zero(),
             uncles,
             payees: recipients.chain([fields.miner]).chain(fields.author).collect(),
         })

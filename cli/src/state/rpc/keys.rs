@@ -58,8 +58,8 @@ impl Keys {
         Ok(())
     }
 
-    /// Adds the accounts and slots of a genesis file, and passes its warnings to `builder`.
-    pub(super) fn add_genesis(&mut self, file: &Path, builder: &mut Builder) -> anyhow::Result<()> {
+    /// Adds the accounts and slots of a genesis file, and passes its warnings to `builder`. Returns the file's chain id.
+    pub(super) fn add_genesis(&mut self, file: &Path, builder: &mut Builder) -> anyhow::Result<Option<u64>> {
         alloc::read(&mut open(file)?, &mut Genesis { keys: self, builder })
     }
 

@@ -37,6 +37,7 @@ use self::node::Node;
 use self::trace::Traces;
 use self::values::Values;
 use super::builder::Builder;
+use crate::terminal::output;
 
 /// The options of `state convert` that name a running chain.
 #[derive(Args)]
@@ -99,11 +100,18 @@ impl Chain {
     ) -> anyhow::Result<Self> {
         let work = out.with_added_extension("work");
         let mut keys = Keys::new(folder);
-        for file in genesis {
-            keys.add_genesis(file, builder)
-                .with_context(|| file.display().to_string())?;
-        }
         let chain_id = node.number("eth_chainId").await?;
+        for file in genesis {
+            let shown = || file.display().to_string();
+            // No block hash covers the chain id, although the protection against replay depends on it.
+            if let Some(own) = keys.add_genesis(file, builder).with_context(shown)? {
+                ensure!(
+                    own == chain_id,
+                    "{} has the chain id {own}, but the source reports {chain_id}; check --genesis and --rpc",
+                    shown()
+                );
+            }
+        }
         let first = node.blocks(0..=0).await?.pop().context("the source lacks block 0")?;
         std::fs::create_dir_all(&work).with_context(|| format!("create {}", work.display()))?;
         Ok(Self {
@@ -161,6 +169,10 @@ impl Chain {
         }
         is_last?;
         builder.record_source(SourceIds::Evm(self.chain_id))?;
+        output::line_to_stderr(&format!(
+            "The snapshot records the source's chain id, {}.",
+            self.chain_id
+        ));
         values.add_to(builder)?;
         values.remove()?;
         Ok(self.work)
@@ -211,7 +223,7 @@ async fn check_last_block(node: &Node, number: u64, hash: B256, meter: &mut Mete
                 );
             }
             ensure!(
-                block.transactions == 0,
+                block.transactions == 0 && !block.has_used_gas,
                 "the source has transactions in block {}, which a snapshot of block {number} would lose; stop all writes to the \
                  source, and run the command again with its last block",
                 block.number

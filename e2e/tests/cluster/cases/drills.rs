@@ -190,7 +190,6 @@ pub(crate) async fn staging_has_the_state_of_production_and_never_its_ids(case: 
         format!("{refusal:?}").contains(&format!("also has the evmChainId {id}")),
         "{refusal:?}"
     );
-    reader.types(&format!("{} --original-stopped", load.trim_end())).await?;
     operator.stop().await?;
     scene.operator.stop().await
 }

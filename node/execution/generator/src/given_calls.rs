@@ -40,6 +40,7 @@ pub fn check_calls(snapshot: Option<B256>, calls: impl IntoIterator<Item = (Addr
         hash,
         source_block: None,
         source_block_hash: None,
+        source_stopped: false,
     });
     // Nothing is known about the entries of the snapshot.
     let snapshot = snapshot.map(|hash| Snapshot {

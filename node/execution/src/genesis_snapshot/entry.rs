@@ -9,7 +9,7 @@ use althing_types::extension::{ExtensionAddress, Extensions};
 use althing_types::genesis::{AccountFault, EvmHash, GoverningAccounts, SOURCE_BLOCKS, check_address, check_nonce};
 use althing_types::{Address, B256, Bytes, Genesis, GroupId, U256};
 
-use super::source::{ReplayRisk, SourceIds};
+use super::source::SourceIds;
 use crate::system::WriterList;
 use crate::tables::page::{PAGE_BYTES, Page, ROW_BYTES_MAX};
 use crate::tables::stored_name;
@@ -60,7 +60,7 @@ pub enum Entry {
     /// The options of the group from which the state was exported. It sets nothing, but no group with other options loads it.
     Options(Options),
     /// The ids of the ledger from which the state was taken, or of one from which that ledger took its own. No group with
-    /// these FISCO ids loads it; see also [`super::Reader::check_ids`].
+    /// these FISCO ids loads it, and one with this EVM chain id only if its genesis declares the source stopped.
     Source(SourceIds),
     /// The block after which the state was taken. It sets nothing, but only a group that continues this block loads it.
     SourceBlock {
@@ -103,6 +103,7 @@ pub(crate) struct Expected {
     pub(super) hash: B256,
     source_block: Option<u64>,
     source_block_hash: Option<B256>,
+    is_source_stopped: bool,
     ids: [SourceIds; 2],
     options: Options,
     has_committee: bool,
@@ -117,6 +118,7 @@ impl Expected {
             hash: snapshot.hash,
             source_block: snapshot.source_block,
             source_block_hash: snapshot.source_block_hash,
+            is_source_stopped: snapshot.source_stopped,
             ids: SourceIds::of(genesis),
             options: Options::of(genesis),
             has_committee: !genesis.committee.seats.is_empty(),
@@ -148,9 +150,7 @@ impl Expected {
                 "the snapshot is of a group with {source}, and this group has {}; declare a new Group with the former",
                 self.options
             )),
-            Entry::Source(ids @ SourceIds::Fisco { .. }) if self.ids.contains(ids) => {
-                Err(ReplayRisk::SameFiscoIds(*ids).to_string())
-            }
+            Entry::Source(ids) => ids.check(&self.ids, self.is_source_stopped).map_err(|risk| risk.to_string()),
             Entry::SourceBlock { number, hash }
                 if (self.source_block, self.source_block_hash) != (Some(*number), Some(*hash)) =>
             {
@@ -227,6 +227,7 @@ impl Entry {
                 vec![U256::from(chain), U256::from(group.get())],
                 Bytes::new(),
             ),
+            Self::Source(SourceIds::FiscoChain(chain)) => (7, vec![], vec![U256::from(chain)], Bytes::new()),
             Self::SourceBlock { number, hash } => (8, vec![], vec![U256::from(number), hash.into()], Bytes::new()),
         };
         alloy_rlp::encode(Record {
@@ -270,6 +271,7 @@ impl Entry {
                 },
             }),
             (6, [], [chain]) => Self::Source(SourceIds::Evm(chain.saturating_to())),
+            (7, [], [chain]) => Self::Source(SourceIds::FiscoChain(chain.saturating_to())),
             (7, [], [chain, group]) => Self::Source(SourceIds::Fisco {
                 chain: chain.saturating_to(),
                 group: GroupId::try_from(group.saturating_to::<u32>()).map_err(|_| EntryError::Malformed)?,

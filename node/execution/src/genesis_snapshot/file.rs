@@ -9,11 +9,11 @@
 
 use std::io::{self, Write};
 
-use althing_types::{Address, B256, Bytes, Genesis};
+use althing_types::{Address, B256, Bytes, Genesis, GroupId};
 
 use super::entry::{ENTRY_BYTES_MAX, Entry, Expected};
 use super::load::ChunkCall;
-use super::source::{self, ReplayRisk, SourceIds, SourceState};
+use super::source::SourceIds;
 use super::tree::{Tree, leaf};
 
 const MAGIC: &[u8] = b"althing genesis snapshot 1\n";
@@ -41,8 +41,6 @@ pub enum FileError {
     /// The group would refuse an entry, for the given reason.
     #[error("{0}")]
     Refused(String),
-    #[error(transparent)]
-    Replay(#[from] ReplayRisk),
 }
 
 /// Writes the file of a snapshot.
@@ -193,29 +191,22 @@ impl<R: ReadAt> Reader<R> {
         Ok(())
     }
 
-    /// Checks that no transaction of the snapshot's sources can be executed again in the group with this `genesis`. Whoever
-    /// sends the chunks calls it, because the group enforces only the part that does not depend on `state`.
+    /// Returns the groups with this `chain_id` from which the snapshot descends. Only the first chunks are read.
     ///
-    /// # Errors
-    ///
-    /// Fails with [`FileError::Replay`], or if a chunk cannot be read.
-    pub fn check_ids(&self, genesis: &Genesis, state: SourceState<'_>) -> Result<(), FileError> {
-        Ok(source::check(genesis, &self.source_ids()?, state)?)
-    }
-
-    /// Returns the ids that the snapshot records of its sources. Entries are sorted, so only the first chunks are read.
+    /// If there are any, the sender of the chunks must make sure that they are of its own consortium. Otherwise a neighbour of the
+    /// source could have the ids of the new group, which that group cannot know.
     ///
     /// # Errors
     ///
     /// Fails if a chunk cannot be read or decoded.
-    pub fn source_ids(&self) -> Result<Vec<SourceIds>, FileError> {
+    pub fn source_groups(&self, chain_id: u64) -> Result<Vec<GroupId>, FileError> {
         let mut found = Vec::new();
         for index in 0..self.count() {
             let chunk = self.chunk(index)?;
             let mut encoded = chunk.as_slice();
             while !encoded.is_empty() {
                 match Entry::decode(&mut encoded).map_err(|error| FileError::Refused(error.to_string()))? {
-                    Entry::Source(ids) => found.push(ids),
+                    Entry::Source(SourceIds::Fisco { chain, group }) if chain == chain_id => found.push(group),
                     // The keys of these entries begin with the zero address.
                     entry if !entry.key().starts_with(Address::ZERO.as_slice()) => return Ok(found),
                     _ => {}

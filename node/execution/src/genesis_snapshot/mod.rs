@@ -38,4 +38,6 @@ pub use load::Gate;
 pub(crate) use load::{Chunk, Treatment};
 pub use progress::{LOADER, Progress, missing_chunks};
 pub use records::{KeyRows, RecordError, TableSchema, frozen_count, managers, name_version};
-pub use source::{ReplayRisk, SourceIds, SourceState};
+pub use source::SourceIds;
+
+pub use crate::system::MANAGERS_MAX;

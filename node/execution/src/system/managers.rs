@@ -26,7 +26,7 @@ const NO_MANAGER: i32 = -51_906;
 const LAST_MANAGER: i32 = -51_907;
 
 /// The maximum number of managers of one contract: the accounts that may freeze it and grant write access to it.
-pub(crate) const MANAGERS_MAX: u64 = 32;
+pub const MANAGERS_MAX: u64 = 32;
 /// The slot with the number of frozen contracts. While it is zero, the check of whether a called contract is frozen
 /// reads nothing else.
 pub(crate) const FROZEN_COUNT: U256 = U256::ZERO;

@@ -53,7 +53,8 @@ pub(crate) use contracts::{NEWEST_WITH_CONTRACT, is_contract, is_refused, later_
 pub(crate) use dispatch::Contracts;
 pub(crate) use extension_call::ActiveExtension;
 pub(crate) use governance_state::genesis_storage;
-pub(crate) use managers::{FROZEN_COUNT, MANAGERS_MAX, manager_words};
+pub use managers::MANAGERS_MAX;
+pub(crate) use managers::{FROZEN_COUNT, manager_words};
 pub(crate) use permits::imported_code_slot;
 pub(crate) use rows::Rows;
 pub(crate) use selectors::canonical;

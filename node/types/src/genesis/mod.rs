@@ -179,6 +179,9 @@ pub struct GenesisSnapshot {
     /// The hash of that block, which is the parent hash of the genesis block.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source_block_hash: Option<B256>,
+    /// Whether the founders declare that the source has stopped for good, so that the group may keep its EVM chain id.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub source_stopped: bool,
 }
 
 /// The set of cryptographic algorithms that a consortium uses, called its edition.

@@ -155,7 +155,8 @@ fn read_snapshot(mut section: SectionReader) -> Result<Option<GenesisSnapshot>, 
     let hash = section.optional(&["hash"], accepted, |text| text.parse().ok())?;
     let source_block = section.value(&["source_block"], number(limits::SOURCE_BLOCKS))?;
     let source_block_hash = section.optional(&["source_block_hash"], accepted, |text| text.parse().ok())?;
-    if hash.is_none() && (source_block.is_some() || source_block_hash.is_some()) {
+    let source_stopped = section.value_or(&["source_stopped"], boolean(), false)?;
+    if hash.is_none() && (source_block.is_some() || source_block_hash.is_some() || source_stopped) {
         return Err(section.missing("hash", accepted));
     }
     section.finish()?;
@@ -163,6 +164,7 @@ fn read_snapshot(mut section: SectionReader) -> Result<Option<GenesisSnapshot>, 
         hash,
         source_block,
         source_block_hash,
+        source_stopped,
     }))
 }
 

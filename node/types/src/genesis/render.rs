@@ -62,6 +62,9 @@ pub fn render_genesis(genesis: &Genesis) -> String {
         if let Some(hash) = snapshot.source_block_hash {
             ini.plain("source_block_hash", hash);
         }
+        if snapshot.source_stopped {
+            ini.plain("source_stopped", true);
+        }
     }
     ini.section("predeploy");
     for (word, predeploy) in [("multicall3", Predeploy::Multicall3), ("create2", Predeploy::Create2)] {

@@ -67,6 +67,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
                 hash: althing_types::B256::repeat_byte(1),
                 source_block: words.4.then_some(numbers.0),
                 source_block_hash: words.4.then_some(althing_types::B256::repeat_byte(2)),
+                source_stopped: words.3 % 2 == 0,
             }),
             protocol_version: 1,
             chain_id: numbers.0,

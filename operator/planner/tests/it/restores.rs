@@ -63,6 +63,7 @@ fn checkpoint_of_another_agency_stays_provisional_in_a_group_that_continues_a_ch
             hash: format!("0x{:064x}", 1),
             source_block: Some(500),
             source_block_hash: None,
+            source_stopped: false,
         });
     });
     edge.converge(&all, "trade", now());

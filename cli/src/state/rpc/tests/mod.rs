@@ -273,6 +273,28 @@ async fn a_header_with_the_root_of_another_state_is_refused() {
 }
 
 #[tokio::test]
+async fn answers_that_contradict_the_genesis_file_or_a_header_are_refused() {
+    let fixture = Fixture::new();
+    let (number, hash) = fixture.last_block();
+    fixture.chain.lock().mine(|_| {});
+    fixture.intercept("eth_getBlockByNumber", move |_, _, mut block| {
+        if block["number"] == json!(format!("{:#x}", number + 1)) {
+            block["gasUsed"] = json!("0x5208");
+        }
+        Answer::Result(block)
+    });
+    let refusal = fixture.convert_block(number, hash).await.unwrap_err();
+    assert_says(&refusal, &["stop all writes"]);
+
+    fixture.be_honest();
+    let genesis = json!({"config": {"chainId": 7}, "alloc": {}});
+    std::fs::write(&fixture.genesis[0], genesis.to_string()).unwrap();
+    fixture
+        .assert_refused(&["the chain id 7, but the source reports 1337"])
+        .await;
+}
+
+#[tokio::test]
 async fn only_empty_blocks_may_follow_the_last_block() {
     let fixture = Fixture::new();
     let (number, hash) = fixture.last_block();

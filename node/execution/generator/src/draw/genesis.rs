@@ -58,6 +58,7 @@ impl Start {
                 hash: drawn.hash,
                 source_block: None,
                 source_block_hash: None,
+                source_stopped: true,
             });
             snapshot = Some(drawn);
         } else {

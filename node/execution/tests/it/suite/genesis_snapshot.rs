@@ -3,8 +3,8 @@
 use alloy_primitives::hex;
 use alloy_sol_types::SolCall;
 use althing_execution::genesis_snapshot::{
-    Entry, FileError, Gate, LOADER, Options, Progress, Reader, SourceIds, SourceState, Writer, export_account,
-    export_slot, missing_chunks, run_constructor,
+    Entry, FileError, Gate, LOADER, Options, Progress, Reader, SourceIds, Writer, export_account, export_slot,
+    missing_chunks, run_constructor,
 };
 use althing_execution::memory::MemoryState;
 use althing_execution::{
@@ -68,6 +68,7 @@ impl Loading {
                 hash,
                 source_block: None,
                 source_block_hash: None,
+                source_stopped: false,
             }),
             ..genesis
         };
@@ -86,6 +87,7 @@ impl Loading {
             hash: self.hash,
             source_block,
             source_block_hash,
+            source_stopped: false,
         });
         self.rules = Rules::of_genesis(&self.genesis, suite()).unwrap();
         self
@@ -234,63 +236,43 @@ fn snapshot_of_a_group_with_other_options_is_refused() {
 }
 
 #[test]
-fn group_itself_refuses_a_snapshot_that_descends_from_its_fisco_ids() {
-    let [evm, fisco] = SourceIds::of(&genesis(&[]));
-    let mut group = Loading::of(&[Entry::Source(fisco)]);
-    let refusal = group.block(&[chunk(1, &group.calls()[0])]).unwrap_err().to_string();
-    assert!(refusal.contains(&format!("also has {fisco}")), "{refusal}");
-
-    // A later export passes the ids on, so that a second move cannot return to them.
-    let other = SourceIds::Fisco {
-        chain: 77,
-        group: 3_u32.try_into().unwrap(),
+fn group_refuses_a_snapshot_under_ids_for_which_old_transactions_were_signed() {
+    let own = genesis(&[]);
+    let [evm, fisco] = SourceIds::of(&own);
+    // Returns whether the group refuses the snapshot while the source may run, and once it is declared stopped.
+    let refusals = |ids: SourceIds| {
+        [false, true].map(|source_stopped| {
+            let mut group = Loading::of(&[Entry::Source(ids)]);
+            group.genesis.snapshot.as_mut().unwrap().source_stopped = source_stopped;
+            group.rules = Rules::of_genesis(&group.genesis, suite()).unwrap();
+            let refusal = group.block(&[chunk(1, &group.calls()[0])]).err();
+            refusal.is_some_and(|it| it.to_string().contains(&format!("also has {ids}")))
+        })
     };
-    let sources = [evm, other].map(Entry::Source);
-    let exported = export(&Loading::of(&sources).finish());
-    assert!(sources.iter().all(|it| exported.contains(it)), "{exported:?}");
+    assert_eq!(refusals(evm), [true, false]);
+    assert_eq!(refusals(fisco), [true, true]);
+    assert_eq!(refusals(SourceIds::FiscoChain(own.chain_id)), [true, true]);
 }
 
 #[test]
-fn sender_of_a_snapshot_refuses_ids_under_which_old_transactions_could_be_valid() {
-    // Returns the refusals while the source may run, and once it is stopped. Only group 9 is of the own consortium.
-    let refusals = |sources: &[SourceIds], genesis: &Genesis| {
-        let mut entries = vec![Entry::Options(Options::of(genesis))];
-        entries.extend(sources.iter().copied().map(Entry::Source));
-        let loading = Loading::in_group(&entries, genesis.clone());
-        let reader = Reader::open(&loading.file[..], loading.hash).unwrap();
-        [SourceState::MayRun(&|id| id.get() == 9), SourceState::Stopped]
-            .map(|state| reader.check_ids(genesis, state).err().map(|it| it.to_string()))
-    };
-    let own = Genesis::with_defaults(1, 1_u32.try_into().unwrap(), genesis(&[]).sealers).unwrap();
-    let with_chosen_id = Genesis {
-        evm_chain_id: 1337,
-        ..own.clone()
-    };
-    let fisco = |chain, group: u32| SourceIds::Fisco {
-        chain,
-        group: group.try_into().unwrap(),
-    };
-    for (sources, genesis, expected) in [
-        (vec![SourceIds::Evm(1337), fisco(2, 1)], &own, [None, None]),
-        (vec![fisco(1, 9)], &own, [None, None]),
-        (vec![fisco(1, 2), fisco(1, 9)], &own, [None, None]),
-        (vec![fisco(1, 2)], &own, [Some("also has the chainId 1,"), None]),
-        (vec![fisco(1, 1), fisco(1, 9)], &own, [Some("with the groupId 1"); 2]),
-        (
-            vec![SourceIds::Evm(1337)],
-            &with_chosen_id,
-            [Some("also has the evmChainId 1337"), None],
-        ),
-        (vec![], &own, [None, None]),
-    ] {
-        for (found, expected) in refusals(&sources, genesis).into_iter().zip(expected) {
-            assert_eq!(found.is_some(), expected.is_some(), "{sources:?}: {found:?}");
-            assert!(
-                found.iter().zip(expected).all(|(text, words)| text.contains(words)),
-                "{found:?}"
-            );
-        }
-    }
+fn export_passes_on_the_ids_of_sources_so_that_a_second_move_cannot_return_to_them() {
+    let own = genesis(&[]);
+    let sibling = althing_types::GroupId::try_from(9).unwrap();
+    let of_chain = |chain| SourceIds::Fisco { chain, group: sibling };
+    let sources = [
+        SourceIds::Evm(77),
+        SourceIds::FiscoChain(77),
+        of_chain(77),
+        of_chain(own.chain_id),
+    ];
+    let mut entries = sources.map(Entry::Source);
+    entries.sort_by_key(Entry::key);
+    let loading = Loading::of(&entries);
+    let reader = Reader::open(&loading.file[..], loading.hash).unwrap();
+    assert_eq!(reader.source_groups(own.chain_id).unwrap(), [sibling]);
+    assert_eq!(reader.source_groups(78).unwrap(), []);
+    let exported = export(&Loading::of(&entries).finish());
+    assert!(entries.iter().all(|it| exported.contains(it)), "{exported:?}");
 }
 
 #[test]

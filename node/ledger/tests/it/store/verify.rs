@@ -43,6 +43,7 @@ fn store_of_a_ledger_that_continues_another_chain_is_intact() {
         hash: B256::repeat_byte(1),
         source_block: Some(*SOURCE_BLOCKS.end()),
         source_block_hash: Some(B256::repeat_byte(2)),
+        source_stopped: false,
     });
     let last = machine.genesis.height() + 50;
     let verdict = verify(&machine.at(Setting::Store, last));
