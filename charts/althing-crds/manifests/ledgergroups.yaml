@@ -121,7 +121,7 @@ spec:
                           description: "The address at which contracts call the extension: `\"0x5001\"`, or from `\"0x5007\"` to `\"0xffff\"`. It never changes."
                           maxLength: 6
                           minLength: 6
-                          pattern: ^0x[0-9a-f]{4}$
+                          pattern: ^0x(500[17-9a-f]|50[1-9a-f][0-9a-f]|5[1-9a-f][0-9a-f]{2}|[6-9a-f][0-9a-f]{3})$
                           type: string
                         change:
                           description: |-
@@ -634,13 +634,13 @@ spec:
                       The extensions that are switched on from block 0: system contracts that the nodes' image adds. The image of every
                       member must have them. Use `spec.agreed.extensions` for later changes.
                     items:
-                      description: An extension that is switched on from block 0.
+                      description: An extension that is switched on from the genesis block.
                       properties:
                         address:
                           description: "The address at which contracts call the extension: `\"0x5001\"`, or from `\"0x5007\"` to `\"0xffff\"`."
                           maxLength: 6
                           minLength: 6
-                          pattern: ^0x[0-9a-f]{4}$
+                          pattern: ^0x(500[17-9a-f]|50[1-9a-f][0-9a-f]|5[1-9a-f][0-9a-f]{2}|[6-9a-f][0-9a-f]{3})$
                           type: string
                         name:
                           description: The extension's name, as `althing-node supports` prints it.
@@ -801,6 +801,11 @@ spec:
                         nullable: true
                         pattern: ^0x[0-9a-f]{64}$
                         type: string
+                      sourceStopped:
+                        description: |-
+                          Declares that the source is stopped for good at every agency, and has no transaction after `sourceBlock`. A group with
+                          the source's `evmChainId` loads the snapshot only with this declaration, which no node can check.
+                        type: boolean
                     required:
                     - hash
                     type: object
