@@ -43,11 +43,9 @@ pub(crate) struct Options {
 ///
 /// Fails if that would cost a group its quorum, or if `up` has other changes to apply first.
 pub(crate) async fn run(global: &GlobalArgs, request: Request, options: &Options) -> anyhow::Result<bool> {
-    let settings = LocalSettings::new(
-        state::directory(global)?,
-        binary::find(options.node.node_binary.as_deref())?,
-    );
-    let view = LocalView::new(&settings.state);
+    let directory = state::directory(global)?;
+    let view = LocalView::new(&directory);
+    let settings = LocalSettings::new(directory, binary::of(options.node.node_binary.as_deref(), &view)?);
     let mut declaration = Declaration::read(&state::required_source(&view)?, &view)?;
     let node = options.args.node(declaration.manifests())?;
     ensure!(
