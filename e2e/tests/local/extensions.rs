@@ -63,7 +63,7 @@ async fn example_is_built_outside_the_workspace_and_switched_on_by_a_vote() -> a
     follow(&vote, 3, 1, url).await?;
     follow(&page.section("## Call it")?, 0, 0, url).await?;
 
-    let fields = run("althing state export --out counter.snapshot").await?;
+    let fields = run("althing state export --group 1 --out counter.snapshot").await?;
     let listed = r#"extensions: [{"name":"counter","version":1,"address":"0x5001"}]"#;
     assert!(fields.contains(listed), "{fields}");
 

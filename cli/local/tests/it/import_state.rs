@@ -78,7 +78,7 @@ impl Site {
         outcome
     }
 
-    /// Imports, and returns the entries of a group's snapshot without the ids of its source, and the warnings.
+    /// Imports, and returns the entries of a group's snapshot without the id and the block of its source, and the warnings.
     fn entries(&self, group: &str) -> (Vec<Entry>, String) {
         let outcome = self.import(&[]);
         assert_eq!(outcome.code, Some(0), "{}", outcome.err);
@@ -99,8 +99,10 @@ impl Site {
                 entries.push(Entry::decode(&mut rest).unwrap());
             }
         }
-        let sources = entries.extract_if(.., |entry| matches!(entry, Entry::Source(_)));
-        assert_eq!(sources.count(), 1);
+        let sources = entries.extract_if(.., |entry| {
+            matches!(entry, Entry::Source(_) | Entry::SourceBlock { .. })
+        });
+        assert_eq!(sources.count(), 2);
         (entries, outcome.err)
     }
 

@@ -65,7 +65,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
         Genesis {
             snapshot: words.5.then_some(althing_types::genesis::GenesisSnapshot {
                 hash: althing_types::B256::repeat_byte(1),
-                source_block: words.4.then_some(numbers.0),
+                source_block: words.4.then_some(numbers.0 % 100_000_000_001),
                 source_block_hash: words.4.then_some(althing_types::B256::repeat_byte(2)),
                 source_stopped: words.3 % 2 == 0,
             }),
@@ -89,7 +89,7 @@ fn genesis() -> impl Strategy<Value = Genesis> {
                 fisco_semantics: words.6[0],
                 privacy_contracts: words.6[1],
             },
-            gas_limit: numbers.4,
+            gas_limit: numbers.4.max(if words.5 { 10_000_000 } else { 0 }),
             block_bytes: words.3,
             permissions: permissions(!committee.seats.is_empty() && words.4),
             committee,

@@ -40,6 +40,7 @@ async fn node_status_has_every_field_the_operator_reads() {
             "clockOffsetMs",
             "forkedAt",
             "genesisHash",
+            "genesisHeight",
             "halted",
             "height",
             "history",
