@@ -16,7 +16,7 @@ const ASKING: [&str; 8] = [
 ];
 
 /// Where an edition is what a file is about, and why.
-const ABOUT_EDITIONS: [(&str, &str); 17] = [
+const ABOUT_EDITIONS: [(&str, &str); 18] = [
     ("sim/src/", "draws one for each run, and is in no node's path"),
     ("src/app.rs", "chooses"),
     (
@@ -37,6 +37,10 @@ const ABOUT_EDITIONS: [(&str, &str); 17] = [
     (
         "execution/src/system/selectors.rs",
         "has the selectors of both hashes, in either edition",
+    ),
+    (
+        "execution/src/system/extension_call.rs",
+        "has an extension's selectors of both hashes, in either edition",
     ),
     (
         "execution/src/system/contracts/crypto.rs",

@@ -289,6 +289,7 @@ const INTERFACES: &[Interface] = {
             ("keccak256Hash", &[Data]),
             ("keccak256", &[Data]),
             ("sm2Verify", &[Hash, Data, Hash, Hash]),
+            ("curve25519VRFVerify", &[Text, Text, Text]),
         ]),
         (Receiver::Contract(address!("0000000000000000000000000000000000005003")), &[], &[
             ("paillierAdd", &[Text, Text]),
