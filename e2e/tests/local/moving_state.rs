@@ -50,6 +50,7 @@ async fn declare(consortium: &Consortium, name: &str, id: u32, fields: &str) {
     let manifest = page("## Declare the new Group").blocks("yaml").unwrap().concat();
     let manifest = manifest
         .replace("successor", name)
+        .replace("  namespace: trade\n", "")
         .replace("groupId: 3", &format!("groupId: {id}"));
     let (start, _) = manifest.split_once("    snapshot:").unwrap();
     std::fs::write(
