@@ -99,7 +99,10 @@ impl Geth {
             .kill_on_drop(true);
         let process = command.stderr(std::fs::File::create(&log).unwrap()).spawn().unwrap();
         let endpoint = || async {
-            let text = std::fs::read_to_string(&log).ok()?;
+            // geth answers requests before its start is complete, and handles signals only afterwards.
+            let text = std::fs::read_to_string(&log)
+                .ok()
+                .filter(|it| it.contains("Started log indexer"))?;
             let line = text
                 .lines()
                 .find(|it| it.contains("HTTP server started") && it.contains("auth=false"))?;
@@ -127,7 +130,8 @@ impl Geth {
 
     async fn stop(mut self) {
         let id = rustix::process::Pid::from_raw(self.process.id().unwrap().cast_signed()).unwrap();
-        rustix::process::kill_process(id, rustix::process::Signal::INT).unwrap();
+        // A test that runs in the background inherits an ignored SIGINT.
+        rustix::process::kill_process(id, rustix::process::Signal::TERM).unwrap();
         self.process.wait().await.unwrap();
     }
 }
