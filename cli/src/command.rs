@@ -12,8 +12,8 @@ use crate::status::{NamespaceStatus, NodeHealth, StatusClient, render};
 use crate::terminal::output::{self, Format};
 use crate::terminal::paint::Painter;
 use crate::{
-    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, lock_out, members, recover, state,
-    store, token, vote,
+    ExitStatus, backup, bridge, describe_error, doctor, fisco_console, founding, lock_out, members, proof, recover,
+    state, store, token, vote,
 };
 
 /// The pause between two queries of `status --watch`.
@@ -106,6 +106,9 @@ pub enum Command<P: Program> {
     /// Issue and revoke bearer tokens for applications
     #[command(subcommand)]
     Token(token::Command<P::FoundingOptions>),
+    /// Prove a transaction to somebody who has no node, or check such a proof
+    #[command(subcommand)]
+    Proof(proof::Command),
     /// Move the state of another chain or group into a new group
     #[command(subcommand)]
     State(state::Command),
@@ -172,6 +175,16 @@ impl<P: Program> Command<P> {
             }
             Self::Token(token::Command::Revoke { args, common }) => {
                 token::revoke(&*open(Selection::Founding(common)).await?, args, common, format).await
+            }
+            Self::Proof(proof::Command::Verify(args)) => proof::verify(args, format),
+            Self::Proof(proof::Command::Get(args)) => {
+                Box::pin(proof::get(open(Selection::Namespace).await?, args, format)).await
+            }
+            Self::Proof(proof::Command::Genesis(args)) => {
+                Box::pin(proof::genesis(open(Selection::Namespace).await?, args, format)).await
+            }
+            Self::Proof(proof::Command::Checkpoint(args)) => {
+                Box::pin(proof::checkpoint(open(Selection::Namespace).await?, args, format)).await
             }
             Self::State(state::Command::Convert(args)) => state::convert(args, format).await,
             Self::State(state::Command::Export(args)) => {

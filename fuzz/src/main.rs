@@ -4,7 +4,7 @@
 
 mod execution;
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use althing_bridge::proposal::Proposal;
 use althing_bridge::safe::SafeState;
@@ -16,6 +16,7 @@ use althing_operator::key_backup::archive::Archive;
 use althing_planner::exchange::bundle_gossip;
 use althing_planner::name::Namespace;
 use althing_planner::{manifest, pki};
+use althing_proof::{ReceiptProof, TrustAnchor};
 use althing_signer_types::protocol::{Open, Reply, line};
 use althing_signer_types::{KeyReference, KeyUri, TokenUri};
 use althing_types::{
@@ -26,7 +27,7 @@ use libfuzzer_sys::fuzz_target;
 type Decoder = fn(&[u8]);
 
 /// The decoders, as scripts/check/fuzz.sh names them.
-const DECODERS: [(&str, Decoder); 29] = [
+const DECODERS: [(&str, Decoder); 30] = [
     ("frame", althing_network::fuzzing::frame),
     ("handshake", althing_network::fuzzing::handshake),
     ("consensus", consensus),
@@ -34,6 +35,7 @@ const DECODERS: [(&str, Decoder); 29] = [
     ("gossip", althing_node::fuzzing::transactions),
     ("block", block),
     ("transaction", transaction),
+    ("proof", proof),
     ("rpc", |data| text(data, althing_rpc::fuzzing::parameters)),
     ("websocket", althing_rpc::fuzzing::frames),
     ("channel", althing_rpc::fuzzing::channel),
@@ -114,6 +116,26 @@ fn transaction(data: &[u8]) {
         }
     }
     let _ = Recovery::decode(data);
+}
+
+/// A receipt proof, against the genesis of the test vectors. Without the sealers' keys, no input can prove anything but
+/// what those vectors do.
+fn proof(data: &[u8]) {
+    static VECTORS: LazyLock<Vec<serde_json::Value>> =
+        LazyLock::new(|| serde_json::from_str(include_str!("../../node/proof/tests/vectors/standard.json")).unwrap());
+    static ANCHOR: LazyLock<TrustAnchor> = LazyLock::new(|| {
+        let genesis = genesis::parse_canonical(VECTORS[0]["anchor"].as_str().unwrap().as_bytes()).unwrap();
+        TrustAnchor::of_genesis(&genesis, &StandardSuite).unwrap()
+    });
+    let Ok(proof) = ReceiptProof::decode(data) else { return };
+    let Ok(proven) = proof.verify(&ANCHOR, &[], &StandardSuite) else { return };
+    let is_known = |vector: &serde_json::Value| {
+        let expected = &vector["expected"];
+        expected["blockHash"] == proven.block.hash.to_string()
+            && expected["transactionHash"] == proven.transaction.hash().to_string()
+            && expected["logs"] == serde_json::to_value(&proven.receipt.logs).unwrap()
+    };
+    assert!(VECTORS.iter().any(is_known), "a forgery is accepted: {proven:?}");
 }
 
 fn ini(text: &str) {

@@ -198,6 +198,13 @@ impl Chain<'_> {
         self.ask(list_request(account, before, limit)).await
     }
 
+    /// Returns the encoded proof of a transaction, or `None` if it is in no block. `after` is the height of the verifier's
+    /// checkpoint, or 0.
+    pub async fn receipt_proof(&self, hash: B256, after: u64) -> anyhow::Result<Option<Bytes>> {
+        self.ask(("althing_getReceiptProof", json!([hash, format!("{after:#x}")])))
+            .await
+    }
+
     /// Returns the hashes of the transactions in the block at `height`, in order.
     pub async fn transaction_hashes(&self, height: u64) -> anyhow::Result<Vec<B256>> {
         #[derive(Deserialize)]

@@ -16,6 +16,8 @@ use serde_json::Value;
 
 /// The JSON-RPC methods that a reader may call. None of them changes anything.
 const READING: &[&str] = &[
+    "althing_getBlockProof",
+    "althing_getReceiptProof",
     "althing_getTransactions",
     "call",
     "debug_traceTransaction",

@@ -141,6 +141,19 @@ impl Desk {
     }
 }
 
+#[tokio::test]
+async fn a_transactions_page_offers_its_proof() {
+    let _room = room::enter().await;
+    let mut desk = Desk::start(Edition::Standard).await;
+    let hash = desk.show(&["deploy", "TableAsset", "assets"]).await;
+    let code = "const [file] = await Promise.all([page.waitForEvent('download'), page.click('#proof')]);
+        return [file.suggestedFilename(), await file.path()]";
+    let downloaded = desk.browser.run(code, json!([])).await.unwrap();
+    assert_eq!(downloaded[0], format!("{}.proof", &hash[..10]));
+    let expected: Bytes = desk.rpc().call("althing_getReceiptProof", json!([hash])).await.unwrap();
+    assert_eq!(std::fs::read(downloaded[1].as_str().unwrap()).unwrap(), expected);
+}
+
 /// With a Hardhat artifact beside a malformed file.
 async fn transfer_is_decoded(edition: Edition) {
     let _room = room::enter().await;

@@ -49,6 +49,7 @@ mod permissions;
 mod positions;
 mod privacy;
 mod private_groups;
+mod proofs;
 mod protocols;
 mod readme;
 mod recovery;

@@ -42,6 +42,7 @@
 //! - `join` builds a ledger from peers, a backup or an external database, and `checkpoint` verifies it against the
 //!   trusted checkpoint (ADR 0099).
 //! - `snapshot` fetches and serves snapshots, and `pruning` deletes old blocks (ADR 0093).
+//! - `block_proof` proves a block to somebody who has only the genesis.
 //!
 //! Handling faults:
 //!
@@ -52,6 +53,7 @@
 //! - `halt` and `halt_reason` stop the group on this node after a fatal fault.
 
 mod block;
+mod block_proof;
 mod bootstrap;
 mod checkpoint;
 mod conflicts;
@@ -94,6 +96,7 @@ pub mod txpool;
 pub use block::active_config::ActiveConfig;
 pub use block::assemble::Assembler;
 pub use block::used_ids::UsedIds;
+pub use block_proof::{NoProof, block_proof};
 pub use bootstrap::open::{OpenGroupError, OpenReplica, report_genesis_edits};
 pub use bootstrap::spec::{Connector, GroupSpec, StoreSpec, engine_name};
 pub use bootstrap::{folder, restore};

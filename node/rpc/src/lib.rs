@@ -55,6 +55,7 @@ mod limits;
 mod longest;
 mod methods;
 mod metrics;
+mod proof_trees;
 mod response_writer;
 mod session;
 mod token;

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use alloy_eips::eip2124::ForkHash;
 use althing_execution::governance;
 use althing_network::NetworkHandle;
+use althing_proof::BlockProof;
 use althing_rpc::backend::{
     BackendError, BlockView, CallContext, CallOutcome, Cancel, ConsensusStatus, Dropped, EstimateOutcome, Fork,
     GethTrace, GroupBackend, GroupEvent, GroupInfo, GroupUnavailable, Head, HeaderView, LogCursor, MinedReceipt,
@@ -278,6 +279,11 @@ impl GroupBackend for GroupRpc {
 
     fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, BackendError> {
         self.with_holders(self.group.ledger().certificate(height).map_err(reads::error))
+    }
+
+    fn block_proof(&self, height: u64, after: u64) -> Result<BlockProof, BackendError> {
+        self.require_undisputed(height)?;
+        self.with_holders(reads::block_proof(self.group.ledger(), height, after))
     }
 
     fn sealers_at(&self, height: u64) -> Result<Vec<NodeId>, BackendError> {

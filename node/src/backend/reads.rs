@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use althing_ledger::{Ledger, LedgerError};
+use althing_proof::BlockProof;
+use althing_replica::NoProof;
 use althing_rpc::backend::{BackendError, BlockView, Cancel, HeaderView, LogCursor, MinedReceipt, MinedTransaction};
 use althing_types::query::{
     AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionLocation, TransactionPage, TransactionQuery,
@@ -45,6 +47,16 @@ pub(super) fn block(ledger: &Ledger, height: u64) -> Result<Option<BlockView>, B
         block: Arc::clone(&stored.block),
         senders: Arc::new(stored.senders.clone()),
     }))
+}
+
+pub(super) fn block_proof(ledger: &Ledger, height: u64, after: u64) -> Result<BlockProof, BackendError> {
+    althing_replica::block_proof(ledger, height, after).map_err(|why| match why {
+        NoProof::Ledger(failure) => error(failure),
+        NoProof::Raft | NoProof::TooManyChanges | NoProof::NotCertified(_) => {
+            BackendError::Unsupported(why.to_string())
+        }
+        NoProof::Damaged(_) => BackendError::Internal(why.to_string()),
+    })
 }
 
 pub(super) fn receipts(ledger: &Ledger, height: u64) -> Result<Option<Arc<Vec<Receipt>>>, BackendError> {

@@ -40,12 +40,13 @@ pub(crate) fn is_syncing(running: &Running) -> [bool; 2] {
 }
 
 /// Returns the methods that look a transaction up by its hash, with their parameters.
-pub(crate) fn transaction_queries(hash: &Value) -> [(&'static str, Value); 8] {
+pub(crate) fn transaction_queries(hash: &Value) -> [(&'static str, Value); 9] {
     [
         ("eth_getTransactionByHash", json!([hash])),
         ("eth_getRawTransactionByHash", json!([hash])),
         ("eth_getTransactionReceipt", json!([hash])),
         ("debug_traceTransaction", json!([hash])),
+        ("althing_getReceiptProof", json!([hash])),
         ("getTransactionByHash", json!([1, hash])),
         ("getTransactionReceipt", json!([1, hash])),
         ("getTransactionByHashWithProof", json!([1, hash])),

@@ -37,7 +37,20 @@ pub(crate) fn returned(parameters: &[Param], output: &[u8]) -> Option<Shown> {
 
 pub(super) fn values(parameters: &[Param], data: &[u8]) -> Option<Vec<DynSolValue>> {
     let types = parameters.iter().map(|parameter| resolve(parameter).ok());
-    decode(types.collect::<Option<_>>()?, data)
+    decode(types.collect::<Option<_>>()?, data).filter(|values| values.iter().all(is_in_range))
+}
+
+/// Returns whether all numbers in `value` fit their types. An old contract ignores the surplus bits, so it has seen another
+/// number than the one that would be shown.
+fn is_in_range(value: &DynSolValue) -> bool {
+    match value {
+        DynSolValue::Uint(number, bits) => number.bit_len() <= *bits,
+        DynSolValue::Int(number, bits) => number.bits() as usize <= *bits,
+        DynSolValue::Array(items) | DynSolValue::FixedArray(items) | DynSolValue::Tuple(items) => {
+            items.iter().all(is_in_range)
+        }
+        _ => true,
+    }
 }
 
 /// Decodes a log with the matching event of the ABI, or shows its raw topics and data if none matches. The text names

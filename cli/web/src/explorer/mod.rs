@@ -82,6 +82,7 @@ pub(crate) async fn route(cx: &Context, backend: &Backend, memory: &Memory) -> a
         ["blocks", height] if let Ok(height) = height.parse() => blocks::one(cx, chain, memory, height).await,
         ["transactions"] => blocks::transactions(cx, chain, memory).await,
         ["tx", hash] if let Ok(hash) = hash.parse() => transaction::page(cx, chain, memory, hash).await,
+        ["tx", hash, "proof"] if let Ok(hash) = hash.parse() => transaction::proof(chain, hash).await,
         ["accounts", address] if let Ok(address) = address.parse() => account::page(cx, chain, memory, address).await,
         ["events"] => events::page(cx, chain, memory).await,
         ["permissions"] => permissions::page(cx, chain).await,

@@ -2,10 +2,12 @@
 
 use althing_cli::describe_error;
 use althing_cli::fisco_console::decoding::{Field, plain, revert_reason, system_contract};
+use althing_types::genesis::ConsensusKind;
 use althing_types::rpc_code::INCOMPLETE_TRACE;
 use althing_types::text::with_ellipsis;
 use althing_types::{Address, B256, Bytes, U256};
 use anyhow::Context as _;
+use futures::StreamExt;
 use maud::{Markup, html};
 use serde::Deserialize;
 use serde_json::json;
@@ -180,6 +182,32 @@ pub(super) async fn page(cx: &Context, chain: Chain<'_>, memory: &Memory, hash: 
     Ok(page.lead(whole(cx, &hash.to_string())).still().into())
 }
 
+/// Sends the proof of a transaction as a file, which is the one that `proof get` writes.
+pub(super) async fn proof(chain: Chain<'_>, hash: B256) -> anyhow::Result<Answer> {
+    let Some(file) = chain.receipt_proof(hash, 0).await? else {
+        return Ok(Answer::NotFound);
+    };
+    Ok(Answer::Stream {
+        name: althing_cli::proof::file_name(&hash),
+        media_type: "application/octet-stream",
+        chunks: futures::stream::iter([file.into()]).boxed(),
+    })
+}
+
+/// Renders the link to the proof of a transaction, or the reason why its group has none.
+fn proof_link(view: View<'_>, hash: B256) -> Markup {
+    if view.group.protocol == Some(ConsensusKind::Raft) {
+        return html! { span.muted { (t!(view, "None, because the group uses Raft", "该群组使用 Raft，无法提供证明")) } };
+    }
+    html! {
+        a #proof href={ "/groups/" (view.group.id) "/tx/" (hash) "/proof" } download {
+            (t!(view, "Download a file that can be verified without a node", "下载无需节点即可验证的文件"))
+        }
+        br;
+        span.muted { (t!(view, "It reveals the whole transaction. Its reader needs the genesis: see docs/guides/proofs.md.", "该文件会公开整笔交易。验证者还需要创世配置，参见 docs/guides/proofs.md。")) }
+    }
+}
+
 fn waiting(view: View<'_>, hash: B256, signed: &Signed) -> Answer {
     let to = Some(signed.to).filter(|to| !to.is_zero());
     let mut facts = vec![
@@ -254,6 +282,7 @@ fn facts(view: View<'_>, signed: &Signed, summary: &Summary, receipt: &Receipt) 
     }
     facts.push((t!(view, "Gas used", "Gas 用量"), html! { (number(receipt.gas_used)) }));
     facts.extend(ordering(view, signed));
+    facts.push((t!(view, "Proof", "证明"), proof_link(view, summary.hash)));
     ui::facts(facts)
 }
 

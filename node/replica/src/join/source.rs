@@ -3,13 +3,13 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use althing_execution::carried_recovery;
 use althing_ledger::storage::Storage;
 use althing_ledger::{Ledger, LedgerError};
-use althing_replication::snapshot::{Certified, Change, WholeBlock};
+use althing_replication::snapshot::WholeBlock;
 use althing_types::{B256, Bytes, Part};
 
 use super::JoinError;
+use crate::block_proof::encoded_change;
 
 /// A backup or an external database from which a ledger can be built. Nothing that it returns is trusted.
 pub trait Source {
@@ -23,7 +23,7 @@ pub trait Source {
     /// Reads a block with its certificate and receipts. Consecutive calls are mostly for neighbouring heights.
     fn block(&self, height: u64) -> Result<WholeBlock, JoinError>;
 
-    /// Passes the encoded [`Change`]s of the sealer set to `visit` in ascending order, at least up to the block that
+    /// Passes the encoded [`althing_proof::Change`]s of the sealer set to `visit` in ascending order, at least up to the block that
     /// certifies the source's newest snapshot.
     fn changes(&self, visit: &mut dyn FnMut(Bytes) -> Result<(), JoinError>) -> Result<(), JoinError>;
 
@@ -100,48 +100,4 @@ pub(crate) fn whole_block(ledger: &Ledger, height: u64) -> Result<Option<WholeBl
             certificate: certificate.encode().into(),
             receipts: receipts.iter().map(|stored| stored.receipt.clone()).collect(),
         }))
-}
-
-/// Returns the encoded proof of the sealer set that takes effect at height `first`, or `None` for the genesis sealers.
-/// If the block is pruned, the separately stored proof is used, such as one that came with a snapshot.
-pub(crate) fn encoded_change(ledger: &Ledger, first: u64) -> Result<Option<Vec<u8>>, LedgerError> {
-    match change(ledger, first) {
-        Err(pruned @ LedgerError::Pruned { .. }) => match ledger.sealer_proof(first)? {
-            None if first > ledger.genesis().first_sealed() => Err(pruned),
-            proof => Ok(proof),
-        },
-        read => Ok(read?.map(alloy_rlp::encode)),
-    }
-}
-
-/// Builds, from the ledger's blocks, the proof of the sealer set that takes effect at height `first`. Returns `None`
-/// for the genesis sealers, which need no proof.
-fn change(ledger: &Ledger, first: u64) -> Result<Option<Change>, LedgerError> {
-    let opening = ledger.transaction(first, 0)?.map(|it| it.transaction);
-    let (height, sealers, recovery) = match carried_recovery(opening.as_ref()).ok().flatten() {
-        Some(recovery) => (first, Bytes::new(), recovery.encode().into()),
-        None => {
-            let sealers = ledger.sealers(first)?;
-            let nodes = sealers.iter().flat_map(|sealers| sealers.as_slice());
-            (
-                first - 1,
-                nodes.flat_map(|node| *node.as_bytes()).collect(),
-                Bytes::new(),
-            )
-        }
-    };
-    Ok(certified(ledger, height)?.map(|block| Change {
-        block,
-        sealers,
-        recovery,
-    }))
-}
-
-pub(crate) fn certified(ledger: &Ledger, height: u64) -> Result<Option<Certified>, LedgerError> {
-    let stored = ledger.header(height)?.zip(ledger.certificate(height)?);
-    Ok(stored.map(|(stored, certificate)| Certified {
-        header: stored.header,
-        section: stored.section,
-        certificate: certificate.encode().into(),
-    }))
 }

@@ -5,7 +5,8 @@ use althing_ledger::{Ledger, LedgerError, SnapshotIndex};
 use althing_replication::snapshot::{BLOCKS_MAX, CHANGES_MAX, CHUNKS_MAX, HEADERS_MAX, PAGE_BYTES};
 use althing_types::{B256, StateReader};
 
-use crate::join::source::{certified, encoded_change, whole_block};
+use crate::block_proof::{certified, encoded_change};
+use crate::join::source::whole_block;
 
 /// The result of reading the data that a joining node requested: the encoded bytes, or `None` if this ledger does not
 /// have them.

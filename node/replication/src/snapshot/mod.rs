@@ -16,10 +16,10 @@ mod sealer_history;
 mod tests;
 mod wire;
 
+pub use althing_proof::{Certified, Change};
 pub use ancestors::Ancestors;
 pub use downloads::Downloads;
 pub use sealer_history::{Candidate, Choice, SealerHistory, choose};
 pub use wire::{
-    Ask, BLOCKS_MAX, CHANGES_MAX, CHUNKS_MAX, Certified, Change, HEADERS_MAX, Item, PAGE_BYTES, Page, VALUES_MAX,
-    WholeBlock, list,
+    Ask, BLOCKS_MAX, CHANGES_MAX, CHUNKS_MAX, HEADERS_MAX, Item, PAGE_BYTES, Page, VALUES_MAX, WholeBlock, list,
 };

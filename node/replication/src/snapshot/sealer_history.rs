@@ -2,12 +2,11 @@
 //! checked without the blocks before it. It also compares the peers' histories to choose a snapshot.
 
 use althing_consensus::RecoveredHeight;
+use althing_proof::{Certified, Change, NewSealers};
 use althing_types::block::header_hash;
-use althing_types::codec::SEALERS_MAX;
 use althing_types::snapshot::sealer_history_hash;
-use althing_types::{B256, CommitCertificate, NodeId, Recovery, SealerSet, SnapshotCommitment, Snapshots};
+use althing_types::{B256, CommitCertificate, NodeId, SealerSet, SnapshotCommitment, Snapshots};
 
-use super::wire::{Certified, Change};
 use crate::trust::{Trust, Unproven};
 
 /// The maximum number of sealer set changes accepted from one peer. Former sealers could otherwise certify an endless
@@ -99,70 +98,50 @@ impl SealerHistory {
     /// Verifies the next change of the sealer set and appends it. Fails if it is not proved, is out of order, or
     /// exceeds the limit on changes.
     pub fn follow(&mut self, change: &Change) -> Result<(), Unproven> {
-        let set = if change.recovery.is_empty() {
-            self.named(change)?
-        } else {
-            self.recovered(change)?
-        };
-        if set.first <= self.last_change() || self.sets.len() == SETS_MAX {
+        let NewSealers {
+            first,
+            sealers,
+            recovery,
+        } = change.new_sealers(self.trust.hash_fn()).map_err(lie)?;
+        match recovery {
+            None => self.check_named(&change.block, &sealers)?,
+            Some(recovered) => self.check_recovered(&change.block, &sealers, recovered)?,
+        }
+        if first <= self.last_change() || self.sets.len() == SETS_MAX {
             return Err(lie("its sealer changes are not in ascending order, or are too many"));
         }
-        self.sets.push(set);
+        self.sets.push(Set {
+            first,
+            sealers,
+            recovery: recovery.map(|it| it.digest),
+            proof: alloy_rlp::encode(change),
+        });
         Ok(())
     }
 
-    fn named(&self, change: &Change) -> Result<Set, Unproven> {
-        self.check(&change.block)?;
-        let height = change.block.header.number;
-        let nodes = change.sealers.as_chunks().0.iter().take(SEALERS_MAX);
-        let sealers = SealerSet::new(nodes.copied().map(NodeId::new).collect());
-        if sealers.hash(self.trust.hash_fn()) != change.block.section.next_sealers
-            || change.sealers.len() != 64 * sealers.len()
-        {
-            return Err(lie(format!(
-                "its sealers after block {height} are not those that the block names"
-            )));
-        }
+    /// Verifies a `block` that names other `sealers` for the next height.
+    fn check_named(&self, block: &Certified, sealers: &SealerSet) -> Result<(), Unproven> {
+        self.check(block)?;
+        let height = block.header.number;
         // Every certified block names its next sealers. A ledger lists a set again only after the block of its recovery.
-
-        if sealers == *self.sealers_at(height) && !self.has_recovery_at(height) {
+        if sealers == self.sealers_at(height) && !self.has_recovery_at(height) {
             return Err(lie(format!("its block {height} does not change the sealers")));
         }
-        Ok(Set {
-            first: height.saturating_add(1),
-            sealers,
-            recovery: None,
-            proof: alloy_rlp::encode(change),
-        })
+        Ok(())
     }
 
-    /// Verifies a change of sealers that a quorum-recovery document made, and returns the new set. The committee's
+    /// Verifies the first `block` of the `sealers` that a quorum-recovery document has appointed. The committee's
     /// signatures cannot be checked without the preceding state, so the recovery is accepted only if the administrator
     /// has installed it.
-    fn recovered(&self, change: &Change) -> Result<Set, Unproven> {
-        let document = Recovery::decode(&change.recovery).map_err(lie)?;
-        let header = &change.block.header;
-        let recovered = RecoveredHeight {
-            height: header.number,
-            digest: document.digest(self.trust.hash_fn()),
-        };
-        if (document.recovered_height(), document.block) != (header.number, header.parent_hash)
-            || !change.sealers.is_empty()
-        {
-            return Err(lie(format!(
-                "its recovery document does not belong to block {}",
-                header.number
-            )));
-        }
+    fn check_recovered(
+        &self,
+        block: &Certified,
+        sealers: &SealerSet,
+        recovered: RecoveredHeight,
+    ) -> Result<(), Unproven> {
         self.trust.check_recovery(recovered.height, Some(recovered.digest))?;
         self.trust
-            .check_certificate(&self.certificate(&change.block)?, &document.sealers, Some(recovered))?;
-        Ok(Set {
-            first: header.number,
-            sealers: document.sealers,
-            recovery: Some(recovered.digest),
-            proof: alloy_rlp::encode(change),
-        })
+            .check_certificate(&self.certificate(block)?, sealers, Some(recovered))
     }
 
     /// Verifies that the block's certificate matches its header, and is signed by a quorum of the sealers that this
@@ -218,18 +197,8 @@ impl SealerHistory {
         self.sets.get(begun.checked_sub(1)?)
     }
 
-    /// Decodes a block's certificate and checks that it names this header, and that the header's `extraData` is the
-    /// hash of the block's consensus metadata (`Section`). It does not verify the signatures.
     fn certificate(&self, block: &Certified) -> Result<CommitCertificate, Unproven> {
-        let hash = self.trust.hash_fn();
-        let height = block.header.number;
-        let certificate = CommitCertificate::decode(&block.certificate).map_err(lie)?;
-        if (certificate.height, certificate.block) != (height, header_hash(&block.header, hash))
-            || block.header.extra_data[..] != block.section.hash(hash)[..]
-        {
-            return Err(lie(format!("its block {height} does not match its commit certificate")));
-        }
-        Ok(certificate)
+        block.matching_certificate(self.trust.hash_fn()).map_err(lie)
     }
 
     /// Returns whether this history agrees with every sealer set that `other` has proved above the trusted checkpoint.

@@ -3,7 +3,7 @@
 
 use alloy_rlp::{Decodable, RlpDecodable, RlpEncodable};
 use althing_types::codec::{WHOLE_BLOCK_BYTES_MAX, bounded};
-use althing_types::{B256, Bytes, DecodeError, Header, Receipt, Section};
+use althing_types::{B256, Bytes, DecodeError, Receipt};
 
 /// The size of the pages in which an item is downloaded; only the last may be shorter. A peer ends a list before it
 /// exceeds one page, unless its first element does.
@@ -63,27 +63,6 @@ pub struct Page {
     /// The size of the whole item in bytes; 0 if the peer does not have it now.
     pub total: u64,
     pub bytes: Bytes,
-}
-
-/// A block's header and extra header fields (its section) with its commit certificate, but without its transactions.
-#[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub struct Certified {
-    pub header: Header,
-    pub section: Section,
-    /// The block's commit certificate. It stays encoded here, because only its own decoder enforces its size limits.
-    pub certificate: Bytes,
-}
-
-/// The proof that the sealer set changed at a certified block.
-#[derive(Clone, Debug, PartialEq, Eq, RlpEncodable, RlpDecodable)]
-pub struct Change {
-    /// The block that names the new sealers for the next height, or that carries the quorum-recovery document which
-    /// appoints them.
-    pub block: Certified,
-    /// The concatenated nodeIDs of the new sealers; empty if a quorum-recovery document names them.
-    pub sealers: Bytes,
-    /// The encoded quorum-recovery document that changed the sealers; empty for an ordinary change.
-    pub recovery: Bytes,
 }
 
 /// A block with its commit certificate and receipts, as a joining node downloads it.

@@ -16,6 +16,7 @@ mod trace;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use althing_proof::BlockProof;
 use althing_types::call::{AccessListOutcome, CallRequest, Simulation};
 use althing_types::permissions::Grantees;
 use althing_types::query::{AccountProof, LogEntry, LogFilter, LogPage, LogQuery, TransactionPage, TransactionQuery};
@@ -247,6 +248,8 @@ pub trait GroupBackend: Send + Sync {
     fn receipts(&self, height: u64) -> Result<Option<Arc<Vec<Receipt>>>, BackendError>;
     /// Returns the commit certificate of the block at `height`. Block 0 has none.
     fn certificate(&self, height: u64) -> Result<Option<CommitCertificate>, BackendError>;
+    /// Returns the proof that the block at `height` is in the group's chain, without the changes of sealers up to block `after`.
+    fn block_proof(&self, height: u64, after: u64) -> Result<BlockProof, BackendError>;
     /// Returns the sealers that decide the block at `height`, in ascending order.
     fn sealers_at(&self, height: u64) -> Result<Vec<NodeId>, BackendError>;
     /// Returns the height of the block that contains this transaction, if any. Clients poll it, so it must not block.

@@ -16,6 +16,7 @@ mod nonce_queries;
 mod objects;
 mod parity_trace;
 mod pool;
+mod proofs;
 mod range_advice;
 mod raw;
 mod receipt_wait;
@@ -88,6 +89,8 @@ pub(crate) static OF_GROUP: &[(&str, Work)] = &[
         "eth_getTransactionReceipt",
         ReadAfter(transaction::wait_for_receipts, transaction::receipt),
     ),
+    ("althing_getReceiptProof", Compute(proofs::of_receipt)),
+    ("althing_getBlockProof", Compute(proofs::of_block)),
     ("althing_getTransactions", Compute(listing::transactions)),
     ("eth_getBalance", Now(state::balance)),
     ("eth_getTransactionCount", Now(state::transaction_count)),

@@ -7,7 +7,6 @@ mod lifecycle;
 mod node;
 mod objects;
 mod parameters;
-pub(crate) mod proof_trees;
 pub(crate) mod proofs;
 mod pushed;
 mod receipt_batches;

@@ -171,7 +171,7 @@ pub async fn serve(
         node,
         access_quotas: limits.access_lines_per_minute.map(AccessQuotas::new).map(Arc::new),
         filters: FilterStore::new(&limits),
-        proof_trees: crate::fisco::proof_trees::ProofTrees::default(),
+        proof_trees: crate::proof_trees::ProofTrees::default(),
         nonce_queries: NonceQueries::new(limits.follow_up),
         receipt_waits: ReceiptWaits::new(&limits, metrics.clone(), shutdown.clone()),
         computations: PermitPool::with_half_per_client(limits.computations),

@@ -21,7 +21,7 @@ use crate::env::frame::Frame;
 use crate::env::host::BEGINNING_UNIX_MS;
 use crate::invariants::history::Decided;
 use crate::invariants::justified_votes::Height;
-use crate::invariants::{Verdict, blocks, ledgers, require, stored};
+use crate::invariants::{Verdict, blocks, ledgers, proofs, require, stored};
 use crate::swarm::{Fault, Feature};
 
 /// For how long a node may rely on a peer's outdated status, including a stall of its own sync task.
@@ -85,6 +85,7 @@ impl Cluster {
         self.inspect(n, |cluster, ledger| {
             require(fork.is_none(), "no false accusation", "it reports a fork")?;
             cluster.check_state(n, ledger)?;
+            proofs::check(ledger)?;
             ledgers::check_contents(&cluster.plan, &cluster.history, ledger)
         });
     }

@@ -9,6 +9,7 @@ mod leases;
 pub(crate) mod ledgers;
 mod no_double_vote;
 mod one_vote_a_term;
+pub(crate) mod proofs;
 mod verdict;
 
 pub(crate) use no_double_vote::NoDoubleVote;

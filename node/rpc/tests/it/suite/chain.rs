@@ -278,6 +278,10 @@ impl GroupBackend for MemoryGroup {
         suite().hash_fn()
     }
 
+    fn block_proof(&self, _: u64, _: u64) -> Result<althing_proof::BlockProof, BackendError> {
+        Err(BackendError::Unsupported("these blocks are not signed".to_owned()))
+    }
+
     fn allows(&self, _: Option<&NodeId>) -> bool {
         !self.has_allowlist.load(Ordering::Relaxed)
     }

@@ -1,4 +1,4 @@
-//! Caches the Merkle trees from which FISCO's transaction and receipt proofs are generated, so that all proofs of a
+//! Caches the Merkle trees from which proofs of transactions and receipts are generated, so that all proofs of a
 //! block share them.
 
 use std::num::NonZeroUsize;
@@ -10,19 +10,18 @@ use althing_types::{B256, ProofRoots, ProofTree};
 use lru::LruCache;
 use parking_lot::Mutex;
 
-use crate::backend::GroupBackend;
+use crate::backend::{BackendError, GroupBackend};
 use crate::error::RpcError;
-use crate::fisco::error;
 
 /// The number of blocks whose Merkle trees are cached. Those of a block with 1,000 transactions take 68 kB.
 const BLOCKS_KEPT: NonZeroUsize = NonZeroUsize::new(16).expect("sixteen is not zero");
 
 /// The Merkle trees over one block's transactions and receipts, with its state root.
 #[derive(Debug)]
-pub(super) struct BlockTrees {
-    pub(super) state_root: B256,
-    pub(super) transactions: ProofTree,
-    pub(super) receipts: ProofTree,
+pub(crate) struct BlockTrees {
+    pub(crate) state_root: B256,
+    pub(crate) transactions: ProofTree,
+    pub(crate) receipts: ProofTree,
 }
 
 /// The cache entry for one block's Merkle trees. It is locked while they are built, so that concurrent requests share
@@ -40,7 +39,7 @@ impl Default for ProofTrees {
 }
 
 impl ProofTrees {
-    pub(super) fn of(
+    pub(crate) fn of(
         &self,
         group: &dyn GroupBackend,
         location: &TransactionLocation,
@@ -56,9 +55,9 @@ impl ProofTrees {
 }
 
 fn build(group: &dyn GroupBackend, height: u64) -> Result<BlockTrees, RpcError> {
-    let block = group.block(height).map_err(error::backend)?.map(|view| view.block);
-    let receipts = group.receipts(height).map_err(error::backend)?;
-    let (block, receipts) = block.zip(receipts).ok_or_else(|| error::no_block_number(height))?;
+    let block = group.block(height)?.map(|view| view.block);
+    let receipts = group.receipts(height)?;
+    let (block, receipts) = block.zip(receipts).ok_or(BackendError::UnknownBlock(height))?;
     let hash = group.hash_fn();
     let each = || block.transactions.iter().map(|it| &**it);
     let state_root = block.header.state_root;
